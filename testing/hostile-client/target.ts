@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { CertificateDirectory } from '../../runtime/tls/authority/index.js';
 import { tlsFolder } from '../../tools/cluster/certificates.js';
 import { Cluster, type ClusterNode, type ClusterProcess } from '../../tools/cluster/index.js';
-import { tailOfLog } from '../../tools/cluster/log-tail.js';
+import { tailOfLog } from '../../tools/cluster/log-reader.js';
 import { until, untilLive } from '../end-to-end/temporary.js';
 
 export interface Port {

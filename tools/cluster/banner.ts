@@ -1,11 +1,14 @@
-/** The output of `npm start`: where everything is, and what to try. */
+/**
+ * Formats what `npm start` prints at its start: the addresses and directories of the processes, and some first commands
+ * to try.
+ */
 import { relative } from 'node:path';
 import type { Cluster } from './cluster.js';
 import type { Control } from './control.js';
 import { PROXY_HTTP_PORT, PROXY_PORT } from './layout.js';
 import { FIRST_NODE_PORT } from './ports.js';
 
-/** The lines before the processes start. */
+/** Returns the lines to print before the processes start. They explain every deviation from the defaults. */
 export function startLines(cluster: Cluster): readonly string[] {
   const { dataDirectory, wiped, reused, nodes, proxies, settings } = cluster;
   const lines: string[] = [];
@@ -40,7 +43,7 @@ export function startLines(cluster: Cluster): readonly string[] {
   ];
 }
 
-/** The lines when the cluster is ready. */
+/** Returns the lines to print when the cluster is ready. */
 export function bannerLines(
   cluster: Cluster,
   leader: string | null,

@@ -1,4 +1,6 @@
-/** Creates certificates for a cluster on this host, in its data folder. */
+/**
+ * Creates the certificates for `npm start -- --tls` in the data directory, so that TLS can be tried without any setup.
+ */
 import { join } from 'node:path';
 import type { NodeRecord } from './record.js';
 
@@ -16,14 +18,14 @@ interface Members {
   readonly proxies: readonly { readonly name: string }[];
 }
 
-/** The folder for the TLS_DIR of one process. */
+/** Returns the TLS_DIR of one process. */
 export function tlsFolder(
   dataDirectory: string,
   kind: 'node' | 'proxy' | 'client',
   name = CLIENT,
 ): string {
-  const folder = { node: 'nodes', proxy: 'proxies', client: 'clients' }[kind];
-  return join(dataDirectory, TLS_FOLDER, folder, name);
+  const group = { node: 'nodes', proxy: 'proxies', client: 'clients' }[kind];
+  return join(dataDirectory, TLS_FOLDER, group, name);
 }
 
 /** Creates missing certificates, and renews those that expire soon. */

@@ -1,6 +1,6 @@
 /**
- * A real cluster of processes on this host. They are children of this process, and end with it in every case
- * (process.ts).
+ * Starts and controls a cluster of real processes on this host, for `npm start`, the end-to-end tests and the
+ * benchmark. The nodes and proxies are children of this process, and always end with it (see `process.ts`).
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ import { ClusterProcess, type ProcessSettings } from './process.js';
 import { readyProblem, readyProblemOverHttp } from './readiness.js';
 import { LOG_FOLDER, wipe, writeRecord, type NodeRecord } from './record.js';
 import { refuseWrongSettings } from './settings-check.js';
-import { lastLines } from './log-tail.js';
+import { lastLines } from './log-reader.js';
 
 /** Time limit for a change of leaders, in addition to the elections. */
 const PATIENCE_MS = 20_000;
@@ -56,7 +56,7 @@ export interface ClusterProxy extends ProxyPorts {
 }
 
 export class Cluster {
-  /** Sorted by id. The first node campaigns once, on its first start. */
+  /** The nodes, sorted by id. The first one campaigns once, on its first start. */
   nodes: readonly ClusterNode[];
   readonly proxies: readonly ClusterProxy[];
   /** The data folder comes from an earlier run. */
@@ -111,7 +111,7 @@ export class Cluster {
     return join(this.dataDirectory, LOG_FOLDER);
   }
 
-  /** The TLS_DIR for clients of this cluster; undefined: connections are plaintext. */
+  /** The TLS_DIR for clients of this cluster, or undefined if connections are plaintext. */
   get tlsDirectory(): string | undefined {
     const { options, dataDirectory } = this.#layout;
     return options.tls === true ? tlsFolder(dataDirectory, 'client') : undefined;
@@ -136,7 +136,7 @@ export class Cluster {
     return this.#layout.local;
   }
 
-  /** How long a normal change of leaders may take, ms. It depends on the election timeout. */
+  /** How long to wait for a failover, in milliseconds. It grows with the election timeout. */
   get patienceMs(): number {
     return PATIENCE_MS + ELECTIONS * slowestElectionMs(this.#layout);
   }
@@ -146,6 +146,7 @@ export class Cluster {
     return this.proxies.map((proxy) => proxy.address);
   }
 
+  /** Finds a node by name or id. Throws a ClusterError if there is none. */
   node(name: string): ClusterNode {
     const found = this.nodes.find((node) => node.name === name || String(node.id) === name);
     if (found !== undefined) return found;
@@ -244,7 +245,7 @@ export class Cluster {
     this.#keep(this.nodes.filter((node) => node !== this.node(name)));
   }
 
-  /** Gives a node that does not run other ports. */
+  /** Assigns new ports to a stopped node. */
   async moveNode(name: string): Promise<void> {
     const old = this.node(name);
     const { process, ...moved } = this.#nodeOf({ ...recordOf(old), ...(await this.#freePorts()) });
@@ -287,7 +288,7 @@ export class Cluster {
     for (const node of nodes) node.process.settings = nodeSettings(this.#layout, recordOf(node));
   }
 
-  /** Calls `say` when a process ends unexpectedly. Returns a function that stops this. */
+  /** Calls `listener` with a message when a process ends unexpectedly. Returns a function that unsubscribes it. */
   onDeath(say: (text: string) => void): () => void {
     this.#deathListeners.add(say);
     return () => this.#deathListeners.delete(say);

@@ -1,9 +1,11 @@
-/** Starts or resumes a node, and reports the result as soon as it is known. */
+/**
+ * Starts or resumes a node and waits until it has rejoined the cluster, for the prompt commands `start` and `resume`.
+ * It also reads the node's log, so that it can explain a failure at once instead of timing out.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
-import { LogReader, messageOf } from './log-reader.js';
-import { lastLines } from './log-tail.js';
+import { lastLines, LogReader, messageOf } from './log-reader.js';
 import { readyProblem } from './readiness.js';
 
 const POLL_MS = 20;
@@ -26,7 +28,10 @@ export type Comeback =
   /** `signal` was aborted. The node continues to start. */
   | { readonly type: 'unwatched'; readonly problem: string };
 
-/** `start` must start or resume the node. Rejects with a ClusterError if there is no result in time. */
+/**
+ * Calls `start`, which must start or resume the node, and waits for the result. Rejects with a ClusterError after a
+ * timeout.
+ */
 export async function comeBack(
   cluster: Cluster,
   name: string,
@@ -35,13 +40,11 @@ export async function comeBack(
 ): Promise<Comeback> {
   const node = cluster.node(name);
   const log = new LogReader(node.process.settings.logFile);
-  const said: Said = { refusal: null };
   const startedMs = performance.now();
   const { patienceMs } = cluster;
   await start();
   for (;;) {
-    listen(log, said);
-    const known = outcomeOf(cluster, node, said) ?? (await readinessOf(cluster, node, startedMs));
+    const known = outcomeOf(cluster, node, log) ?? (await readinessOf(cluster, node, startedMs));
     if (typeof known !== 'string') return known;
     if (signal.aborted) return { type: 'unwatched', problem: known };
     if (performance.now() - startedMs > patienceMs) {
@@ -76,7 +79,7 @@ export function describeComeback(name: string, cluster: Cluster, comeback: Comeb
         .filter((node) => node.process.state !== 'running')
         .map((node) => `${node.process.state === 'paused' ? 'resume' : 'start'} ${node.name}`);
       return (
-        `${name} is running (pid ${pid}), but ${comeback.running} of ${all} nodes are no majority, so there is no leader; ` +
+        `${name} is running (pid ${pid}), but ${comeback.running} of ${all} nodes are not a majority, so there is no leader; ` +
         `next: ${others.join(', or ')}`
       );
     }
@@ -87,29 +90,20 @@ export function describeComeback(name: string, cluster: Cluster, comeback: Comeb
   }
 }
 
-interface Said {
-  refusal: string | null;
-}
-
-/** Reads from the node's log whether its peers rejected it. */
-function listen(log: LogReader, said: Said): void {
-  for (const { event, fields } of log.lines()) {
-    const message = messageOf(fields);
-    if (event === 'refused by peer' && message !== null) said.refusal = message;
-  }
-}
-
-/** The result according to the processes and the log; null: not known yet. */
-function outcomeOf(cluster: Cluster, node: ClusterNode, said: Said): Comeback | null {
+/** Looks for a failure in the states of the processes and in the node's new log lines. Returns null if there is none so far. */
+function outcomeOf(cluster: Cluster, node: ClusterNode, log: LogReader): Comeback | null {
   if (node.process.state === 'stopped') {
     return { type: 'ended', message: lastLines(node.process.settings.logFile) };
   }
-  if (said.refusal !== null) return { type: 'refused', message: said.refusal };
+  for (const { event, fields } of log.lines().toReversed()) {
+    const message = messageOf(fields);
+    if (event === 'refused by peer' && message !== null) return { type: 'refused', message };
+  }
   const running = cluster.nodes.filter(({ process }) => process.state === 'running').length;
   return running > cluster.nodes.length / 2 ? null : { type: 'no-majority', running };
 }
 
-/** The result according to the proxy. A text says what is still missing. */
+/** Asks the proxy whether the node is ready. Returns the result, or a text that says what is still missing. */
 async function readinessOf(
   cluster: Cluster,
   node: ClusterNode,

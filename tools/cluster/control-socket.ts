@@ -25,7 +25,7 @@ const STATES = { running: 'up', stopped: 'down', paused: 'paused' } as const sat
 export class ControlSocket implements Control {
   readonly token = randomBytes(18).toString('base64url');
   readonly socketPath: string;
-  /** Null on Windows, where the socket is a named pipe without a folder. */
+  /** The temporary directory of the socket. It is null on Windows, where the socket is a named pipe. */
   readonly #folder: string | null;
   #server: Server | null = null;
 
@@ -39,6 +39,7 @@ export class ControlSocket implements Control {
         : join(this.#folder, 'control.sock');
   }
 
+  /** Starts the server. A request that fails gets the status 409 with the error message. */
   serve(cluster: Cluster): Promise<void> {
     const listener = guardedHttp('the control socket', (request, response) =>
       answer(cluster, request, response).catch((error: unknown) => {
@@ -100,7 +101,7 @@ function processesOf({ nodes, proxies }: Cluster) {
   ];
 }
 
-/** The new node becomes a voter later, when it has the log. */
+/** Adds a node as a learner, and promotes it in the background when it has the log. */
 async function grow(cluster: Cluster): Promise<void> {
   const name = await addMember(cluster);
   promote(cluster, name).catch((error: unknown) => {

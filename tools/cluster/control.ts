@@ -1,4 +1,7 @@
-/** What the dashboard needs to control this cluster. */
+/**
+ * The credentials with which the dashboard controls a local cluster. `ControlSocket` creates them, and `layout.ts`
+ * passes them to the proxies.
+ */
 export interface Control {
   /** The token that the dashboard must present. Each run has a new one. */
   readonly token: string;

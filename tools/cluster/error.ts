@@ -1,4 +1,7 @@
-/** Errors of starting and controlling a cluster. `message` says what to do next. */
+/**
+ * Defines the expected errors of starting and controlling a local cluster. `npm start` prints their message, which says
+ * what to do next, without a stack trace.
+ */
 export type ClusterErrorCode =
   | 'bad-record'
   | 'foreign-folder'

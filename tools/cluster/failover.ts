@@ -1,4 +1,7 @@
-/** Ends or pauses a node, and measures the failover from the logs and with a real write. */
+/**
+ * Kills, stops or pauses a node, and measures the failover from the logs and with a real write. The prompt of `npm
+ * start` and the smoke test use it to show how long clients had to wait.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { leaderOf, type ClusterResponse } from '../../services/client/cli/index.js';
 import { RelevoError, type RelevoClient } from '../../services/client/index.js';
@@ -12,33 +15,39 @@ const NOT_MEASURED = 'the measurement was stopped';
 /** SIGSTOP pauses the node: its connections stay open, but it answers nothing. */
 export type How = 'SIGKILL' | 'SIGTERM' | 'SIGSTOP';
 
-/** Times are in milliseconds since the signal was sent. */
+/** What happened after the signal. Times are in milliseconds since it was sent. */
 export interface EndReport {
   readonly name: string;
   readonly pid: number;
   readonly how: How;
-  /** When the process had ended; null: it is only paused. */
+  /** When the process had exited, or null if it is only paused. */
   readonly goneMs: number | null;
   readonly led: boolean;
-  /** Whether the cluster had a leader before; null: unknown, because no proxy answered. */
+  /** Whether the cluster had a leader before. It is null if no proxy answered. */
   readonly hadLeader: boolean | null;
-  /** Null: the node was not the leader, too few nodes are left for an election, or the caller stopped waiting. */
+  /**
+   * The takeover is null if the node was not the leader, too few nodes are left for an election, or the caller stopped
+   * waiting.
+   */
   readonly takeover: Takeover | null;
   readonly majorityLeft: boolean;
-  /** Why an expected takeover was not observed; null: it was observed, or not expected. */
+  /** Why an expected takeover was not observed. It is null in all other cases. */
   readonly missing: string | null;
 }
 
 export interface Takeover {
   readonly leader: string;
   readonly term: number;
-  /** From the new leader's own log. If the log does not have it (LOG_LEVEL), this is an upper bound. */
+  /** When the new leader logged its election. If LOG_LEVEL hides that line, this is an upper bound. */
   readonly electedMs: number;
   /** When the first write was acknowledged that was sent after the old leader had ended or was paused. */
   readonly firstWriteMs: number;
 }
 
-/** Calls `connect` only if the node is the leader. `signal` only stops the measurement. */
+/**
+ * Sends `stopSignal` to the node. If it was the leader, this measures the failover with a client from `connect`.
+ * Aborting `signal` only stops the measurement.
+ */
 export async function endNode(
   cluster: Cluster,
   name: string,
@@ -119,6 +128,7 @@ const COMMANDS: Readonly<Record<How, string>> = {
   SIGSTOP: 'paused',
 };
 
+/** Returns how many milliseconds after `sentMs` the process exited, or null if it was paused. */
 async function struck(node: ClusterNode, how: How, sentMs: number): Promise<number | null> {
   if (how === 'SIGSTOP') {
     node.process.pause();

@@ -1,4 +1,4 @@
-/** A cluster of real processes on one host, for `npm start`, tests and benchmarks. */
+/** Exports the local cluster, which runs real nodes and proxies on one host, to the tests and the benchmark. */
 export { Cluster, type ClusterNode, type ClusterOptions, type ClusterProxy } from './cluster.js';
 export { compareFiles, waitForEqualFiles } from './smoke/data-equality.js';
 export { ControlSocket } from './control-socket.js';
@@ -10,13 +10,7 @@ export { Load, type LoadOptions } from './smoke/load.js';
 export { LoadRecord, type Failure, type Gap } from './smoke/load-record.js';
 export { LogReader, type LogLine } from './log-reader.js';
 export type { PortChoice, PortRange } from './ports.js';
-export {
-  ClusterProcess,
-  PARENT_PIPE,
-  type Placement,
-  type ProcessExit,
-  type ProcessState,
-} from './process.js';
+export { ClusterProcess, type Placement, type ProcessExit, type ProcessState } from './process.js';
 export { smoke, type SmokeOptions, type SmokeReport } from './smoke/smoke.js';
 export { poll, until } from './until.js';
 export { verifyData, readReplica, type Replica, type Verdict } from './smoke/verdict.js';

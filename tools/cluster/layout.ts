@@ -1,4 +1,8 @@
-/** The layout of a cluster on one host: its nodes, their ports, folders and settings. */
+/**
+ * Plans the layout of a local cluster: the names, ports and directories of its processes, and the environment with
+ * which each one starts. `Cluster` then runs this plan. The nodes are saved in the data directory (`record.ts`), so
+ * that a later run reuses them.
+ */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -44,9 +48,9 @@ export const PROXY_HTTP_PORT = 8080;
 export interface LayoutOptions {
   /** The data folder; created if it does not exist. */
   readonly dataDirectory: string;
-  /** Default: the number in the data folder, else 3. */
+  /** The number of nodes. The default is the number in the data directory, or 3 for a new one. */
   readonly nodes?: number;
-  /** Default 1. */
+  /** The number of proxies. The default is 1. */
   readonly proxies?: number;
   /** How to choose new ports. A data folder keeps its ports. Default `standard`. */
   readonly ports?: PortChoice;
@@ -68,13 +72,13 @@ export interface LayoutOptions {
   readonly control?: Control;
   /** Enables fault injection in the nodes, without control by the dashboard. */
   readonly breakable?: boolean;
-  /** By the name of the process: for tests that give it its own network, clock or disk. */
+  /** Maps the name of a process to its own network, clock or disk, for tests that inject faults. */
   readonly placements?: ReadonlyMap<string, Placement>;
 }
 
 export interface ProxyPorts {
   readonly name: string;
-  /** The address to listen on; null: the same as the nodes. */
+  /** The address to listen on, or null for that of the nodes. */
   readonly host: string | null;
   readonly port: number;
   readonly httpPort: number;
@@ -112,8 +116,8 @@ export async function planLayout(
 }
 
 /**
- * The expected result of `planLayout`, for a check of the settings. Tries no ports, and saves nothing. `isFresh`:
- * ignore the current content of the folder, because it will be removed.
+ * Predicts the result of `planLayout` for the check of the settings, without trying ports or saving anything. With
+ * `isFresh` it ignores the content of the data directory, which will be removed.
  */
 export function draftLayout(options: LayoutOptions, isFresh: boolean): Layout {
   const dataDirectory = resolve(options.dataDirectory);
@@ -150,7 +154,10 @@ export function slowestElectionMs(layout: Layout): number {
   return Math.max(...times);
 }
 
-/** The first node campaigns once on its first start, unless the options disable this. */
+/**
+ * Returns the program and the environment of a node. The first node runs the leader's program, which campaigns on its
+ * first start.
+ */
 export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings {
   const { electionTimeout, leaderBorn: mayBe = true } = layout.options;
   const leaderBorn = mayBe && node === layout.record.nodes[0];
@@ -215,7 +222,10 @@ function localCluster({ environment = {}, workingDirectory, dataDirectory }: Lay
   return readLocalCluster(environment, workingDirectory ?? dataDirectory);
 }
 
-/** The nodes from the settings. Null: there are none, or the option `nodes` asks for another number. */
+/**
+ * Returns the nodes of the setting NODES. Returns null if it is not set, or if the option `nodes` asks for another
+ * number.
+ */
 function nodesGiven(
   { nodes: count }: LayoutOptions,
   { nodes }: LocalCluster,
@@ -266,7 +276,7 @@ async function chooseRecord(
   return recordFor(options, local, ports);
 }
 
-/** `ports`: the ports to use if the settings do not name the nodes. */
+/** Describes a new cluster. It uses `ports` only if the settings do not name the nodes. */
 function recordFor(
   options: LayoutOptions,
   local: LocalCluster,
@@ -288,6 +298,7 @@ function recordFor(
   return newRecord(clusterName, HOST, nodes);
 }
 
+/** Throws a ClusterError if the options or settings contradict the cluster that the data directory already has. */
 function checkReuse(
   record: ClusterRecord,
   dataDirectory: string,
@@ -305,13 +316,12 @@ function checkReuse(
   const { clusterName } = local;
   const nodes = nodesGiven(options, local);
   const made = nodesSetting({ record, options });
-  const problem =
-    nodes !== null && formatNodeList(nodes) !== made
-      ? `the nodes ${made}, but NODES is ${formatNodeList(nodes)}`
-      : clusterName !== null && clusterName !== record.clusterName
-        ? `the cluster ${record.clusterName}, but CLUSTER_NAME is ${clusterName}`
-        : null;
-  if (problem === null) return;
+  let problem: string;
+  if (nodes !== null && formatNodeList(nodes) !== made) {
+    problem = `the nodes ${made}, but NODES is ${formatNodeList(nodes)}`;
+  } else if (clusterName !== null && clusterName !== record.clusterName) {
+    problem = `the cluster ${record.clusterName}, but CLUSTER_NAME is ${clusterName}`;
+  } else return;
   throw new ClusterError(
     'wrong-settings',
     `${dataDirectory} was created for ${problem}; remove the setting, use another folder with --data DIR, or ` +
@@ -363,7 +373,7 @@ async function chooseProxies(
   return proxies;
 }
 
-/** If a setting names a port, use exactly that one. Throws if it is in use. */
+/** Returns the port that a setting names. Throws if it is in use, because the user expects exactly this one. */
 async function asSet(setting: string, port: number, isFree: IsFree): Promise<number> {
   if (await isFree(port)) return port;
   throw new ClusterError(

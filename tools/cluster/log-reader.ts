@@ -1,5 +1,8 @@
-/** Reads the new lines of a process's log, which has one JSON object in each line. */
-import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+/**
+ * Reads the log files of the cluster's processes, which have one JSON object in each line. The tools use them to time
+ * an election, and to explain why a process has ended.
+ */
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 
 export interface LogLine {
   /** Wall-clock time in milliseconds. */
@@ -8,6 +11,7 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
+/** Follows a log from the end that it has when the reader is created. */
 export class LogReader {
   readonly #file: string;
   #at: number;
@@ -16,38 +20,41 @@ export class LogReader {
 
   constructor(file: string) {
     this.#file = file;
-    this.#at = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+    this.#at = fileSize(file);
   }
 
   /** Returns the log lines since the last call. Skips other text. */
   lines(): readonly LogLine[] {
     const data = Buffer.concat([this.#begun, this.#read()]);
-    const end = data.lastIndexOf(0x0a) + 1;
+    const end = data.lastIndexOf('\n') + 1;
     this.#begun = data.subarray(end);
     const texts = data.toString('utf8', 0, end).split('\n');
     return texts.map(logLineOf).filter((line) => line !== null);
   }
 
   #read(): Buffer {
-    let handle: number;
-    try {
-      handle = openSync(this.#file, 'r');
-    } catch {
-      return Buffer.alloc(0);
-    }
-    try {
-      const buffer = Buffer.alloc(Math.max(0, fstatSync(handle).size - this.#at));
-      const length = readSync(handle, buffer, 0, buffer.length, this.#at);
-      this.#at += length;
-      return buffer.subarray(0, length);
-    } finally {
-      closeSync(handle);
-    }
+    const data = readFrom(this.#file, this.#at);
+    this.#at += data.length;
+    return data;
   }
 }
 
-/** Parses a line. Null: it is not a log line. */
-export function logLineOf(text: string): LogLine | null {
+const fileSize = (file: string): number => statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+
+/** Reads from `offset` to the end. The result is empty if the file does not exist. */
+function readFrom(file: string, offset: number): Buffer {
+  const buffer = Buffer.alloc(Math.max(0, fileSize(file) - offset));
+  if (buffer.length === 0) return buffer;
+  const handle = openSync(file, 'r');
+  try {
+    return buffer.subarray(0, readSync(handle, buffer, 0, buffer.length, offset));
+  } finally {
+    closeSync(handle);
+  }
+}
+
+/** Returns null if the text is not a log line. */
+function logLineOf(text: string): LogLine | null {
   if (!text.startsWith('{')) return null;
   try {
     const { time, event, ...fields } = JSON.parse(text) as Record<string, unknown>;
@@ -58,9 +65,36 @@ export function logLineOf(text: string): LogLine | null {
   }
 }
 
-/** The message of a line, or that of its error. */
+/** Returns the message of a line or of its error, or null if it has none. */
 export function messageOf({ message, error }: LogLine['fields']): string | null {
   if (typeof message === 'string') return message;
   const inner = typeof error === 'object' && error !== null ? (error as { message?: unknown }) : {};
   return typeof inner.message === 'string' ? inner.message : null;
+}
+
+const BYTES_MAX = 8_192;
+
+/**
+ * Returns why a process ended: its last logged error, or else the end of its log. Text that is not a log line, such as
+ * the message about a wrong setting, is returned unchanged.
+ */
+export function lastLines(file: string): string {
+  const lines = tailOfLog(file).split('\n');
+  const said = lines.map(logLineOf);
+  const error = said.findLast((line) => line?.fields['level'] === 'error');
+  if (error !== undefined && error !== null) {
+    const message = messageOf(error.fields);
+    return message === null ? error.event : `${error.event}: ${message}`;
+  }
+  const foreign = lines.filter((_, at) => said[at] === null);
+  return (foreign.length > 0 ? foreign : lines).join('\n');
+}
+
+/** Returns the last complete lines, at most `lines`; empty if there is no file. */
+export function tailOfLog(file: string, lines = 10): string {
+  const start = Math.max(0, fileSize(file) - BYTES_MAX);
+  const found = readFrom(file, start).toString('utf8').trimEnd().split('\n');
+  // The size limit has cut the first line, unless the file begins here.
+  if (start > 0) found.shift();
+  return found.slice(-lines).join('\n');
 }

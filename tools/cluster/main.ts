@@ -1,4 +1,7 @@
-/** `npm start`: starts a cluster on this host, and a prompt for it. */
+/**
+ * The entry point of `npm start`. It starts a cluster on this host and opens a prompt for it, or runs the smoke test
+ * with `--smoke`.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +13,12 @@ import {
   settingsDirectory,
   invocationDirectory,
 } from '../../runtime/config/index.js';
-import { Prompt, settingsFor, terminalEnvironment } from '../../services/client/cli/index.js';
+import {
+  ExitCode,
+  Prompt,
+  settingsFor,
+  terminalEnvironment,
+} from '../../services/client/cli/index.js';
 import { bannerLines, startLines } from './banner.js';
 import { Cluster } from './cluster.js';
 import { ControlSocket } from './control-socket.js';
@@ -45,11 +53,11 @@ async function main(): Promise<number> {
     });
     return options.smoke ? await runSmoke(options) : await runCluster(options);
   } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+    if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
     const known = error instanceof ClusterError ? error : unwritable(error);
     if (known === null) throw error;
     process.stderr.write(`relevo: ${escapeLines(known.message)}\n`);
-    return known.isUsage ? 2 : 1;
+    return known.isUsage ? ExitCode.usage : ExitCode.negative;
   }
 }
 
@@ -96,7 +104,7 @@ async function runUntilEnd(cluster: Cluster, control: Control): Promise<number> 
     await cluster.stopAll();
   }
   say(`stopped; the data is still in ${cluster.dataDirectory}`);
-  return 0;
+  return ExitCode.ok;
 }
 
 /** Runs until the prompt ends or a signal arrives. Without a terminal there is no prompt. */
@@ -137,12 +145,12 @@ async function runSmoke(options: StartOptions): Promise<number> {
   });
   const report = await Promise.race([run, ending.fired]);
   // The child processes end with this one (ClusterProcess).
-  if (report === undefined) return 130;
+  if (report === undefined) return ExitCode.interrupted;
   for (const line of smokeLines(report)) say(line);
   const passed = report.reasons.length === 0;
   if (own && passed) rmSync(dataDirectory, { recursive: true, force: true });
   else say(`data and logs: ${dataDirectory}`);
-  return passed ? 0 : 1;
+  return passed ? ExitCode.ok : ExitCode.negative;
 }
 
 interface Ending {
@@ -155,7 +163,7 @@ function endingSignal(): Ending {
   const controller = new AbortController();
   const { signal } = controller;
   onSignals(['SIGINT', 'SIGTERM', 'SIGHUP'], () => {
-    if (signal.aborted) process.exit(130);
+    if (signal.aborted) process.exit(ExitCode.interrupted);
     controller.abort();
   });
   const fired = new Promise<undefined>((resolve) => {

@@ -1,4 +1,7 @@
-/** Changes the members of a running cluster, together with their processes. */
+/**
+ * Adds and removes members of a running local cluster, together with their processes. The prompt of `npm start` and the
+ * dashboard use it.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { MemberChangeType, type Member } from '../../proto/generated/relevo/v1/admin.js';
 import type { Cluster, ClusterNode } from './cluster.js';
@@ -9,7 +12,7 @@ const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE } = MemberChangeType;
 
 const ASK_MS_MAX = 10_000;
 const LOOK_MS = 200;
-/** A change is tried again for this time: the one before may not be committed yet, or the leader may die. */
+/** A change is retried for this time, because the previous one may not be committed yet, or the leader may die. */
 const RETRY_MS = 5_000;
 /** How long a new node may take to get the log, and a removed one to end. */
 const PATIENCE_MS = 120_000;
@@ -37,7 +40,10 @@ export async function promote(cluster: Cluster, name: string): Promise<void> {
   await change(cluster, PROMOTE, cluster.node(name), PATIENCE_MS, isVoter);
 }
 
-/** Removes the member. Its process ends by itself. A leader hands over first, so that writes go on. */
+/**
+ * Removes the member, and waits until its process has ended by itself. A leader first transfers its leadership, so that
+ * writes continue.
+ */
 export async function removeMember(cluster: Cluster, name: string): Promise<void> {
   const node = cluster.node(name);
   const { process } = node;
@@ -55,7 +61,10 @@ export async function removeMember(cluster: Cluster, name: string): Promise<void
   cluster.forgetNode(name);
 }
 
-/** Retries for `patienceMs`, unless the change was applied without an answer. Rejects with the last error. */
+/**
+ * Retries for `timeoutMs`, unless `isDone` shows that the change was applied without an answer. Rejects with the last
+ * error.
+ */
 async function change(
   { admin }: Cluster,
   type: MemberChangeType,

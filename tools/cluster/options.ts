@@ -1,11 +1,14 @@
-/** The options of `npm start`. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+/**
+ * Parses the command line of `npm start`, and defines its help. `settings-check.ts` later checks the values together
+ * with the environment.
+ */
+import { Command, InvalidArgumentError } from 'commander';
 import { resolve } from 'node:path';
 
 export interface StartOptions {
   readonly nodes?: number;
   readonly proxies: number;
-  /** An absolute path; null: a temporary folder (with `--smoke`). */
+  /** An absolute path, or null if `--smoke` should use a temporary directory. */
   readonly dataDirectory: string | null;
   readonly fresh: boolean;
   readonly electionTimeout?: string | Readonly<Record<string, string>>;
@@ -26,7 +29,10 @@ interface Flags {
   readonly tls?: boolean;
 }
 
-/** Throws commander's CommanderError after it has printed the problem. `directory`: the base of relative paths. */
+/**
+ * Resolves relative paths from `directory`. For a wrong option it prints the problem with `write`, and throws a
+ * CommanderError.
+ */
 export function parseStartOptions(
   words: readonly string[],
   directory: string,
@@ -42,22 +48,17 @@ export function parseStartOptions(
       '\ndocs/getting-started.md explains the prompt, and .env.example all settings.',
     )
     .showHelpAfterError()
-    .addOption(
-      new Option('--nodes <count>', 'number of nodes: 1, 3 or 5 (default: 3)').argParser(nodeCount),
+    .option('--nodes <count>', 'number of nodes: 1, 3 or 5 (default: 3)', parseCount)
+    .option('--proxies <count>', 'number of proxies', parseCount, 1)
+    .option('--data <directory>', 'directory for data and logs (default: ./data)')
+    .option('--fresh', 'delete the data of earlier runs first')
+    .option(
+      '--election <times>',
+      'election timeout, for all nodes (300-600ms) or for each (6787=10s,6788=30s)',
+      electionTimes,
     )
-    .addOption(
-      new Option('--proxies <count>', 'number of proxies').argParser(proxyCount).default(1),
-    )
-    .addOption(new Option('--data <directory>', 'folder for data and logs (default: ./data)'))
-    .addOption(new Option('--fresh', 'delete the data of earlier runs first'))
-    .addOption(
-      new Option(
-        '--election <times>',
-        'election timeout, for all nodes (300-600ms) or for each (6787=10s,6788=30s)',
-      ).argParser(electionTimes),
-    )
-    .addOption(new Option('--tls', 'use TLS for all connections, with new certificates'))
-    .addOption(new Option('--smoke', 'test: kill the leader under load, check the data, and stop'));
+    .option('--tls', 'use TLS for all connections, with new certificates')
+    .option('--smoke', 'test: kill the leader under load, check the data, and stop');
   program.parse([...words], { from: 'user' });
   const { nodes, proxies, data, fresh, election, smoke, tls } = program.opts<Flags>();
   return {
@@ -88,16 +89,8 @@ function electionTimes(text: string): string | Readonly<Record<string, string>> 
   return times;
 }
 
-function nodeCount(text: string): number {
-  return countWithin(text, 1, NODES_MAX);
-}
-
-function proxyCount(text: string): number {
-  return countWithin(text, 1, NODES_MAX);
-}
-
-function countWithin(text: string, min: number, max: number): number {
+function parseCount(text: string): number {
   const count = Number(text);
-  if (/^\d+$/.test(text) && count >= min && count <= max) return count;
-  throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`);
+  if (/^\d+$/.test(text) && count >= 1 && count <= NODES_MAX) return count;
+  throw new InvalidArgumentError(`Expected a number from 1 to ${NODES_MAX}.`);
 }

@@ -1,4 +1,7 @@
-/** Chooses the ports of a cluster. Each node has three, at fixed distances, so that one port determines the others. */
+/**
+ * Finds free ports for a local cluster, so that several clusters can run on one host. Each node has three ports at
+ * fixed distances, so its client port determines the others.
+ */
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import { HTTP_PORT_OFFSET, PEER_PORT_OFFSET } from '../../runtime/config/index.js';
@@ -10,6 +13,8 @@ const BLOCK_STEP = 10;
 const BLOCK_LAST = 12_000;
 const RANDOM_FIRST = 5_000;
 const RANDOM_TRIES = 200;
+/** How many ports are tried, from the preferred one on. */
+const SEARCH_WIDTH = 1_000;
 
 /** Browsers and Node's fetch do not connect to these ports (WHATWG Fetch, "port blocking"; those above 5,000). */
 const BLOCKED: ReadonlySet<number> = new Set([
@@ -31,8 +36,8 @@ export interface PortRange {
 }
 
 /**
- * `standard`: from 6787 on, or the next free block. `random`: any free block. A range: any free block within it. Ranges
- * are for several clusters at the same time, because the ports of a stopped node look free.
+ * `standard` takes the first free block from 6787 on, `random` any free block, and a range any free block within it.
+ * Clusters that run at the same time need separate ranges, because the ports of a stopped node look free.
  */
 export type PortChoice = 'standard' | 'random' | PortRange;
 
@@ -58,14 +63,17 @@ export async function chooseNodePorts(
   );
 }
 
-/** Finds the first free port from `wanted` on, or any free one with `random`. Skips ports that browsers block. */
+/**
+ * Finds the first free port from `preferred` on, or any free one unless the choice is `standard`. Skips ports that
+ * browsers block.
+ */
 export async function choosePort(
   wanted: number,
   choice: PortChoice,
   taken: ReadonlySet<number>,
   isFree: IsFree = isPortFree,
 ): Promise<number> {
-  const { first, end } = rangeOf(choice) ?? { first: wanted, end: wanted + 1_000 };
+  const { first, end } = rangeOf(choice) ?? { first: wanted, end: wanted + SEARCH_WIDTH };
   const offset = choice === 'standard' ? 0 : randomInt(end - first);
   for (let i = 0; i < end - first; i += 1) {
     const port = first + ((offset + i) % (end - first));
@@ -103,7 +111,7 @@ function* firstPorts(choice: PortChoice, count: number): Generator<number> {
 
 const ANY: PortRange = { first: RANDOM_FIRST, end: BLOCK_LAST };
 
-/** The range to search; null: the standard ports. */
+/** Returns the range to search, or null for the standard ports. */
 function rangeOf(choice: PortChoice): PortRange | null {
   if (choice === 'standard') return null;
   return choice === 'random' ? ANY : choice;

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { tailOfLog } from './log-tail.js';
+import { tailOfLog } from './log-reader.js';
 import { ClusterProcess } from './process.js';
 
 const POSIX = process.platform !== 'win32';

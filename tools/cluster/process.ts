@@ -10,7 +10,7 @@ import { DIRECTORY_MODE, FILE_MODE } from '../../runtime/config/index.js';
 import { ClusterError } from './error.js';
 import { YOUNG_GENERATION_FLAG } from '../../runtime/lifecycle/young-generation.js';
 
-export const PARENT_PIPE = 'RELEVO_PARENT_PIPE';
+const PARENT_PIPE = 'RELEVO_PARENT_PIPE';
 
 /** Time limit for a clean stop. Nodes and proxies normally need less. */
 const STOP_MS_MAX = 5_000;
@@ -19,10 +19,10 @@ const STOP_MS_MAX = 5_000;
 export interface Placement {
   /** The IP address on which it listens. */
   readonly address: string;
-  /** As in `ProcessSettings`. */
+  /** See `ProcessSettings.launcher`. */
   readonly launcher: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  /** Null: the usual folder. */
+  /** With null, the node uses its default directory. */
   readonly dataDirectory: string | null;
 }
 
@@ -89,7 +89,7 @@ export class ClusterProcess {
     return this.exit !== null && !this.#endAsked;
   }
 
-  /** Resolves when the process exists. It serves only later. */
+  /** Resolves when the process exists, which is before it accepts requests. */
   async start(): Promise<void> {
     if (this.#child !== null) {
       throw new ClusterError(
@@ -115,7 +115,7 @@ export class ClusterProcess {
     });
   }
 
-  /** The process will end by itself, and that is no failure. */
+  /** Announces that the process will end by itself, so that its exit does not count as a failure. */
   expectEnd(): void {
     this.#endAsked = true;
   }
@@ -170,7 +170,7 @@ export class ClusterProcess {
     return () => this.#exitListeners.delete(listener);
   }
 
-  /** Kills without waiting. For the exit of this process, when promises no longer run. */
+  /** Kills without waiting. Use it while this process exits, when promises no longer run. */
   killNow(): void {
     this.#endAsked = true;
     this.#child?.kill('SIGKILL');

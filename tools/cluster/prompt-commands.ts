@@ -1,4 +1,7 @@
-/** The prompt of `npm start`: the commands of the client, and commands that control the processes. */
+/**
+ * Defines the commands at the prompt of `npm start`. To those of `relevo` it adds commands that kill, pause, start, add
+ * and remove nodes, so that a user can try failures by hand.
+ */
 import {
   ExitCode,
   PreconditionFailed,
@@ -23,8 +26,8 @@ import { wrapLines } from './wrap.js';
 const NOTE_MS = 2_500;
 
 /**
- * All commands: those of the client, and those for processes. `files` reads the cluster's own folders, and `cluster`
- * knows which processes are paused.
+ * Returns all commands. Here `files` knows the directories of the nodes, and `cluster` knows which processes are
+ * paused.
  */
 export function promptCommands(cluster: Cluster): readonly Command[] {
   const files = COMMANDS.find((command) => command.name === 'files');
@@ -65,17 +68,12 @@ function withProcess({ nodes }: Cluster, view: NodeView): NodeView {
     ({ name, address }) => name === view.state?.name || address === view.address,
   );
   if (node === undefined || node.process.state === 'running') return view;
-  return node.process.state === 'paused'
-    ? {
-        ...view,
-        problem: 'paused',
-        problemText: `its process is paused; type: resume ${node.name}`,
-      }
-    : {
-        ...view,
-        problem: 'stopped',
-        problemText: `its process has ended; type: start ${node.name}`,
-      };
+  const { name, process } = node;
+  const problemText =
+    process.state === 'paused'
+      ? `its process is paused; type: resume ${name}`
+      : `its process has ended; type: start ${name}`;
+  return { ...view, problem: process.state, problemText };
 }
 
 interface Ending {
@@ -216,6 +214,7 @@ function filesOf(cluster: Cluster, files: Command): Command {
 
 type NodeWork = (invocation: Invocation, node: string) => Promise<ExitCode>;
 
+/** Creates a command whose argument is a node. Completion offers the nodes in `spec.states`. */
 function onNode(
   cluster: Cluster,
   form: Pick<Command, 'name' | 'usage' | 'summary' | 'example'> & {
@@ -233,7 +232,7 @@ function onNode(
   };
 }
 
-/** Names for completion. They come from the process list, so this works without a proxy. */
+/** Returns the names for completion. They come from the process list, so this works without a proxy. */
 function namesOf(
   { nodes }: Cluster,
   states: readonly ProcessState[],

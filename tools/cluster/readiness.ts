@@ -1,4 +1,7 @@
-/** Checks whether a cluster is ready. Each function returns null, or what is still missing. */
+/**
+ * Checks whether the nodes of a local cluster are ready. The callers poll these functions after a start. Each returns
+ * null on success, and otherwise a text for the timeout message.
+ */
 import { leaderOf, type ClusterView } from '../../services/client/cli/index.js';
 
 interface Expected {
@@ -20,7 +23,7 @@ export function readyProblem(response: ClusterView, expected: readonly Expected[
   return null;
 }
 
-/** For clusters without a proxy: checks the /readyz of each node. */
+/** Checks the /readyz of each node, for clusters without a proxy. */
 export async function readyProblemOverHttp(
   host: string,
   expected: readonly Expected[],

@@ -1,6 +1,6 @@
 /**
- * `cluster.json` in the data folder: the nodes and ports of the cluster. It is written when the folder is created.
- * Afterwards only `formed` changes.
+ * Reads and writes the record of a local cluster: `cluster.json` in its data directory, which lists the nodes and their
+ * ports. With it, the next `npm start` runs the same cluster, and `--fresh` deletes only what belongs to it.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.
 import { writeAtomically } from '../../runtime/lifecycle/atomic-file.js';
 import { ClusterError } from './error.js';
 
-export const RECORD_FILE = 'cluster.json';
+const RECORD_FILE = 'cluster.json';
 export const LOG_FOLDER = 'logs';
 const FORMAT = 1;
 
@@ -31,7 +31,10 @@ export interface ClusterRecord {
   readonly nodes: readonly NodeRecord[];
 }
 
-/** Null: the folder does not exist, or is empty. */
+/**
+ * Returns null if the directory is missing or empty. Throws a ClusterError if the record is damaged, or the directory
+ * has foreign files.
+ */
 export function readRecord(dataDirectory: string): ClusterRecord | null {
   const file = join(dataDirectory, RECORD_FILE);
   if (!existsSync(file)) {
@@ -50,7 +53,10 @@ export function readRecord(dataDirectory: string): ClusterRecord | null {
   }
 }
 
-/** `npm run leader` and `npm run follower` write no record. Null unless they have made a cluster here with the default settings. */
+/**
+ * Recognises a cluster that `npm run leader` and `npm run follower` have created with the default settings, because
+ * they write no record. Returns null otherwise.
+ */
 function recordOfDefaults(dataDirectory: string): ClusterRecord | null {
   const host = '127.0.0.1';
   const nodes = ['ada', 'bob', 'cy'].map((name, at) => ({

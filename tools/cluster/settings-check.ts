@@ -1,4 +1,7 @@
-/** Checks the settings of all processes before any process starts and before any data is removed. */
+/**
+ * Checks the settings of all processes of a local cluster before any process starts and before `--fresh` removes data.
+ * The user gets one list of mistakes instead of several crashed processes.
+ */
 import { isLoopback } from '../../runtime/tls/index.js';
 import {
   ConfigError,

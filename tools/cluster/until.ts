@@ -1,9 +1,12 @@
-/** Waiting for a condition of real processes, without an assumption about how long it takes. */
+/**
+ * Polls for a condition of real processes. Tests and tools use it instead of a fixed sleep, which would fail on a slow
+ * host.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 
 const POLL_MS = 20;
 
-/** Asks repeatedly, and returns the first result that is not null. Returns null after `limitMs`. */
+/** Calls `check` repeatedly, and returns its first result that is not null. Returns null after `timeoutMs`. */
 export async function poll<Result>(
   limitMs: number,
   ask: () => Promise<Result | null> | Result | null,
@@ -16,13 +19,13 @@ export async function poll<Result>(
   }
 }
 
-/** Resolves when the condition holds. Rejects after `limitMs`, with `what` in the message. */
+/** Resolves when the condition is true. Rejects after `timeoutMs`, with `description` in the message. */
 export async function until(
   what: string,
   holds: () => Promise<boolean> | boolean,
   limitMs = 45_000,
 ): Promise<void> {
   if ((await poll(limitMs, async () => (await holds()) || null)) === null) {
-    throw new Error(`after ${limitMs} ms it does not hold that ${what}`);
+    throw new Error(`timed out after ${limitMs} ms while waiting until ${what}`);
   }
 }

@@ -1,4 +1,7 @@
-/** The type of a command: what commander must know about it, and what it does. */
+/**
+ * Defines what a command of `relevo` is, and gives typed access to its arguments and options. Each file in `commands/`
+ * implements `Command`, and `run-command.ts` registers it with the parser (commander).
+ */
 import { existsSync } from 'node:fs';
 import type { Command as Parser } from 'commander';
 import type { LeaseId } from '../index.js';
@@ -11,28 +14,32 @@ export type Options = Readonly<Record<string, unknown>>;
 export interface Command {
   readonly name: string;
   readonly aliases?: readonly string[];
-  /** In commander's notation, for example `<key> [value]`. */
+  /** The arguments in commander's notation, for example `<key> [value]`. */
   readonly usage: string;
   readonly summary: string;
   /** A line that works as it stands in a new cluster, and what it does. Shown by `help` at the prompt. */
   readonly example?: readonly [line: string, does: string];
   /** What completion offers for the first argument. */
   readonly completes: 'key' | 'node' | 'none';
-  /** It needs a leader and ends with its answer, so it fails early if too few nodes are connected. */
+  /**
+   * Set for a command that needs a leader and ends with its answer. It fails before its timeout if the cluster has no
+   * majority.
+   */
   readonly isBrief?: true;
   /** The names of the nodes, if the program that owns the prompt knows them better than the proxy. */
   nodes?(): readonly string[];
+  /** Adds the options and the help text of this command to its parser. */
   options?(parser: Parser): void;
   run(invocation: Invocation, args: Arguments, options: Options): Promise<ExitCode>;
 }
 
-/** Part of the help of commands that take values. */
+/** The commands that take values append this to their help. */
 export const VALUES_HELP = `
 At the prompt, JSON needs no quotes: set k {"a": 1}. Put quotes around a value with spaces; they are not part of
 the value: set k "two words". To write quotes, add another pair: set k '"quoted"'.
 In a shell, put the value in single quotes: relevo set k '{"a": 1}'.`;
 
-/** Commander has already checked that the argument exists. */
+/** Returns a mandatory argument. Commander has already checked that it exists. */
 export function required(args: Arguments, position: number): string {
   const value = args[position];
   if (typeof value !== 'string') throw new TypeError(`argument ${position} is not text`);
@@ -59,12 +66,13 @@ export function leaseOption(options: Options, name: string): LeaseId | undefined
   return typeof value === 'bigint' ? value : numberOption(options, name);
 }
 
+/** Throws a UsageError if the file exists, unless the user gave `--force`. */
 export function refuseExisting(file: string, { force }: Options): void {
   if (!existsSync(file) || force === true) return;
   throw new UsageError(`${file} already exists; choose another name, or replace it with --force`);
 }
 
-/** One line for each command that has an example. */
+/** Returns one aligned line for each command that has an example. */
 export function examplesOf(commands: readonly Command[]): string {
   const examples = commands.flatMap(({ example }) => (example === undefined ? [] : [example]));
   const width = Math.max(...examples.map(([line]) => line.length));

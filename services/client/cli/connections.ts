@@ -1,5 +1,6 @@
 /**
- * The connections of one command, or of a whole prompt. Each set of endpoints has one, which is opened on first use.
+ * Caches the connections of one command, or of a whole prompt, so that the lines of a prompt share one session. A
+ * connection is opened on first use, and a line with other endpoints or another user gets its own.
  */
 import type { ConnectOptions, RelevoClient } from '../index.js';
 import { StatusUnavailable } from './cluster/status-client.js';
@@ -19,6 +20,7 @@ export class Connections {
     this.#cli = cli;
   }
 
+  /** Returns the library's client for these settings. `signal` cancels the attempt to connect. */
   client(settings: Settings, signal: AbortSignal): Promise<RelevoClient> {
     const {
       endpoints,
@@ -50,6 +52,7 @@ export class Connections {
     return client;
   }
 
+  /** Returns the client for status and admin requests. */
   status(settings: Settings): StatusReader {
     const { endpoints, clusterId, unreachableReason: silence, tls } = settings;
     if (silence !== null) return silent(silence);
@@ -86,8 +89,15 @@ function nameOf({ endpoints, clusterId, tls, plaintext, user }: Settings): strin
   return JSON.stringify([endpoints, clusterId, tls, plaintext, user]);
 }
 
+/** Returns a client whose requests all fail, for the case that the settings already show that no cluster runs. */
 function silent(why: string): StatusReader {
   const refuse = (): Promise<never> => Promise.reject(new StatusUnavailable(why));
-  const members = { members: refuse, changeMember: refuse };
-  return { read: refuse, transfer: refuse, hashKeys: refuse, ...members, close: () => undefined };
+  return {
+    read: refuse,
+    transfer: refuse,
+    hashKeys: refuse,
+    members: refuse,
+    changeMember: refuse,
+    close: () => undefined,
+  };
 }

@@ -1,16 +1,20 @@
-/** Everything outside the program that the command line uses. A test can replace all of it. */
+/**
+ * The interface between the command line and the outside world: streams, variables, connections and the clock.
+ * `terminal.ts` implements it for a real process, and tests run the commands in memory with their own.
+ */
 import type { Profile } from '../../../runtime/tls/index.js';
 import type { ConnectOptions, RelevoClient } from '../index.js';
 import type { StatusClient } from './cluster/status-client.js';
 import type { Versions } from '../../../core/session/versions.js';
 
+/** Standard output or standard error. */
 export interface Output {
   write(data: string | Uint8Array): void;
   /** A person reads the output, so it may have colours, tables and escapes. */
   readonly isTerminal: boolean;
   /** The width of the terminal; 80 if there is none. */
   readonly columns: number;
-  /** If the output is a file: waits until it is on the disk. */
+  /** Waits until the output is on the disk, if it is a file. */
   sync?(): void;
   /** When the output can't be written any more, the program ends at once. After this call, `listener` is called instead. */
   whenClosed?(listener: () => void): void;
@@ -24,28 +28,29 @@ export type StatusReader = Pick<
 export interface CliEnvironment {
   /** How the user runs a command, for advice: `relevo`, or `npm run client --`. */
   readonly command: string;
-  /** `relevo 1.2.3, Node v20.1.0`. */
+  /** The output of `--version`, such as `relevo 1.2.3, Node v20.1.0`. */
   readonly version: string;
   /** The versions of protocol and formats that a node of this release supports. */
   readonly program: Versions;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** The folder that may contain a `.env`. */
   readonly directory: string;
-  /** The user's folder. Its cluster is used unless a setting names another one. */
+  /** The directory in which the user typed the command. A cluster that `npm start` runs there is the default target. */
   readonly folder: string;
   readonly stdout: Output;
   readonly stderr: Output;
+  /** Reads all of standard input. */
   readInput(): Promise<Uint8Array>;
   readonly connect: (
     endpoints: readonly string[],
     options: ConnectOptions,
   ) => Promise<RelevoClient>;
-  /** `clusterId`: the cluster that must answer; null: any. */
+  /** Opens a client for admin requests. `clusterId` is the cluster that must answer, or null for any. */
   readonly openStatus: (
     endpoints: readonly string[],
     tls: Profile | null,
     clusterId: string | null,
   ) => StatusReader;
-  /** In milliseconds, from any starting point. */
+  /** Returns the time of a monotonic clock in milliseconds. */
   now(): number;
 }

@@ -1,4 +1,7 @@
-/** The exit codes, and which failure leads to which code. */
+/**
+ * Defines the exit codes of `relevo`, and maps errors to them. Scripts rely on the codes to decide whether a retry is
+ * safe.
+ */
 import { ConfigError } from '../../../runtime/config/index.js';
 import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
 import { RelevoError } from '../index.js';
@@ -35,7 +38,9 @@ export const ExitCode = {
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
-/** For the commands that check a cluster. Codes 5 to 7 have no other meaning. */
+/**
+ * Returns the exit code of `relevo cluster` and `relevo doctor` for this health. Codes 5 to 7 have no other meaning.
+ */
 export function exitCodeOfHealth({
   nodes,
   health,
@@ -53,12 +58,12 @@ export class UsageError extends Error {
 /** The command is correct, but not possible at the moment. The message says what is possible. */
 export class PreconditionFailed extends UsageError {}
 
-/** Ctrl+C while no write was in flight. */
+/** The user pressed Ctrl+C while no write was in flight. */
 export class Interrupted extends Error {
   override readonly name = 'Interrupted';
 }
 
-/** Null: the error is a bug, which must not be hidden. */
+/** Returns the exit code for an expected error. Returns null for any other, which is a bug and must not be hidden. */
 export function exitCodeOf(error: unknown): ExitCode | null {
   if (error instanceof UsageError || error instanceof ConfigError) return ExitCode.usage;
   if (error instanceof TlsProblem || error instanceof WrongCluster) return ExitCode.usage;

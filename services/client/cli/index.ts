@@ -1,4 +1,7 @@
-/** The command line and the prompt. The program that starts a cluster adds commands of its own to the prompt. */
+/**
+ * Exports the parts of the command line that the tools use. `npm start` opens the same prompt as `relevo`, and adds
+ * commands of its own.
+ */
 export type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 export type { ClusterResponse, NodeView } from '../../../proto/generated/relevo/v1/admin.js';
 export type { NodeState } from '../../../proto/generated/relevo/v1/session.js';

@@ -1,4 +1,7 @@
-/** What a command needs for its work: settings, connections and output. */
+/**
+ * An invocation is one run of a command. It gives the command its settings, connections and output, and applies the
+ * global options (timeout, user, base64) to its requests, so that no command handles them itself.
+ */
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,
@@ -19,10 +22,10 @@ export class Invocation {
   readonly settings: Settings;
   readonly cli: CliEnvironment;
   readonly print: Printer;
-  /** Aborted at Ctrl+C. */
+  /** The signal is aborted at Ctrl+C, or when the outage monitor gives up. */
   readonly signal: AbortSignal;
   readonly #connections: Connections;
-  /** Gets each attempt to reach the cluster that changes nothing there. */
+  /** Passes each attempt to connect or to read the status to the outage monitor. */
   readonly #connecting: (attempt: Promise<unknown>) => void;
 
   constructor(
@@ -40,40 +43,43 @@ export class Invocation {
     this.#connecting = connecting;
   }
 
+  /** Returns the library's client, and connects on first use. */
   client(): Promise<RelevoClient> {
     return this.#watched(this.#connections.client(this.settings, this.signal));
   }
 
-  /** The state of every node, as the proxy (or node) that answers knows it. `timeoutMs`: for each endpoint. */
+  /**
+   * Reads the state of every node, as the proxy (or node) that answers knows it. The timeout applies to each endpoint.
+   */
   status(timeoutMs = this.settings.timeoutMs): Promise<ClusterView> {
     return this.#watched(this.#ask((status) => status.read(timeoutMs)));
   }
 
-  /** Transfers the leadership to the node with this id; 0: the leader chooses. */
+  /** Transfers the leadership to the node with this id. With 0, the leader chooses. */
   transfer(to: number): Promise<TransferLeadershipResponse> {
     return this.#ask(async (status, timeoutMs) =>
       status.transfer(to, timeoutMs, await this.#login()),
     );
   }
 
-  /** The members as the leader knows them. */
+  /** Lists the members as the leader knows them. */
   members(): Promise<MemberList> {
     return this.#watched(this.#ask((status, timeoutMs) => status.members(timeoutMs)));
   }
 
-  /** Answers when the change is committed. */
+  /** Resolves with the new members when the change is committed. */
   changeMember(change: MemberChange): Promise<MemberList> {
     return this.#ask(async (status, timeoutMs) =>
       status.changeMember(change, timeoutMs, await this.#login()),
     );
   }
 
-  /** The checksum of the keys of one node. */
+  /** Gets the checksum of the keys of one node. */
   hashKeys(request: HashKeysRequest, timeoutMs: number): Promise<HashKeysResponse> {
     return this.#ask(async (status) => status.hashKeys(request, timeoutMs, await this.#login()));
   }
 
-  /** The token of the user; undefined: the settings name none. */
+  /** Returns a valid auth token, or undefined if the settings name no user. */
   async #login(): Promise<string | undefined> {
     if (this.settings.user === null) return undefined;
     const client = await this.client();
@@ -95,11 +101,12 @@ export class Invocation {
     return { ...this.callOptions(), ...(requestId === null ? {} : { requestId }) };
   }
 
+  /** Converts an argument to a key, following `--key64`. */
   key(argument: string): Uint8Array {
     return argumentBytes(argument, this.settings.keysAreBase64);
   }
 
-  /** `-` reads all of standard input, as bytes. */
+  /** Converts an argument to a value, following `--value64`. The argument `-` stands for all of standard input. */
   async value(argument: string): Promise<Uint8Array> {
     if (argument === '-') return this.cli.readInput();
     return argumentBytes(argument, this.settings.valuesAreBase64);
@@ -110,7 +117,7 @@ export class Invocation {
     return attempt;
   }
 
-  /** Rejects immediately at Ctrl+C. Work that has already begun then ends by itself. */
+  /** Sends an admin request, and rejects at once at Ctrl+C. A request that was already sent is not cancelled. */
   #ask<Value>(work: (status: StatusReader, timeoutMs: number) => Promise<Value>): Promise<Value> {
     if (this.signal.aborted) return Promise.reject(new Interrupted());
     return new Promise((resolve, reject) => {

@@ -1,8 +1,15 @@
-/** Options that the parser accepts for more commands than use them. A command refuses an option that it would ignore. */
+/**
+ * Refuses an option that the command would ignore. The parser accepts a global option for every command, and the option
+ * of a command for all its actions. A user who adds `--request-id` to the wrong command must not believe that it had an
+ * effect.
+ */
 import { UsageError } from './exit-code.js';
 import type { Options } from './command.js';
 
-/** For each option: the commands that use it, as `command` or `command action`. `of`: it is an option of that command, and not a global one. */
+/**
+ * `usedBy` lists the users of each option, as `command` or `command action`. `owner` is the command that declares it; a
+ * global option has none.
+ */
 export const OPTION_SCOPES: readonly { flag: string; of?: string; usedBy: string }[] = [
   {
     flag: '--request-id',
@@ -19,7 +26,10 @@ export const OPTION_SCOPES: readonly { flag: string; of?: string; usedBy: string
   { flag: '--wait', of: 'member', usedBy: 'member promote, member replace' },
 ];
 
-/** Throws a UsageError. `command` is empty for a prompt or a script. `action`: the first argument. */
+/**
+ * Throws a UsageError for an unused option. `command` is empty for a prompt or a script, and `action` is its first
+ * argument.
+ */
 export function refuseUnusedOptions(options: Options, command = '', action = ''): void {
   for (const { flag, of = command, usedBy } of OPTION_SCOPES) {
     const name = flag.slice(2).replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());

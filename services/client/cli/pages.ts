@@ -1,4 +1,7 @@
-/** Reads a range of any size in pages, which all have the same revision. */
+/**
+ * Reads the keys with a prefix in pages, for `relevo ls`. All pages have the revision of the first one, so together
+ * they are a consistent list.
+ */
 import { endOfPrefix } from '../index.js';
 import type { Pair, RangeOptions, RelevoClient } from '../index.js';
 import { keyAfter } from './output/bytes.js';
@@ -12,7 +15,7 @@ export interface Page {
   readonly count: number;
 }
 
-/** Ends after `limit` pairs; 0: no limit. There is at least one page, which may be empty. */
+/** Yields pages until it has `limit` pairs; 0 means no limit. There is at least one page, which may be empty. */
 export async function* pages(
   client: RelevoClient,
   prefix: Uint8Array,
@@ -20,7 +23,7 @@ export async function* pages(
   options: RangeOptions,
 ): AsyncGenerator<Page> {
   const end = endOfPrefix(prefix);
-  // The smallest possible key, because an empty one is refused.
+  // The server refuses an empty key, so the smallest possible key stands for it.
   let key = prefix.length === 0 ? new Uint8Array(1) : prefix;
   let revision = options.revision ?? 0;
   let left = limit;

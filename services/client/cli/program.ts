@@ -1,4 +1,7 @@
-/** The program `relevo`, with the given commands. */
+/**
+ * Connects the command line to the real process: its arguments, signals, streams and exit code. Both entry points
+ * (`main.ts` and `package/main.ts`) call it, each with its own list of commands.
+ */
 import process from 'node:process';
 import { printable } from '../../../core/text/safe-text.js';
 import { ExitCode, exitCodeOf } from './exit-code.js';
@@ -8,6 +11,7 @@ import type { Command } from './command.js';
 import { invocationDirectory, misspeltVariables } from '../../../runtime/config/index.js';
 import { onSignals } from '../../../runtime/lifecycle/signals.js';
 
+/** Runs `relevo` and exits. The first Ctrl+C cancels the command, and the second one ends the process at once. */
 export async function runProgram(commands: readonly Command[]): Promise<void> {
   const interrupt = new AbortController();
   onSignals(['SIGINT'], () => {

@@ -1,4 +1,7 @@
-/** The whole program `relevo`: runs one command, or a prompt, or a script from standard input. */
+/**
+ * Chooses the mode of `relevo`. With a command it runs that command. Without one it opens the prompt on a terminal, and
+ * otherwise runs standard input as a script.
+ */
 import { Command as Parser, CommanderError } from 'commander';
 import { Connections } from './connections.js';
 import { ExitCode } from './exit-code.js';
@@ -19,7 +22,7 @@ export interface Terminal {
   readonly historyFile: string;
 }
 
-/** `words`: the arguments without the name of the program. `signal` is aborted at Ctrl+C. */
+/** Returns the exit code. `words` are the arguments without the name of the program. `signal` is aborted at Ctrl+C. */
 export async function runCli(
   words: readonly string[],
   commands: readonly Command[],
@@ -38,7 +41,10 @@ export async function runCli(
   return endedBy(await runCommand(words, context), connections);
 }
 
-/** Null: the arguments contain a command, or a mistake that `runCommand` explains better. */
+/**
+ * Parses arguments that consist only of global options. Returns null if they contain a command, or a mistake that
+ * `runCommand` explains better.
+ */
 function settingsWithoutCommand(words: readonly string[], cli: CliEnvironment): Settings | null {
   const program = addGlobalOptions(new Parser())
     .helpOption(false)
@@ -76,8 +82,8 @@ async function runScript(
 }
 
 /**
- * Closes the sessions, so that they do not have to expire. But not if the outcome of a write is unknown, because the
- * write can be repeated only while its session lives.
+ * Closes the sessions, so that they do not have to expire, and returns `exit`. They stay open if the outcome of a write
+ * may be unknown, because a write can be retried safely only while its session lives.
  */
 async function endedBy(exit: ExitCode, connections: Connections): Promise<ExitCode> {
   if (exit !== ExitCode.unknown && exit !== ExitCode.interrupted) await connections.close();

@@ -1,4 +1,7 @@
-/** Runs one command: parses the arguments, runs the command, and explains errors. */
+/**
+ * Runs one command, from the shell or from the prompt. It parses the arguments with commander, prints the help, and
+ * turns each expected error into a message, advice on a safe retry, and an exit code.
+ */
 import { isAnswerMissing } from '../../../core/api/errors.js';
 import { Command as Parser, CommanderError, Help } from 'commander';
 import { withoutSecrets, printable } from '../../../core/text/safe-text.js';
@@ -17,9 +20,9 @@ export interface CommandContext {
   readonly cli: CliEnvironment;
   readonly connections: Connections;
   readonly commands: readonly Command[];
-  /** Aborted at Ctrl+C. */
+  /** This signal is aborted at Ctrl+C. */
   readonly signal: AbortSignal;
-  /** Shown in the help. */
+  /** The first paragraph of the help. */
   readonly summary: string;
   /** The default format of answers. */
   readonly form?: Form;
@@ -31,10 +34,10 @@ Exit codes:
     1  no such key, or a check failed (cas, probe)
     2  wrong usage, or refused request
     3  cluster unavailable; nothing was changed
-    4  unknown outcome; see the output for a safe repeat
+    4  unknown outcome; the output says how to retry safely
     8  a file or the output could not be written
   130  interrupted (Ctrl+C)
-  141  the reader of the output has left
+  141  the output pipe was closed early
 If nodes are not healthy, cluster and doctor return:
     5  writes work, even if one more node fails
     6  writes work, but stop if one more node fails
@@ -43,7 +46,7 @@ If nodes are not healthy, cluster and doctor return:
 /** The minimum width of explanations in the help. A narrower column would have one word per line. */
 const HELP_COLUMNS_MIN = 20;
 
-/** `words`: the arguments without the name of the program. */
+/** Returns the exit code, and rejects only for a bug. `words` are the arguments without the name of the program. */
 export async function runCommand(
   words: readonly string[],
   context: CommandContext,
@@ -64,7 +67,7 @@ export async function runCommand(
   }
 }
 
-/** One screen for a newcomer. `help all` has the rest. */
+/** Returns one screen of help for a newcomer. `help all` has the rest. */
 function overview({ cli, commands, summary }: CommandContext): string {
   const wrap = (text: string): string => new Help().boxWrap(text, Math.min(cli.stdout.columns, 80));
   return [
@@ -80,7 +83,10 @@ function overview({ cli, commands, summary }: CommandContext): string {
   ].join('\n');
 }
 
-/** For `help` with an unknown command, commander would print the whole help and exit with 0. */
+/**
+ * Rewrites `help all` for commander, and also `help` with an unknown command, for which it would print the whole help
+ * and exit with 0.
+ */
 function helpOf(words: readonly string[], commands: readonly Command[]): readonly string[] {
   const [first, name] = words;
   if (first !== 'help' || name === undefined || name === 'help') return words;
@@ -186,7 +192,10 @@ function hintFor(words: readonly string[], commands: readonly Command[]): string
   return `(see: help ${command ?? 'COMMAND'})`;
 }
 
-/** For an unknown outcome: prints the command that repeats this write, which then happens at most once. */
+/**
+ * Says whether the user can retry. For an unknown outcome, it returns a command that repeats the write under its
+ * request id, so that it happens at most once.
+ */
 function adviceFor(
   { code, outcome, requestId }: RelevoError,
   words: readonly string[],
@@ -201,12 +210,11 @@ function adviceFor(
       'cannot be repeated safely.\nRead the key first, and write again only if the write is missing.\n'
     );
   }
-  // These consist of several writes, so they take no request id.
-  if (
-    words.some(
-      (word, at) => /^--ttl\b/.test(word) || (word === 'enable' && words[at - 1] === 'auth'),
-    )
-  ) {
+  // `set --ttl` and `auth enable` consist of several writes, so they take no request id.
+  const hasSeveralWrites = words.some(
+    (word, at) => /^--ttl\b/.test(word) || (word === 'enable' && words[at - 1] === 'auth'),
+  );
+  if (hasSeveralWrites) {
     return 'It is unknown whether the write was carried out. Check that before you repeat it.\n';
   }
   const repeated = ['--request-id', requestId, ...withoutRequestId(words)].map(quoted).join(' ');

@@ -1,20 +1,22 @@
-/** The options that every command has. Their order of priority: flags, environment, .env, defaults. */
+/**
+ * Declares the global options, which every command has, and loads the settings from them. A flag overrides the
+ * environment, which overrides `.env` and the defaults.
+ */
 import { InvalidArgumentError, Option, type Command as Parser } from 'commander';
-import { int64Of } from '../../../core/protobuf/index.js';
 import { loadClientConfig, type ClientConfig } from '../../../runtime/config/index.js';
-import { parseRequestId, type LeaseId } from '../index.js';
+import { parseRequestId } from '../index.js';
 import type { CliEnvironment } from './environment.js';
 
 export const FORMS = ['table', 'json', 'ndjson', 'raw'] as const;
 export type Form = (typeof FORMS)[number];
 
-const DEFAULT_HOST = '127.0.0.1';
-
 type Options = Readonly<Record<string, unknown>>;
+
+const DEFAULT_HOST = '127.0.0.1';
 
 export interface Settings extends ClientConfig {
   readonly form: Form;
-  /** The id of a write with an unknown outcome, which is repeated. */
+  /** The id of a write with an unknown outcome that the user retries. */
   readonly requestId: string | null;
   readonly keysAreBase64: boolean;
   readonly valuesAreBase64: boolean;
@@ -60,9 +62,11 @@ export function addGlobalOptions(parser: Parser, form: Form = 'table'): Parser {
       '--plaintext <where>',
       'where connections without TLS are allowed (PLAINTEXT; default: loopback)',
     ),
-    new Option('-o, --output <form>', 'output format').choices(FORMS).default(form),
-    new Option('--request-id <id>', 'repeat a write whose outcome is unknown; it happens only once') //
-      .argParser(requestId),
+    new Option('-o, --output <format>', 'output format').choices(FORMS).default(form),
+    new Option(
+      '--request-id <id>',
+      'repeat a write whose outcome is unknown; it happens only once',
+    ).argParser(requestId),
     new Option('--key64', 'keys and prefixes in the command are base64'),
     new Option('--value64', 'values in the command are base64'),
   ];
@@ -70,7 +74,7 @@ export function addGlobalOptions(parser: Parser, form: Form = 'table'): Parser {
   return parser;
 }
 
-/** Throws a ConfigError that names all mistakes. */
+/** Combines the parsed options with the environment. Throws a ConfigError that names all mistakes. */
 export function settingsOf(options: Options, cli: CliEnvironment): Settings {
   const { node, output, requestId: id } = options;
   const endpoints = typeof node === 'string' ? nodeAddress(node) : options['endpoints'];
@@ -84,47 +88,15 @@ export function settingsOf(options: Options, cli: CliEnvironment): Settings {
   };
 }
 
-/** The options that were given, as arguments for the loader of a configuration. */
+/**
+ * Turns parsed options back into arguments for a loader of `runtime/config`. `flags` maps each option to the loader's
+ * flag.
+ */
 export function argvOf(options: Options, flags: Readonly<Record<string, string>>): string[] {
   return Object.entries(flags).flatMap(([name, flag]) => {
     const given = options[name];
     return typeof given === 'string' ? [`${flag}=${given}`] : [];
   });
-}
-
-export function wholeNumber(text: string): number {
-  const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) {
-    throw new InvalidArgumentError('Expected a whole number, 0 or more.');
-  }
-  return value;
-}
-
-/** A decimal number of 64 bits with a sign. 0 stands for no lease, so it is no id. */
-export function leaseId(text: string): LeaseId {
-  const id = /^-?\d{1,19}$/.test(text) ? BigInt(text) : 0n;
-  if (id !== 0n && id === BigInt.asIntN(64, id)) return int64Of(id);
-  throw new InvalidArgumentError('Expected a lease id: a whole number of 64 bits, and not 0.');
-}
-
-/** Returns milliseconds. */
-export function duration(text: string): number {
-  const match = /^(\d{1,9})(ms|s)$/.exec(text);
-  const value = Number(match?.[1]) * (match?.[2] === 's' ? 1_000 : 1);
-  if (match !== null && value > 0) return value;
-  throw new InvalidArgumentError('Expected a time such as 500ms or 5s.');
-}
-
-const SECONDS_OF: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
-
-/** Returns seconds. A number without a unit counts as seconds. */
-export function seconds(text: string): number {
-  const match = /^(\d{1,10})([smhd]?)$/.exec(text);
-  const value = Number(match?.[1]) * (SECONDS_OF[match?.[2] ?? ''] ?? 1);
-  if (match !== null && value > 0) return value;
-  throw new InvalidArgumentError(
-    'Expected a time of at least a second, such as 30s, 5m, 1h or 7d.',
-  );
 }
 
 function nodeAddress(text: string): string {
@@ -142,7 +114,7 @@ function requestId(text: string): string {
   }
 }
 
-/** For programs that open a prompt without a command line. */
+/** Returns the default settings with these endpoints, for a program that opens a prompt without a command line. */
 export function settingsFor(
   endpoints: readonly string[],
   cli: CliEnvironment,

@@ -1,4 +1,7 @@
-/** The `CliEnvironment` of a real process. */
+/**
+ * Implements `CliEnvironment` for a real process, with its standard streams and real connections. `relevo` and `npm
+ * start` use it.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -17,7 +20,7 @@ interface ProcessEnvironment extends CliEnvironment {
 }
 
 export function terminalEnvironment(): ProcessEnvironment {
-  // A lost note must not end the work, nor change its exit code.
+  // A failed write to standard error must not end the command or change its exit code.
   const stderr = new StandardStream(process.stderr, () => undefined);
   const stdout: StandardStream = new StandardStream(process.stdout, () =>
     process.exit(reportLoss(stdout, stderr)),
@@ -66,6 +69,7 @@ function version(): string {
   return `relevo ${own}, Node ${process.version}`;
 }
 
+/** Returns the path of the file in which the prompt saves its lines. */
 export function homeHistoryFile(environment: CliEnvironment['environment']): string {
   return environment['RELEVO_HISTORY'] ?? join(homedir(), '.relevo_history');
 }

@@ -1,4 +1,8 @@
-/** A call in the session, and the frame that opens it. */
+/**
+ * The state of one call inside `ClientSession`, from its start to its result and across all retries. This file also
+ * builds the request for each attempt, and does the flow control of long answers: the client grants credit, and the
+ * server sends one message for each unit.
+ */
 import {
   NO_BYTES,
   RequestKind,
@@ -11,11 +15,11 @@ import {
 import type { OutgoingCall } from '../../../core/session/outgoing-calls.js';
 import type { NewCall, RequestId } from './session-types.js';
 
-/** `call`: a call of the program. The others are requests that the session makes for itself. */
+/** The purpose `call` marks a call of the program. The others are requests that the session makes for itself. */
 export type Purpose = 'call' | 'open' | 'keep-alive' | 'close';
 
 export class PendingCall implements OutgoingCall {
-  /** 0 for the session's own requests. */
+  /** The id that the caller chose, or 0 for the session's own requests. */
   readonly callId: number;
   readonly kind: number;
   readonly method: number;
@@ -27,10 +31,10 @@ export class PendingCall implements OutgoingCall {
   readonly repeats: boolean;
   /** The caller gets each message as it arrives. `messages` then has empty entries, which only count them. */
   readonly streams: boolean;
-  /** 0 until the write has a number. */
+  /** The session and the sequence number are 0 until the write is numbered. */
   session: number;
   sequence: number;
-  /** For a write of another session, whose numbers are not known here. */
+  /** The caller supplies this for a write of another session, whose numbers are not known here. */
   readonly lowestAwaited: number;
   attempts = 0;
   sentAt = 0;
@@ -42,12 +46,13 @@ export class PendingCall implements OutgoingCall {
   settled = false;
   /** The call must not be sent again before this time. */
   retryAt = 0;
-  /** The messages of a long answer so far; null: there are none. */
+  /** The messages of a long answer so far, or null before the first one. */
   messages: Uint8Array[] | null = null;
   /** How many more messages the other side may send. */
   credit = 0;
   /** Messages that the caller has not finished with. */
   unread = 0;
+  // `OutgoingCalls` uses the next six fields; see `OutgoingCall`.
   begun = false;
   isServed = false;
   heldCredit = 0;
@@ -55,10 +60,10 @@ export class PendingCall implements OutgoingCall {
   counts = false;
   position: Uint8Array | undefined;
 
-  /** It opens or uses the session of a proxy. */
+  /** Set if the call opens or uses the session that a proxy shares among its users. */
   inProxySession: true | undefined = undefined;
 
-  /** `order`: of arrival. */
+  /** `order` counts the calls as they arrive, so that retries keep their original order. */
   constructor(
     readonly purpose: Purpose,
     readonly order: number,
@@ -91,6 +96,7 @@ const HOUSEKEEPING = {
   close: RequestKind.closeSession,
 } as const;
 
+/** Creates a request that opens the session, keeps it alive, or closes it. */
 export function housekeeping(
   purpose: 'open' | 'keep-alive' | 'close',
   { session, caller }: Pick<PendingCall, 'session' | 'caller'>,
@@ -117,6 +123,7 @@ const VERDICT_MS_MAX = 250;
 /** How many messages of a long answer (about 256 KiB each) may be on their way, or unread by the caller. */
 const MESSAGES_MAX = 8;
 
+/** Builds the request for the next attempt, and resets the credit of the call. `OutgoingCalls` fills in the id. */
 export function frameFor(call: PendingCall, lowestAwaited: number, now: number): Request {
   const isWrite = call.kind === RequestKind.write;
   call.credit = isWrite ? 0 : Math.max(1, MESSAGES_MAX - call.unread);
@@ -148,13 +155,13 @@ function timeoutFor(leftMs: number): number {
   return Math.min(timeoutMs, SNAPSHOT_MS_MAX);
 }
 
-/** Null for a read, and for a write without a number. */
+/** Returns null for a read, and for a write that has no number yet. */
 export function requestIdOf(call: PendingCall): RequestId | null {
   if (call.kind !== RequestKind.write || call.sequence === 0) return null;
   return { session: call.session, sequence: call.sequence };
 }
 
-/** A write without a session cannot be recognised by the server, so it must not be sent twice. */
+/** The server cannot deduplicate a write without a session, so it must not be sent twice. */
 export const isUnsafeToRetry = ({ kind, repeats, session }: PendingCall): boolean =>
   kind === RequestKind.write && repeats && session === 0;
 
@@ -177,7 +184,9 @@ export function takeMessage(call: PendingCall, { number, payload }: Reply): bool
   return true;
 }
 
-/** How many more messages to allow now. Half of the limit at a time, so that few frames are sent for it. */
+/**
+ * Adds credit and returns the amount. It waits until half of the limit is free, so that few requests are sent for it.
+ */
 export function creditFor(call: PendingCall): number {
   const free = MESSAGES_MAX - call.unread - call.credit;
   if (free < MESSAGES_MAX / 2) return 0;

@@ -1,19 +1,24 @@
 /**
- * The connection to one of several endpoints: which one to dial, when, and when to give up a peer that does not answer.
- * After a lost connection it dials the next endpoint immediately. When all have failed, it waits longer each time.
+ * Decides for `ClientSession` which endpoint to dial, and when. After a lost connection it fails over to the next
+ * endpoint at once. When all endpoints have failed, it retries with exponential backoff and jitter. The peer is the
+ * proxy or node at the other end.
  */
 import type { Welcome } from '../../../core/session/frames.js';
 import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
 import type { SessionConfig, SessionPorts } from './session-types.js';
+import { backoffMs } from './session-answers.js';
 
-/** `idle`: no connection is needed yet. `pausing`: waits for `dueAt`. */
+/** In the phase `idle`, no connection is needed yet. In `pausing`, the dialer waits until `dueAt`. */
 export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';
 
-/** Longer than an election. */
+/** This is longer than an election, so that a failover of the leader does not make clients change their proxy. */
 const PATIENCE_MS_MIN = 2_500;
 const PATIENCE_MS_MAX = 40_000;
 /** How long a dial may take if there is another endpoint. It doubles when all endpoints were too slow. */
 const DIAL_MS_MIN = 700;
+/** The backoff varies by this share in both directions, so that clients do not all dial at the same time. */
+const JITTER = 0.25;
+const JITTER_STEPS = 1024;
 
 export class Dialer {
   readonly #config: SessionConfig;
@@ -24,7 +29,7 @@ export class Dialer {
   #lastFailure = '';
   #patienceMs = PATIENCE_MS_MIN;
   #endpoint = 0;
-  /** Runs during a dial, if there is another endpoint. */
+  /** Measures the current dial. It is null if there is no other endpoint to fail over to. */
   #dialTime: Stopwatch | null = null;
   /** How long the last successful dial took. */
   #lastDialMs = 0;
@@ -47,7 +52,10 @@ export class Dialer {
     return this.#phase;
   }
 
-  /** How long a peer may answer nothing. Doubled for each peer that does so, because some calls take long everywhere. */
+  /**
+   * How long a peer may leave all calls unanswered. It doubles with each peer that times out, because some calls take
+   * long everywhere.
+   */
   get patienceMs(): number {
     return this.#patienceMs;
   }
@@ -56,7 +64,7 @@ export class Dialer {
     return this.#nodeId !== 0;
   }
 
-  /** When to dial again, or to call `isTooSlow`; Infinity: neither is due. */
+  /** The time to dial again or to call `isTooSlow`, or Infinity if neither is due. */
   get dueAt(): number {
     if (this.#phase === 'dialing') return this.#dialTime?.nextStepAt ?? Infinity;
     return this.#phase === 'pausing' ? this.#redialAt : Infinity;
@@ -74,12 +82,15 @@ export class Dialer {
     this.#patienceMs = Math.min(PATIENCE_MS_MAX, 2 * this.#patienceMs);
   }
 
-  /** The peer has answered, so the next silence gets the normal time again. */
+  /** Call this when the peer has answered a call. */
   heard(): void {
     this.#patienceMs = PATIENCE_MS_MIN;
   }
 
-  /** The peer is cut off. Returns false if the last one was too, a moment ago: the whole cluster may be down. */
+  /**
+   * Decides whether to leave a peer that has lost contact with the cluster. It returns false if the client has just
+   * left another such peer, because then the whole cluster may be down.
+   */
   leavesCutOffPeer(now: number): boolean {
     if (now < this.#leftCutOffAt + PATIENCE_MS_MIN) return false;
     this.#leftCutOffAt = now;
@@ -135,14 +146,14 @@ export class Dialer {
 
   /** Moves to the next endpoint, and returns the pause before the next dial, in milliseconds. */
   #next(wasConnected: boolean): number {
-    const { endpoints, retryMsMin, retryMsMax } = this.#config;
+    const { endpoints } = this.#config;
     this.#endpoint = (this.#endpoint + 1) % endpoints;
     if (wasConnected) return 0;
     this.#failures += 1;
     if (this.#failures < endpoints) return 0;
     const round = Math.floor(this.#failures / endpoints) - 1;
-    const pause = Math.min(retryMsMax, retryMsMin * 2 ** Math.min(round, 16));
-    return pause * (0.75 + (0.5 * (this.#draw() % 1024)) / 1024);
+    const fraction = (this.#draw() % JITTER_STEPS) / JITTER_STEPS;
+    return backoffMs(this.#config, round) * (1 - JITTER + 2 * JITTER * fraction);
   }
 
   #draw(): number {

@@ -1,4 +1,7 @@
-/** Makes what a call sends from a method's name and its request. The library and the simulator's clients use it. */
+/**
+ * Encodes a request of the API for `ClientSession`, and looks up its route in the table of methods. It is pure, so the
+ * library and the simulator's clients share it.
+ */
 import {
   METHODS,
   type Method,
@@ -10,7 +13,7 @@ import { RequestKind } from '../../../core/session/frames.js';
 import { encode } from '../../../core/protobuf/index.js';
 import type { EncodedRequest } from './session-types.js';
 
-/** The table of methods gives the route. `acceptsStale`: if the request is a read, any node may answer it from its own state. */
+/** Encodes `request` for the method `name`. With `acceptsStale`, any node may answer a read from its own state. */
 export function encodeRequest<Name extends NodeMethodName>(
   name: Name,
   request: NewRequest<Name>,

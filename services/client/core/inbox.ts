@@ -1,4 +1,7 @@
-/** The order in which a reader gets the messages and the result of a streaming call. Production and the simulator share it. */
+/**
+ * Buffers the messages of a streaming call until its reader is ready, and keeps the result from overtaking them. It is
+ * pure, so the library and the simulator share it.
+ */
 import type { Settlement } from './session-types.js';
 
 /** The reader gets one message at a time. A success comes after the last message, and a failure comes at once. */
@@ -12,7 +15,7 @@ export class Inbox<Message> {
     return this.#success;
   }
 
-  /** Returns true if the reader was idle. It must then call `next`. */
+  /** Queues a message. Returns true if the reader was idle; it must then call `next`. */
   add(message: Message): boolean {
     this.#waiting.push(message);
     const wasIdle = !this.#isReading;
@@ -20,21 +23,25 @@ export class Inbox<Message> {
     return wasIdle;
   }
 
-  /** Call it again when the reader has taken the message. Undefined: the reader is idle now, and `success` is due. */
+  /**
+   * Returns the next message. After undefined, the reader is idle, and the caller must deliver `success` if it is set.
+   */
   next(): Message | undefined {
     const message = this.#waiting.shift();
     if (message === undefined) this.clear();
     return message;
   }
 
-  /** Returns true if the result must wait as `success`. */
+  /**
+   * Keeps a successful result back while the reader is busy. Returns false if the caller must deliver the result now.
+   */
   holds(settlement: Settlement): boolean {
     if (!this.#isReading || settlement.outcome !== 'ok') return false;
     this.#success = settlement;
     return true;
   }
 
-  /** Drops the waiting messages. This also frees the room of the array, which an idle watch would keep. */
+  /** Drops the waiting messages. This also frees the memory of the array, which an idle watch would keep. */
   clear(): void {
     this.#waiting.length = 0;
     this.#isReading = false;

@@ -1,10 +1,11 @@
 /**
- * Finds out whether a silent peer is still there. A host that vanishes closes no connection, and a call may take long at a healthy
- * peer. So the client sends a ping, which the peer answers at once. Times are ms.
+ * The failure detector of `ClientSession`. A host that vanishes closes no connection, and a call may take long even at
+ * a healthy proxy. So after a short time without replies the client sends a ping, which a live peer answers at once.
+ * All times are in milliseconds.
  */
 import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
 
-/** The silence before a ping, while calls wait for their answers, and while only watches are open. */
+/** A ping is sent after this time without replies. The second value applies while only watches are open. */
 const CALLS_QUIET_MS = 200;
 const WATCHES_QUIET_MS = 500;
 const TIMEOUT_MS_MIN = 400;
@@ -14,18 +15,18 @@ const DELAY_FACTOR = 3;
 const DELAY_HALF_LIFE_MS = 10_000;
 /** A ping waits behind the requests before it. This is the speed of a link of 100 Mbit/s. */
 const BYTES_PER_MS = 12_500;
-/** A peer that still answers after this many timeouts shows that the network is not just slow. */
+/** When a peer still answers after this many timeouts, the network is not just slow, and the backoff ends. */
 const TIMEOUTS_UNTIL_TRUSTED = 4;
 
 export class Pings {
   #connectedAt = 0;
   #quietSince = 0;
-  /** Null: no ping is waited for. */
+  /** The ping that awaits its answer, or null. */
   #ping: { readonly stopwatch: Stopwatch; readonly timeoutMs: number } | null = null;
   /** The longest time from a ping to the next answer, and when it was measured. */
   #delayMs = 0;
   #delayAt = 0;
-  /** Doubles with each peer in a row that was too slow. */
+  /** This factor of the timeout doubles with each peer in a row that was too slow. */
   #patience = 1;
 
   connected(now: number): void {
@@ -33,13 +34,13 @@ export class Pings {
     this.restart(now);
   }
 
-  /** The silence begins now. */
+  /** Forgets the pending ping, and restarts the time until the next one. */
   restart(now: number): void {
     this.#quietSince = now;
     this.#ping = null;
   }
 
-  /** The peer has answered a ping or a call. */
+  /** Records that the peer has answered a ping or a call. */
   heard(now: number): void {
     const stopwatch = this.#ping?.stopwatch;
     stopwatch?.step(now);
@@ -57,15 +58,15 @@ export class Pings {
   }
 
   /**
-   * When to send a ping, or to call `isOverdue` if one is awaited. `hasCalls`: calls wait for their answers; otherwise only
-   * watches are open.
+   * Returns when to send a ping, or when to call `isOverdue` if one is awaited. `hasCalls` is false if only watches are
+   * open.
    */
   dueAt(hasCalls: boolean): number {
     const quietMs = hasCalls ? CALLS_QUIET_MS : WATCHES_QUIET_MS;
     return this.#ping?.stopwatch.nextStepAt ?? this.#quietSince + quietMs;
   }
 
-  /** `bytes`: the size of the requests in flight. */
+  /** Starts the timeout of a ping. `bytes` is the size of the requests in flight, which may delay it. */
   sent(bytes: number, now: number): void {
     const expectedMs = (TIMEOUT_MS_MIN + Math.floor(bytes / BYTES_PER_MS)) * this.#patience;
     const timeoutMs = Math.max(expectedMs, DELAY_FACTOR * this.#recentDelayMs(now));

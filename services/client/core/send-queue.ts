@@ -1,6 +1,7 @@
 /**
- * The calls that are not in flight, and the order in which they are sent. Calls that were sent before go first. New writes
- * follow as soon as there is a session to number them in, then reads. It also sends the session's own requests.
+ * Holds the calls of `ClientSession` that are not in flight, and decides the order in which they are sent. Retries go
+ * first. New writes follow as soon as there is a session to number them in, and then reads. The queue also sends the
+ * requests that open, keep alive and close the session.
  */
 import { RequestKind } from '../../../core/session/frames.js';
 import type { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
@@ -23,7 +24,7 @@ export class SendQueue {
   #again: PendingCall[] = [];
   /** Writes that wait for a session and a number. */
   #writes: PendingCall[] = [];
-  /** Reads, which wait only for room. */
+  /** Reads, which wait only for the flow control of the connection. */
   #reads: PendingCall[] = [];
   /** Calls that must not be sent before their `retryAt`. */
   #later: PendingCall[] = [];
@@ -82,7 +83,7 @@ export class SendQueue {
     this.resend(due.filter((call) => !call.settled));
   }
 
-  /** Sends as much as the limits allow. `keepsAlive`: keeps the session alive as well. */
+  /** Sends as many calls as the limits allow. With `keepsAlive`, it also sends a keep-alive if one is due. */
   send(now: number, keepsAlive: boolean): void {
     if (this.#later.length > 0) this.recall(now);
     const send = (call: PendingCall): boolean => this.#send(call, now);
@@ -98,7 +99,7 @@ export class SendQueue {
     session.keepAliveSent(this.housekeep('keep-alive', session.id, now), now);
   }
 
-  /** When something can be sent that has to wait now. */
+  /** Returns the next time at which `send` has something to do, or Infinity. */
   nextAt(now: number, keepsAlive: boolean): number {
     let next = Infinity;
     for (const call of this.#later) if (!call.settled) next = Math.min(next, call.retryAt);
@@ -121,7 +122,10 @@ export class SendQueue {
     return call;
   }
 
-  /** A call that waits here was cancelled. To remove each one at once would take a pass over all others. */
+  /**
+   * Counts a queued call that was cancelled. Such calls are removed in batches, because each removal scans the whole
+   * queue.
+   */
   cancelled(call: PendingCall): void {
     this.#cancelledBytes += CALL_BYTES + call.bytes;
     if (this.#cancelledBytes > CANCELLED_BYTES_MAX) this.dropSettled();

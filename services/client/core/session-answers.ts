@@ -1,7 +1,10 @@
-/** What the answers of the other side mean for a call. */
+/**
+ * The retry policy of `ClientSession`: which replies lead to a retry or to a failover, how long to back off, and which
+ * outcome the caller gets when the session gives up.
+ */
 import { Outcome, RequestKind, type Reply } from '../../../core/session/frames.js';
 import { mayHappen, type PendingCall } from './call.js';
-import type { Settlement } from './session-types.js';
+import type { SessionConfig, Settlement } from './session-types.js';
 
 /**
  * Whether to send the call again, later or to another peer. `no-leader` from a proxy is final, because the proxy has
@@ -22,7 +25,10 @@ export function isForLater(reply: Reply, answeredByNode: boolean): boolean {
   }
 }
 
-/** A watch goes on as soon as a node can serve it. Only a limit refuses a new one. */
+/**
+ * Whether to retry a watch. A watch that has begun is retried after any "not done"; a new one fails if the server is
+ * overloaded.
+ */
 export function isForLaterWatch(
   { isWatch, begun }: PendingCall,
   { outcome, code }: Reply,
@@ -30,8 +36,14 @@ export function isForLaterWatch(
   return isWatch && outcome === Outcome.notDone && (begun || code !== 'overloaded');
 }
 
+/** Whether another endpoint may succeed where this one has answered with `code`. */
 export function isForAnotherPeer(code: string): boolean {
   return code === 'stopping' || code === 'no-leader' || code === 'not-leader';
+}
+
+/** Returns the pause before a retry, which doubles with each earlier retry up to the configured limit. */
+export function backoffMs({ retryMsMin, retryMsMax }: SessionConfig, retries: number): number {
+  return Math.min(retryMsMax, retryMsMin * 2 ** retries);
 }
 
 export type FailureOutcome = Exclude<Settlement['outcome'], 'ok'>;
@@ -41,20 +53,26 @@ export function outcomeUnanswered(call: PendingCall): FailureOutcome {
   return mayHappen(call) ? 'unknown' : 'not-done';
 }
 
+/**
+ * Returns the error message for a call that is given up. `connection` is a sentence about the state of the connection.
+ */
 export function givenUp(call: PendingCall, why: string, connection: string): string {
   return outcomeUnanswered(call) === 'unknown'
     ? `${why}; it was sent and may have happened: repeat it under its request id. ${connection}`
     : `${why}; nothing happened: try again. ${connection}`;
 }
 
-/** Whether a session was opened may be unknown. But the writes that waited for it were certainly not sent. */
+/**
+ * Returns the error message for writes that waited for a session in vain. They were never sent, even if the outcome of
+ * the opening is unknown.
+ */
 export function whyNoSession({ outcome, message }: Reply): string {
   return outcome === Outcome.unknown
     ? 'no session could be opened in time; nothing happened: try again'
     : message;
 }
 
-/** Whether the peer could give this answer only in touch with a majority of the nodes. */
+/** Whether this reply proves that the peer can reach a majority of the nodes. */
 export function showsQuorum(call: PendingCall | undefined, { outcome }: Reply): boolean {
   return (
     outcome === Outcome.ok && (call?.kind === RequestKind.write || call?.kind === RequestKind.read)

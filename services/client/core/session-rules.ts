@@ -1,8 +1,11 @@
-/** The rules of the client's session, each a named function. Production uses `SESSION_RULES`. */
+/**
+ * The safety rules that make a client's writes happen at most once. Each is a named function, so that the simulator can
+ * replace it by a wrong one and prove that its checkers notice. Production always uses `SESSION_RULES`.
+ */
 import { RequestKind } from '../../../core/session/frames.js';
 
 export interface SessionRules {
-  /** A write keeps its number each time it is sent, because the state machine recognises it by this number. */
+  /** A write keeps its sequence number in each retry, because the state machine deduplicates by this number. */
   readonly keepsNumberWhenResent: () => boolean;
   /** The server may forget the answers below the returned number. The client has all answers below `lowestAwaited`. */
   readonly confirms: (lowestAwaited: number, sequence: number) => number;

@@ -1,10 +1,14 @@
-/** The types of the client session: configuration, events and ports, and how calls end. */
+/**
+ * The contract of `ClientSession`: its configuration, the events that drive it, the ports through which it acts, and
+ * the results of calls. `library/calls.ts` implements the ports with a real connection, and the simulator with its own
+ * network.
+ */
 import type { Caller, Reply, Request, Welcome } from '../../../core/session/frames.js';
 
 export interface SessionConfig {
   /** The number of endpoints. They are dialled by index, from 0 to `endpoints - 1`. */
   readonly endpoints: number;
-  /** For calls without a timeout of their own. */
+  /** The timeout of calls that have none of their own. */
   readonly timeoutMs: number;
   /**
    * How far the newest write may be ahead of the oldest unanswered one, in sequence numbers. The server has the same
@@ -42,7 +46,7 @@ export interface RequestId {
   readonly lowestAwaited?: number;
 }
 
-/** For a write that is sent once, without a session. */
+/** This id marks a write that is sent once, without a session. */
 export const ONCE: RequestId = Object.freeze({ session: 0, sequence: 0 });
 
 /** What a call sends. */
@@ -61,12 +65,12 @@ export interface NewCall extends EncodedRequest {
   readonly caller?: Caller | undefined;
   /** The call continues after the message that had this position. */
   readonly position?: Uint8Array | undefined;
-  /** 0: the configured timeout. */
+  /** With 0, the call gets the configured timeout. */
   readonly timeoutMs: number;
   readonly minRevision: number;
   /**
-   * The id of a write that was sent before, by this session or another. It is sent again under this id. `ONCE`: the
-   * write has no id and no session, so it is never sent again.
+   * The id under which a write of this or another session is retried, or null for a new call. With `ONCE`, the write
+   * has no id and no session, so it is never retried.
    */
   readonly requestId: RequestId | null;
   /** The messages of a long answer are passed to `message` as they arrive, and are not kept. */
@@ -90,8 +94,8 @@ export type SessionEvent =
   | { readonly type: 'cancel'; readonly callId: number }
   | { readonly type: 'connected'; readonly welcome: Welcome }
   /**
-   * The connection, or the attempt to connect, has ended. `rejected`: the other side rejected us (wrong cluster or
-   * protocol), and would do so again.
+   * The connection, or the attempt to connect, has ended. `rejected` means that the other side refused us (wrong
+   * cluster or protocol), and would do so again.
    */
   | { readonly type: 'lost'; readonly reason: string; readonly rejected: boolean }
   /** A long message is arriving slowly. */
@@ -115,12 +119,13 @@ export interface SessionPorts {
    * messages must be discarded. The event `taken` must follow for each message. Only a few come before it.
    */
   message?(callId: number, number: number, payload: Uint8Array, position: Uint8Array): void;
-  /** Called once for each call. */
+  /** Delivers the result of a call, exactly once. */
   settle(callId: number, settlement: Settlement): void;
   /** Called after `close` or `abort`. No other port is called afterwards. */
   closed(): void;
 }
 
+/** The final result of a call. As with a promise, a call is "settled" when it has one. */
 export type Settlement =
   | {
       readonly outcome: 'ok';
@@ -135,7 +140,7 @@ export type Settlement =
       readonly linearizable: boolean;
       /** The write was applied, but data that it has read is missing in `payload`. */
       readonly readGone: boolean;
-      /** Null for a read. */
+      /** The id of a write, or null for a read. */
       readonly requestId: RequestId | null;
     }
   | {
@@ -144,6 +149,6 @@ export type Settlement =
       /** The code of a reply, or `cancelled` or `closed`. */
       readonly code: string;
       readonly message: string;
-      /** With `unknown`: the id under which the write can be repeated. */
+      /** If the outcome is unknown, the write can be retried under this id. */
       readonly requestId: RequestId | null;
     };

@@ -1,8 +1,11 @@
 /**
- * The client's session: a deterministic state machine between the callers in a program and one of several proxies (or
- * nodes). At the first write, it opens a session in the replicated state. It numbers the writes, and sends unanswered
- * ones again, under the same number, over the next connection. So an acknowledged write happens exactly once, and any
- * other write at most once. Long answers continue after their last message.
+ * The client's session: a deterministic state machine between the callers in a program and a peer, which is one of
+ * several proxies (or nodes). `library/calls.ts` and the simulator drive it.
+ *
+ * At the first write it opens a session in the replicated state (Raft dissertation, section 6.3). It numbers the
+ * writes, and after a failover it retries unanswered ones under the same number, by which the nodes deduplicate them.
+ * So an acknowledged write happens exactly once, and any other write at most once. Long answers resume after their last
+ * message.
  */
 import {
   emptyRequest,
@@ -26,6 +29,7 @@ import {
 import { Dialer } from './dialer.js';
 import { Pings } from './pings.js';
 import {
+  backoffMs,
   givenUp,
   isForAnotherPeer,
   isForLater,
@@ -50,7 +54,10 @@ import { WriteSession } from './write-session.js';
 const SWEEP_MS = 5;
 /** How long the server may take to close the session when all calls are done. */
 const CLOSE_MS = 1_000;
-/** While a call waits and there is another peer, pings cause events more often than this. */
+/**
+ * While a call waits and there is another peer, pings cause events more often than this. A longer gap means a blocked
+ * event loop.
+ */
 const EVENTS_APART_MS_MAX = 250;
 /** The ids of calls begin at 1. */
 const PING_ID = 0;
@@ -71,16 +78,16 @@ export class ClientSession {
   readonly #queue: SendQueue;
   /** The calls that are not settled, by the caller's id. */
   readonly #calls = new IdMap<PendingCall>();
-  /** Reported at the end of each event, because a caller may immediately make a new call. */
+  /** Results are delivered at the end of each event, because a caller may immediately make a new call. */
   #settlements: [number, Settlement][] = [];
   /** No call times out before this. */
   #earliest = Infinity;
   /** The time of the last event. */
   #now = 0;
-  /** `closing`: until all calls are settled. `ending`: the server was asked to close the session. */
+  /** The state is `closing` until all calls are settled, and then `ending` until the server has closed the session. */
   #life: 'open' | 'closing' | 'ending' | 'closed' = 'open';
   #closeBy = Infinity;
-  /** Set when the client must continue with another peer. */
+  /** A reply sets this to request a failover, which happens after the rest of its batch. */
   #leaving: { readonly reason: string; readonly pauseMs: number } | null = null;
 
   constructor(config: SessionConfig, ports: SessionPorts, rules: SessionRules = SESSION_RULES) {
@@ -92,10 +99,10 @@ export class ClientSession {
     this.#queue = new SendQueue(config, this.#outgoing, this.#writes);
   }
 
-  /** `now`: the time in milliseconds, from any monotonic clock. */
+  /** Handles one event. `now` is the time in milliseconds, from any monotonic clock. */
   handle(event: SessionEvent, now: number): void {
     if (this.#life === 'closed' && event.type !== 'calls') return;
-    // While the program blocks its event loop, the peer can't be heard.
+    // While the program blocks its event loop, no reply can be received. That time must not count against the peer.
     this.#outgoing.quietSince += Math.max(0, now - this.#now - EVENTS_APART_MS_MAX);
     this.#now = now;
     if (this.#outgoing.open.size === 0) this.#pings.restart(now);
@@ -117,7 +124,7 @@ export class ClientSession {
         break;
       case 'ask-progress': {
         const watch = this.#calls.get(event.callId);
-        // A grant of no messages asks for one. A watch that is being sent begins with one.
+        // A credit of 0 requests a progress message. A watch that is not in flight gets one anyway when it starts.
         if (watch !== undefined && watch.id !== 0) this.#outgoing.grant(watch.id, 0);
         break;
       }
@@ -143,7 +150,7 @@ export class ClientSession {
         break;
       case 'close':
         if (this.#life === 'open') this.#life = 'closing';
-        // All others end by themselves.
+        // Only watches never end by themselves.
         for (const call of this.#calls.values()) {
           if (call.isWatch) this.#giveUp(call, 'closed', 'the client was closed');
         }
@@ -158,7 +165,7 @@ export class ClientSession {
     this.#tell();
   }
 
-  /** When the next `tick` is due at the latest; Infinity: not before the next event. */
+  /** Returns when the next `tick` is due at the latest, or Infinity if none is needed before the next event. */
   deadline(): number {
     if (this.#life === 'closed') return Infinity;
     return Math.min(
@@ -234,7 +241,7 @@ export class ClientSession {
     this.#queue.resend(again);
   }
 
-  /** There is no other endpoint. Calls that were never sent are refused, and the next call connects again. */
+  /** Fails all calls, because the only endpoint has rejected this client. The next call connects again. */
   #rejected(reason: string): void {
     for (const call of this.#calls.values()) {
       this.#fail(call, mayHappen(call) ? 'unknown' : 'refused', 'wrong-cluster', reason);
@@ -265,7 +272,7 @@ export class ClientSession {
       this.#outgoing.quietSince = now;
       this.#dialer.heard();
     }
-    // A proxy that is cut off still sends other answers. They must not put off the next ping.
+    // A proxy without a majority still sends other replies. They must not postpone the next ping.
     if (hasQuorum || (hasResult && this.#pings.isAwaited)) this.#pings.heard(now);
     if (this.#leaving !== null) this.#leave(now);
   }
@@ -400,11 +407,9 @@ export class ClientSession {
     return unknown ? 'unknown' : 'not-done';
   }
 
-  /** The call is sent again after a short pause, and to another peer if there is one. */
+  /** Retries the call after a backoff, at another peer if that may help. */
   #tryLater(call: PendingCall, reply: Reply, now: number): void {
-    const { retryMsMin, retryMsMax } = this.#config;
-    const pause = Math.min(retryMsMax, retryMsMin * 2 ** Math.min(call.attempts - 1, 16));
-    this.#queue.postpone(call, now + pause);
+    this.#queue.postpone(call, now + backoffMs(this.#config, call.attempts - 1));
     this.#considerLeaving(reply);
   }
 
@@ -421,7 +426,7 @@ export class ClientSession {
     this.#hangUp(leaving.reason, now, leaving.pauseMs);
   }
 
-  /** When the next step of a ping is due; Infinity: no call is open, or there is no other peer. */
+  /** Returns when to send or check a ping. It is Infinity if no call is open, or if there is no other peer. */
   #pingAt(): number {
     const { open, unanswered } = this.#outgoing;
     return this.#config.endpoints > 1 && open.size > 0
@@ -429,7 +434,10 @@ export class ClientSession {
       : Infinity;
   }
 
-  /** Leaves a peer that answers no dial or no ping. Only at a tick, so that the sockets were read since the last one. */
+  /**
+   * Leaves a peer that answers no dial or no ping. This runs only at a tick, because then the sockets have just been
+   * read.
+   */
   #checkPeer(now: number): void {
     const isSilent =
       this.#dialer.phase === 'dialing'
@@ -449,8 +457,8 @@ export class ClientSession {
   }
 
   /**
-   * When to try another peer because this one answers only pings; Infinity: nothing is in flight, or there is no other
-   * peer.
+   * Returns when to fail over from a peer that answers only pings. It is Infinity if nothing is in flight, or if there
+   * is no other peer.
    */
   #givenUpAt(): number {
     const { unanswered, quietSince } = this.#outgoing;
@@ -459,12 +467,13 @@ export class ClientSession {
     return waits ? quietSince + patienceMs : Infinity;
   }
 
-  /** Its calls may have happened, and are sent again to another peer. */
+  /** Leaves the peer. Its calls may have happened, and are retried at the next one. */
   #giveUpPeer(now: number): void {
     this.#dialer.giveUp();
     this.#hangUp(NO_ANSWER, now);
   }
 
+  /** Moves a write from an expired session to a new one, but only if no attempt can have been applied. */
   #takeExpiry(call: PendingCall, reply: Reply): void {
     const never = this.#rules.movesOnlyIfNeverDone(call.mayHaveHappened);
     if (reply.outcome === Outcome.refused && never) this.#queue.renumber(call);
@@ -501,8 +510,8 @@ export class ClientSession {
   #sendWaiting(now: number): void {
     const dialer = this.#dialer;
     if (this.#writes.mayHaveExpired(now)) this.#renew(now);
-    const wanted = this.#life === 'open' || this.#calls.size > 0;
-    if (dialer.phase === 'pausing' && wanted && now >= dialer.dueAt) dialer.dial(now);
+    const needsConnection = this.#life === 'open' || this.#calls.size > 0;
+    if (dialer.phase === 'pausing' && needsConnection && now >= dialer.dueAt) dialer.dial(now);
     if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
     if (dialer.phase === 'up') this.#queue.send(now, this.#life === 'open');
     if (this.#life === 'closing' && this.#calls.size === 0) this.#end(now);
@@ -549,7 +558,7 @@ export class ClientSession {
 }
 
 const NO_ANSWER = 'the server did not answer';
-const MESSAGE_MISSING = 'a part of the answer is missing; ask again';
+const MESSAGE_MISSING = 'a part of the answer is missing; try again';
 const NOT_YOUR_SESSION: Settlement = {
   outcome: 'refused',
   code: 'session-expired',

@@ -1,11 +1,14 @@
 /**
- * The client's session in the replicated state (Raft dissertation, section 6.3), and the numbers of its writes. The state
- * machine recognises a write that is sent twice by these numbers. The session is opened for the first write, kept alive,
+ * Tracks for `ClientSession` its session in the replicated state (Raft dissertation, section 6.3) and the sequence
+ * numbers of its writes, by which the nodes deduplicate retries. The session is opened for the first write, kept alive,
  * and forgotten when it has expired.
  */
 import { Outcome, RequestKind, type Caller, type Reply } from '../../../core/session/frames.js';
 import type { PendingCall } from './call.js';
 import type { SessionRules } from './session-rules.js';
+
+/** With three keep-alives in each timeout, one may be lost without harm. */
+const KEEP_ALIVES_PER_TIMEOUT = 3;
 
 export class WriteSession {
   readonly #windowMax: number;
@@ -13,7 +16,7 @@ export class WriteSession {
   /** The id of the open session; 0 before the first write, and after the session has expired. */
   id = 0;
   #next = 1;
-  /** No answer below this number is needed any more; `lowest <= next`. */
+  /** No answer below this sequence number is needed any more. It never exceeds `#nextSequence`. */
   #lowest = 1;
   #awaited = new Set<number>();
   /**
@@ -26,7 +29,7 @@ export class WriteSession {
   /** The session's own requests that are in flight. */
   #opening: PendingCall | null = null;
   #keepAlive: PendingCall | null = null;
-  /** No session is requested before this time; 0: at once. */
+  /** No session is requested before this time. */
   #openAt = 0;
   /** How long an idle session lives on the server. */
   #timeoutMs: number;
@@ -35,7 +38,7 @@ export class WriteSession {
   /** When the session was last known to be alive: the time at which its newest successful request was sent. */
   #aliveAt = 0;
 
-  /** `windowMax`: how far the newest write may be ahead of the oldest unanswered one. */
+  /** `windowMax` is how many sequence numbers the newest write may be ahead of the oldest unanswered one. */
   constructor(windowMax: number, timeoutMs: number, rules: SessionRules) {
     this.#rules = rules;
     this.#windowMax = windowMax;
@@ -46,7 +49,7 @@ export class WriteSession {
     return this.#abandoned.size > 0;
   }
 
-  /** Sets how long an idle session lives on the server; 0: the server did not say. */
+  /** Sets how long an idle session lives on the server. It ignores 0, which means that the server did not say. */
   grant(timeoutMs: number): void {
     if (timeoutMs > 0) this.#timeoutMs = timeoutMs;
   }
@@ -73,7 +76,7 @@ export class WriteSession {
     this.#lastActivity = now;
   }
 
-  /** The server did not open a session. `retryAt`: no session is requested before this time, ms. */
+  /** Records that the server did not open a session. No session is requested before `retryAt`. */
   notOpened(retryAt = this.#openAt): void {
     this.#opening = null;
     this.#openAt = retryAt;
@@ -107,14 +110,14 @@ export class WriteSession {
     this.#keepAlive = null;
     if (reply.code === 'session-expired') this.forget(call.session);
     else if (reply.outcome === Outcome.ok) this.#proveAlive(call);
-    // The next keep-alive follows soon.
+    // Backdating the activity makes the retry due after a twelfth of the timeout.
     else this.#lastActivity = now - this.#timeoutMs / 4;
   }
 
-  /** A third of the idle timeout after the last activity; Infinity if there is nothing to keep alive. */
+  /** Returns when the next keep-alive is due, or Infinity if there is no session or one is in flight. */
   keepAliveAt(): number {
     const keeps = this.id !== 0 && this.#keepAlive === null;
-    return keeps ? this.#lastActivity + this.#timeoutMs / 3 : Infinity;
+    return keeps ? this.#lastActivity + this.#timeoutMs / KEEP_ALIVES_PER_TIMEOUT : Infinity;
   }
 
   forget(session: number): void {
@@ -142,7 +145,7 @@ export class WriteSession {
     return this.#rules.confirms(lowest, call.sequence);
   }
 
-  /** The write's answer is known, or it was never sent. `succeeded`: the answer shows that the session was alive. */
+  /** Frees the number of a write that was answered or never sent. A success also proves that the session was alive. */
   release(call: PendingCall, succeeded: boolean): void {
     if (call.sequence === 0 || call.session !== this.id) return;
     if (succeeded) this.#proveAlive(call);
@@ -163,6 +166,7 @@ export class WriteSession {
     if (session === this.id && sentAt > this.#aliveAt) this.#aliveAt = sentAt;
   }
 
+  /** Moves the lower end of the window past all writes whose answers are not needed any more. */
   #advance(): void {
     while (this.#lowest < this.#next && !this.#awaited.has(this.#lowest)) {
       if (this.#abandoned.has(this.#lowest)) {

@@ -1,4 +1,4 @@
-/** Users, roles and permissions. */
+/** Implements `client.auth`, which manages users, roles and permissions through etcd's Auth API. */
 import {
   PermissionType,
   type Permission as WirePermission,
@@ -28,8 +28,9 @@ const PERMISSION_TYPES = new Map<Access, number>([
 ]);
 
 /**
- * Users, and roles that permit to read or write some keys. Nothing is checked until `enable`. The user root has the role
- * root, which permits everything, also to change users and roles.
+ * Manages users, and roles that allow reading or writing ranges of keys. Nothing is checked until `enable`. The user
+ * root has the role root, which permits everything, including changes of users and roles. All methods reject with a
+ * `RelevoError`.
  */
 export type Auth = Pick<AuthCalls, keyof AuthCalls>;
 
@@ -45,7 +46,7 @@ export class AuthCalls {
     this.#calls = calls;
   }
 
-  /** All users and roles that this client may see, at one moment. */
+  /** Returns a consistent view of all users and roles that this client may see. */
   async status(options: AuthOptions = {}): Promise<AuthStatus> {
     const request = { secrets: options.secrets };
     const { response } = await callMethod(this.#calls, 'DescribeAuth', request, options);
@@ -57,7 +58,10 @@ export class AuthCalls {
     return { enabled, revision: authRevision, all, users, roles };
   }
 
-  /** `rootPassword`: for the user root, if there is none yet. It takes up to three writes, and can simply be repeated. */
+  /**
+   * Turns authentication on. If the user root does not exist, it is created with `rootPassword`. This takes up to three
+   * writes, and is safe to retry.
+   */
   async enable(rootPassword?: string, options: CallOptions = {}): Promise<void> {
     const { users } = await this.status(options);
     const root = users.find(({ name }) => name === ROOT);
@@ -68,11 +72,12 @@ export class AuthCalls {
     await callMethod(this.#calls, 'AuthEnable', {}, options);
   }
 
+  /** Turns authentication off. The users and roles are kept. */
   async disable(options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'AuthDisable', {}, options);
   }
 
-  /** `password`: at most 72 bytes; null: the user can't log in with one. */
+  /** Creates a user. The password has at most 72 bytes. With null, the user cannot log in with a password. */
   async addUser(user: string, password: string | null, options: WriteOptions = {}): Promise<void> {
     const secret = password === null ? { options: { noPassword: true } } : { password };
     await callMethod(this.#calls, 'UserAdd', { name: user, ...secret }, options);
@@ -82,7 +87,7 @@ export class AuthCalls {
     await callMethod(this.#calls, 'UserDelete', { name: user }, options);
   }
 
-  /** Ends all logins of the user. */
+  /** Changes the password, and ends all logins of the user. */
   async setPassword(
     user: string,
     password: string | null,
@@ -108,6 +113,7 @@ export class AuthCalls {
     await callMethod(this.#calls, 'RoleDelete', { role }, options);
   }
 
+  /** Gives a role access to the selected keys. */
   async permit(
     role: string,
     access: Access,
@@ -119,7 +125,7 @@ export class AuthCalls {
     await callMethod(this.#calls, 'RoleGrantPermission', request, options);
   }
 
-  /** Takes back what was permitted for exactly these keys. */
+  /** Revokes the permission that `permit` gave for exactly these keys. */
   async forbid(role: string, keys: KeySelector, options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'RoleRevokePermission', { role, ...keysOf(keys) }, options);
   }

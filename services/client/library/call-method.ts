@@ -1,4 +1,8 @@
-/** Calls a method of the API by its name. The table of methods (core/api/methods.ts) has everything else. */
+/**
+ * Sends one request of the API by the name of its method, and decodes the response. The library's methods go through
+ * here, so they all treat timeouts, signals and request ids alike. The message types and routes come from
+ * `core/api/methods.ts`.
+ */
 import { METHODS, type NewRequest, type NodeMethodName } from '../../../core/api/methods.js';
 import type { PairsMethod } from '../../../core/api/omitted-pairs.js';
 import { RequestKind } from '../../../core/session/frames.js';
@@ -26,8 +30,8 @@ export interface Called<Response> {
 }
 
 /**
- * Rejects with a `RelevoError`. It throws at once for a wrong argument, so call it in an `async` function. `options`: those of
- * the program. A write and a read each use the ones that apply to them. `settings` replace what follows from `options`.
+ * Calls the method with the user's `options`, which `settings` can override. Rejects with a `RelevoError`. A wrong
+ * argument throws synchronously, so call it in an `async` function.
  */
 export function callMethod<Name extends NodeMethodName>(
   calls: Calls,
@@ -44,7 +48,10 @@ export function callMethod<Name extends NodeMethodName>(
   return callAndRead(calls, name, request, options, read, settings);
 }
 
-/** The same for `put` and `get`, which make their result in `read`. An `async` function would add a fifth to their garbage. */
+/**
+ * Like `callMethod`, but `read` builds the result. `put` and `get` use it, because an `async` function would add a
+ * fifth to their allocations.
+ */
 export function callAndRead<Name extends NodeMethodName, Result>(
   calls: Calls,
   name: Name,
@@ -58,7 +65,10 @@ export function callAndRead<Name extends NodeMethodName, Result>(
   return calls.call(encoded, settings === undefined ? usual : { ...usual, ...settings }, read);
 }
 
-/** Like `callMethod`, for a response whose pairs a node may leave out. It reads them, unless they are compacted. */
+/**
+ * Like `callMethod`, for a response with key-value pairs. A node leaves them out if they are too large or the write was
+ * a retry. This function then reads them separately, unless they are compacted.
+ */
 export async function callWithPairs<Name extends PairsMethod>(
   calls: Calls,
   name: Name,
@@ -72,7 +82,7 @@ export async function callWithPairs<Name extends PairsMethod>(
     return calls.call({ ...encoded, kind }, settings, (done) => done);
   };
   let done = await send(encoded.kind).catch((error: unknown) => {
-    // Only a write may take several steps for its compares.
+    // A node spreads very large compares over several steps only for a write, so the read is retried as one.
     if (!isWrite && hasCode(error, 'response-too-large')) return send(RequestKind.write);
     throw error;
   });
@@ -88,6 +98,7 @@ export async function callWithPairs<Name extends PairsMethod>(
   return { response, written: writtenAt(done, response), messages: done.messages };
 }
 
+/** Returns a function that sends a read, and joins all its messages into one encoded response. */
 export function wholeRead(calls: Calls, options: TxnOptions): Read {
   return (request) =>
     calls.call(request, readSettings(options), ({ messages, payload }) =>

@@ -1,4 +1,8 @@
-/** Runs a `ClientSession`: gives it the time and a connection, and turns its results into promises. */
+/**
+ * The I/O around `ClientSession`, which is a pure state machine. `Calls` gives it a clock, a timer and a connection,
+ * and turns its results into promises. `Relevo` sends all requests through it, and so does the proxy for etcd's
+ * clients.
+ */
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
@@ -36,15 +40,15 @@ export interface CancelSignal {
   removeEventListener(type: 'abort', listener: () => void): void;
 }
 
-/** The program that waits for a call. */
+/** The promise of a pending call, and what is needed to settle it. */
 interface Waiter {
   readonly read: (done: Done) => unknown;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
   readonly signal: CancelSignal | undefined;
-  /** Null without a signal. */
+  /** The listener on `signal`, or null if there is no signal. */
   readonly onAbort: (() => void) | null;
-  /** Null if the caller gets the whole answer at once. */
+  /** The reader is null if the caller gets the whole answer at once. */
   readonly reader: Reader | null;
 }
 
@@ -56,8 +60,8 @@ class Reader extends Inbox<Parameters<MessageReader>> {
 }
 
 /**
- * Takes a message of a long answer. `isFirst`: all earlier messages must be discarded. If it returns a promise, the next
- * message waits for it, and the other side is slowed down. `position`: for a call that continues after this message.
+ * Receives one message of a long answer. If `isFirst` is true, all earlier messages must be discarded. With `position`,
+ * another call can resume after this message. A returned promise applies backpressure: the next message waits for it.
  */
 export type MessageReader = (
   payload: Uint8Array,
@@ -66,15 +70,15 @@ export type MessageReader = (
 ) => unknown;
 
 export interface CallSettings {
-  /** 0: the client's default timeout. */
+  /** With 0, the call gets the client's default timeout. */
   readonly timeoutMs: number;
   readonly minRevision: number;
-  /** The id of a write that was sent before; null: a new call. */
+  /** The id of a write that is retried, or null for a new call. */
   readonly requestId: RequestId | null;
   readonly signal: CancelSignal | undefined;
   /** Gets all messages of a long answer, one at a time. The result follows. */
   readonly onMessage?: MessageReader;
-  /** For whom the call is made; absent: the user of this client. */
+  /** The identity for which the call is made. The default is the user of this client. */
   readonly caller?: Caller;
   /** The call continues after the message that had this position. */
   readonly position?: Uint8Array | undefined;
@@ -83,17 +87,17 @@ export interface CallSettings {
 export interface OpenWatch {
   /** Rejects when the watch is cancelled. */
   readonly ended: Promise<Done>;
-  /** Asks for a message, even if nothing has changed. There is none if the watch is behind: then others follow. */
+  /** Requests a message even if nothing has changed. A watch that is behind gets its next changes instead. */
   askProgress(): void;
 }
 
 /** The user of a client (`login.ts`). */
 export interface UserLogin {
-  /** Undefined while authentication is not enabled. */
+  /** The auth token is undefined while authentication is not enabled. */
   readonly token: string | undefined;
   /**
-   * Calls `send` with the token. If the login has ended, it logs in again and repeats the call, at most `loginsMax` times.
-   * `requestId` not null: the write may have happened, and must be repeated under this id.
+   * Calls `send` with the token. If the login has expired, it logs in again and retries, at most `loginsMax` times. If
+   * `send` gets a `requestId`, the write may have happened, and must be retried under this id.
    */
   with<Result>(
     send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
@@ -108,7 +112,7 @@ export const DEFAULT_CALL: CallSettings = Object.freeze({
   signal: undefined,
 });
 
-/** A new login can end at once, because the password is set again. */
+/** One call may need several logins, because each change of the password ends the previous one. */
 const LOGINS_OF_CALL_MAX = 3;
 
 /** The longest time that setTimeout can wait. */
@@ -128,7 +132,7 @@ export class Calls {
   #peer: Peer | null = null;
   #timer: NodeJS.Timeout | undefined;
   #timerAt = Infinity;
-  /** Null: the requests have no user, unless their settings name one. */
+  /** Without a login, requests are anonymous unless their settings name a caller. */
   login: UserLogin | null = null;
   #isClosed = false;
   #onClosed: (() => void)[] = [];
@@ -136,7 +140,7 @@ export class Calls {
   #onPeer: (() => void) | null = null;
   #onLost: ((reason: string, rejected: boolean) => void) | null = null;
 
-  /** `isProxy`: a proxy writes for many users in this session. */
+  /** `timeoutMs` is the default for calls. `isProxy` marks the session in which a proxy writes for many users. */
   constructor(
     endpoints: readonly string[],
     transport: Transport,
@@ -175,7 +179,10 @@ export class Calls {
     return this.#peer;
   }
 
-  /** Rejects with a RelevoError, or with the error that `read` throws. */
+  /**
+   * Sends a request, and resolves with what `read` makes of the reply. Rejects with a RelevoError, or with the error
+   * that `read` throws.
+   */
   call<Result>(
     request: EncodedRequest,
     settings: CallSettings,
@@ -215,7 +222,7 @@ export class Calls {
     };
     const reader = streams ? new Reader(onMessage) : null;
     const onAbort = signal ? this.#cancelOn(signal, callId) : null;
-    // Last, so that a call is not sent if its settings throw.
+    // This comes last, so that a call is not sent if its settings throw.
     if (this.#newCalls.push(call) === 1) process.nextTick(this.#startCalls);
     return new Promise<Result>((resolve, reject) => {
       this.#waiters.set(callId, { read, resolve, reject, signal, onAbort, reader });
@@ -236,9 +243,9 @@ export class Calls {
   };
 
   /**
-   * Begins a watch. `payload`: an encoded WatchRequest with a `createRequest`. It ends with its signal, or when its next change is compacted.
-   * `caller` absent: the user of this client. If that login ends, the watch continues with a new one.
-   * `minRevision` not 0: it may begin while the cluster has no leader (session.proto).
+   * Starts a watch. `payload` is an encoded WatchRequest with a `createRequest`. The watch ends with its signal, or
+   * when its next change is compacted. Without `start.caller` it runs as the user of this client, and resumes after a
+   * new login. With `start.minRevision` it may begin while the cluster has no leader (session.proto).
    */
   watch(
     payload: Uint8Array,
@@ -294,6 +301,7 @@ export class Calls {
     });
   }
 
+  /** Fails all pending calls, and closes the connection at once. */
   abort(): void {
     this.#handle({ type: 'abort' });
   }
@@ -378,7 +386,7 @@ export class Calls {
     }
   }
 
-  /** The caller gets no further message, and its promise settles now. */
+  /** Removes the call, so that its caller gets no further message. */
   #forget(callId: number, { reader, signal, onAbort }: Waiter): void {
     this.#waiters.delete(callId);
     reader?.clear();
@@ -454,7 +462,7 @@ export class Calls {
   #closed(): void {
     this.#isClosed = true;
     clearTimeout(this.#timer);
-    // `#arm` sets a timer only for a time before this, so from now on it sets none.
+    // `#armTimer` sets a timer only for a time before this, so from now on it sets none.
     this.#timerAt = -Infinity;
     this.#transport.close?.();
     for (const resolve of this.#onClosed) resolve();

@@ -1,17 +1,20 @@
 /**
- * Checks arguments at run time, because JavaScript, a cast or a spread can pass anything. A field that is dropped silently may be the
- * condition of a write. `signatures.ts` has the tables. A schema library would copy each argument, on every call.
+ * Validates the arguments of the library's methods at run time, because JavaScript, a cast or a spread can pass
+ * anything. A misspelt field must not be dropped silently: it may be the condition of a write. This file has the
+ * building blocks, and `signatures.ts` applies them. A schema library would copy each argument on every call.
  */
 import { escapeControl } from '../../../core/text/safe-text.js';
 import { nearest } from '../../../runtime/text/nearest.js';
 
 /**
- * Returns null for a right value. Otherwise it returns the text that follows the name of the value, such as `.ttl has to be ...`.
- * It names the type of a wrong value, because the value itself may be a secret.
+ * Returns null for a valid value. Otherwise it returns the text that follows the name of the value, such as `.ttl has
+ * to be ...`. It names only the type of a wrong value, because the value itself may be a secret.
  */
 export interface Check<Value, Names = keyof NonNullable<Value>> {
   (value: unknown): string | null;
-  /** Never set. It makes the compiler accept the check only for exactly this type, with exactly these fields. */
+  /**
+   * This is never set. It makes the compiler accept the check only for exactly this type, with exactly these fields.
+   */
   readonly type?: (value: Value, names: Names) => [Value, Names];
 }
 
@@ -21,6 +24,7 @@ type Given = Readonly<Record<string, unknown>>;
 /** One check for each field of an object, or for each parameter. */
 export type Checks<Type> = { readonly [Name in keyof Type]-?: Check<Type[Name]> };
 
+/** Builds a check from a predicate. `expected` completes the sentence "... has to be". */
 export function is<Value>(expected: string, holds: (value: unknown) => boolean): Check<Value> {
   return (value) => (holds(value) ? null : wrongType(expected, value));
 }
@@ -55,7 +59,9 @@ export function listOf<Item>(check: Check<Item>): Check<readonly Item[]> {
   };
 }
 
-/** An object with these fields and no others. `together` checks their combination, after each of them is right. */
+/**
+ * Accepts an object with these fields and no others. `checkCombination` runs after each field has passed its own check.
+ */
 export function object<Type>(
   fields: Checks<Type>,
   together?: (value: Type) => string | null,
@@ -77,7 +83,7 @@ export function object<Type>(
   };
 }
 
-/** Objects whose field `tag` says which check applies. */
+/** Accepts a discriminated union, whose field `tag` selects the check. */
 export function variants<Type extends Record<Tag, string>, Tag extends string>(
   tag: Tag,
   checks: Readonly<Record<Type[Tag], AnyCheck>>,
@@ -101,7 +107,7 @@ function wrongType(expected: string, value: unknown): string {
   return ` has to be ${expected}, not ${type}`;
 }
 
-/** Our names, and what etcd's API and its clients call them: in lower case, and without `_` and `-`. */
+/** Maps our names to what etcd's API and its clients call them, in lower case and without `_` and `-`. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   compares: 'if when conditions',
   success: 'then',
@@ -132,6 +138,7 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   less: '<',
 };
 
+/** Returns "; did you mean NAME?", or an empty text if no name is similar. */
 function suggestion(given: string, names: readonly string[]): string {
   const plain = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
   const word = plain(given);

@@ -1,4 +1,7 @@
-/** Elections: a lock whose owner publishes a value, such as its address. */
+/**
+ * Implements `client.election`, with which applications elect a leader among themselves. It has nothing to do with
+ * Raft's elections: it is a lock (`ownership.ts`) whose owner publishes a value, such as its address.
+ */
 import { checkArguments } from './checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
@@ -25,13 +28,14 @@ export class Election {
 
   /** @internal */
   constructor(keys: Keys, leases: Leases, name: string) {
+    // This throws for an invalid name.
     candidatesOf(name);
     this.name = name;
     this.#keys = keys;
     this.#leases = leases;
   }
 
-  /** Resolves when this candidate leads. `release` resigns. */
+  /** Resolves when this candidate leads. To resign, call `release` on the result. */
   async campaign(value: Data, options: LockOptions = {}): Promise<Leadership> {
     const { name } = this;
     const won = await win({ keys: this.#keys, leases: this.#leases, name, value }, options);
@@ -44,15 +48,18 @@ export class Election {
     return Object.assign(won, checkArguments({ proclaim }, LEADERSHIP_SIGNATURES));
   }
 
-  /** The key and the value of the leader; its `createRevision` is the fencing revision. Null: there is no candidate. */
+  /**
+   * Reads the key and the value of the leader, or null if there is no candidate. Its `createRevision` is the fencing
+   * revision.
+   */
   async leader(options: CallOptions = {}): Promise<Pair | null> {
     const { pairs } = await this.#keys.range(candidatesOf(this.name), { ...options, ...OLDEST });
     return pairs[0] ?? null;
   }
 
   /**
-   * The leader now, and after each change; null while there is none. A leader or a value that is soon replaced may be left out. It ends
-   * with `break`, or with the signal.
+   * Yields the current leader and then each new one, or null while there is none. A leader or a value that is soon
+   * replaced may be skipped. It ends with `break`, or with the signal.
    */
   async *observe(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<Pair | null, void> {
     const { signal = new AbortController().signal } = options;
@@ -62,15 +69,10 @@ export class Election {
         const { pairs, revision } = await this.#keys.range(candidates, { ...OLDEST, signal });
         const [leader = null] = pairs;
         const version = leader === null ? 'nobody' : `${leader.lease} ${leader.modRevision}`;
-        // The caller may take long, and the cluster may be another one by then. So a watch follows only a fresh read.
+        const selector = leader === null ? candidates : { key: leader.key };
+        // The caller may keep a result for long, even across a restore of the cluster. So a watch follows only a fresh read.
         if (version !== shown) yield leader;
-        else
-          await untilChanged(
-            this.#keys,
-            leader ? { key: leader.key } : candidates,
-            revision,
-            signal,
-          );
+        else await untilChanged(this.#keys, selector, revision, signal);
         shown = version;
       }
     } catch (error) {

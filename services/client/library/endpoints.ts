@@ -1,4 +1,7 @@
-/** Parses addresses as people write them. */
+/**
+ * Parses the endpoints that a program passes to `Relevo.connect`. It also accepts URLs, because users of etcd's clients
+ * write them.
+ */
 import { escapeControl, withoutSecrets } from '../../../core/text/safe-text.js';
 
 const LOOPBACK = '127.0.0.1';
@@ -6,9 +9,9 @@ const LOOPBACK = '127.0.0.1';
 const USUAL_PORT = '2379';
 
 export interface Endpoints {
-  /** Each as `host:port`. */
+  /** Each address has the form `host:port`. */
   readonly addresses: readonly string[];
-  /** What the URLs among them say; null: there is none. */
+  /** The scheme of the URLs among the endpoints, or null if none is a URL. */
   readonly scheme: 'http' | 'https' | null;
 }
 
@@ -26,10 +29,9 @@ export function parseEndpoints(endpoints: string | readonly string[]): Endpoints
     texts.some((text) => scheme.test(text)),
   );
   if (isPlain && isSecure) throw new TypeError('the endpoints mix http and https; use one of them');
-  return {
-    addresses: texts.map((text) => addressOf(text, texts)),
-    scheme: isSecure ? 'https' : isPlain ? 'http' : null,
-  };
+  const addresses = texts.map((text) => addressOf(text, texts));
+  if (isSecure) return { addresses, scheme: 'https' };
+  return { addresses, scheme: isPlain ? 'http' : null };
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string';
@@ -42,6 +44,7 @@ function addressOf(text: string, all: readonly string[]): string {
   const match = URL_FORM.exec(text) ?? ADDRESS_FORM.exec(text);
   const [, host = LOOPBACK, port = USUAL_PORT] = match ?? [];
   if (match === null || Number(port) < 1 || Number(port) > 65_535) {
+    // A password with a comma spans several endpoints, so it can be hidden only in the whole list.
     const shown = escapeControl(
       withoutSecrets(all.some((each) => each.includes('@')) ? all.join(',') : text),
     );

@@ -1,10 +1,13 @@
-/** The only error with which the library's calls reject. */
+/**
+ * Defines the error with which the library's calls reject. Besides a code it has an outcome, which tells the program
+ * whether a retry is safe.
+ */
 import type { ErrorCode } from '../../../core/session/frames.js';
 import { escapeControl } from '../../../core/text/safe-text.js';
 
 /**
- * `not-done`: nothing happened; call again. `refused`: the call can't be carried out as it is. `unknown`: it may have
- * happened; if it is repeated with `requestId`, it happens at most once.
+ * After `not-done`, nothing has happened, and the call can be retried. After `refused`, the same call would fail again.
+ * After `unknown`, the write may have happened; a retry with `requestId` applies it at most once.
  */
 export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 

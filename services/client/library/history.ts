@@ -1,4 +1,7 @@
-/** The history of one key, read with a watch that begins in the past. */
+/**
+ * Implements `client.history`. etcd's API has no request for the history of a key, so this file replays it with a watch
+ * that begins in the past.
+ */
 import type { Calls } from './calls.js';
 import { RelevoError } from './error.js';
 import { deletedKey } from './results.js';
@@ -7,10 +10,13 @@ import { Watch } from './watch.js';
 
 const TIMEOUT_MS = 30_000;
 const CHANGES_MAX = 1_000;
-/** A watch that still reads the past does not say how far it is, so it is asked again. */
+/** A watch that is still catching up ignores a progress request, so the request is repeated. */
 const ASK_EVERY_MS = 20;
 
-/** `read`: reads the present pair. */
+/**
+ * Reads the changes of `key`. If the first revision is compacted, it starts again at the oldest one that exists.
+ * `readCurrent` gets the key with the revision at which the replay ends.
+ */
 export async function readHistory(
   calls: Calls,
   key: Data,
@@ -41,11 +47,11 @@ export async function readHistory(
 interface Part {
   readonly from: number;
   readonly limit: number;
-  /** Changes before `from` are compacted. */
+  /** Whether changes that the caller requested, before `from`, are compacted. */
   readonly isCut: boolean;
 }
 
-/** Reads all changes up to the revision of `now`. Returns null if the watch was stopped before. */
+/** Reads all changes up to the revision of `current`. Returns null if the watch was stopped before. */
 async function readUntil(
   watch: Watch,
   now: GetResult,

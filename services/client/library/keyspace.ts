@@ -1,4 +1,7 @@
-/** What a client and its namespaces share. These methods follow from the basic ones, so they are written once. */
+/**
+ * The base class of `Relevo` and `Namespace`. It builds JSON values, locks and elections on their basic methods
+ * (`Keys`), so that these work in the same way inside a namespace.
+ */
 import { checkArguments } from './checks.js';
 import { Election } from './election.js';
 import type { Leases } from './leases.js';
@@ -21,11 +24,15 @@ export abstract class Keyspace {
     options: PutOptions = {},
   ): Promise<PutResult> {
     const text = JSON.stringify(value) as string | undefined;
-    if (text === undefined) throw new TypeError(`a value of the type ${typeof value} is no JSON`);
+    if (text === undefined)
+      throw new TypeError(`a value of the type ${typeof value} cannot be written as JSON`);
     return this.put(key, text, options);
   }
 
-  /** Reads a value as JSON. Undefined: the key does not exist. Rejects with a `SyntaxError` if the value is no JSON. */
+  /**
+   * Reads a value as JSON. Resolves with undefined if the key does not exist. Rejects with a `SyntaxError` if the value
+   * is not valid JSON.
+   */
   async getJson(this: Keys, key: Data, options: ReadOptions = {}): Promise<unknown> {
     return (await this.get(key, options))?.json();
   }
@@ -38,7 +45,7 @@ export abstract class Keyspace {
     return win({ keys: this, leases: this.lease, name, value: '' }, options);
   }
 
-  /** The same, but it does not wait for another owner. Null: somebody else holds the lock. */
+  /** Like `lock`, but resolves with null instead of waiting if somebody else holds the lock. */
   tryLock(
     this: Keys & Keyspace,
     name: string,
@@ -47,7 +54,7 @@ export abstract class Keyspace {
     return tryToWin({ keys: this, leases: this.lease, name, value: '' }, options);
   }
 
-  /** Sends nothing yet. */
+  /** Returns a handle for the election with this name. It sends no request. */
   election(this: Keys & Keyspace, name: string): Election {
     return new Election(this, this.lease, name);
   }

@@ -1,4 +1,7 @@
-/** Gets the responses that a node does not send in one message. The library and the proxy both use it. */
+/**
+ * Fetches the parts of a response that a node does not send in one message: the key-value pairs of a large response,
+ * and the keys of a lease. The library and the proxy use it to give their callers a complete response.
+ */
 import { METHODS } from '../../../core/api/methods.js';
 import { withPairs, type PairsMethod } from '../../../core/api/omitted-pairs.js';
 import { RequestKind } from '../../../core/session/frames.js';
@@ -15,8 +18,9 @@ export const hasCode = (error: unknown, code: string): error is RelevoError =>
   error instanceof RelevoError && error.code === code;
 
 /**
- * Reads the pairs that `outline` lacks. Resolves with the whole response; null if the pairs were compacted more than some seconds ago, or if the caller has
- * lost the right to see them. Rejects with the error of a read.
+ * Completes an outline, which is a response without its pairs. Resolves with the encoded response, or with null if the
+ * pairs were compacted more than some seconds ago or the caller may no longer see them. Rejects with the error of a
+ * read.
  */
 export async function completeResponse(
   name: PairsMethod,
@@ -39,7 +43,7 @@ export async function completeResponse(
   }
 }
 
-/** All keys of a lease, in order. They are read in pages, so changes meanwhile may or may not be seen. */
+/** Reads all keys of a lease, in order. They come in pages, so concurrent changes may or may not be included. */
 export async function keysOfLease(lease: Int64, read: Read): Promise<Uint8Array[]> {
   const all: Uint8Array[] = [];
   for (let more = true; more;) {

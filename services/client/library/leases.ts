@@ -1,4 +1,7 @@
-/** Leases: keys with a time to live. */
+/**
+ * Implements `client.lease` on etcd's Lease API, including the loop that keeps a lease alive across failovers. Locks
+ * and elections build on it.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseDescription } from '../../../proto/generated/messages.js';
 import { callMethod, wholeRead } from './call-method.js';
@@ -26,7 +29,10 @@ const RETRY_MS = 200;
 /** How long the first keep-alive may take. Until then, the time to live is not known. */
 const FIRST_MS = 30_000;
 
-/** Keys that are attached to a lease are deleted when it ends: after its time to live without a keep-alive, or earlier. */
+/**
+ * Manages leases. The keys of a lease are deleted when it is revoked, or when its time to live passes without a
+ * keep-alive.
+ */
 export type Leases = Pick<LeaseCalls, keyof LeaseCalls>;
 
 export class LeaseCalls {
@@ -41,20 +47,22 @@ export class LeaseCalls {
     this.#calls = calls;
   }
 
-  /** `ttl`: seconds. */
+  /** Creates a lease with a time to live of `ttl` seconds. */
   async grant(ttl: number, options: GrantOptions = {}): Promise<LeaseGranted> {
     const request = { TTL: ttl, ID: leaseIdOf(options.lease ?? 0) };
     const { response, written } = await callMethod(this.#calls, 'LeaseGrant', request, options);
     return { ...written, lease: response.ID, ttl: response.TTL };
   }
 
-  /** Deletes its keys, all in one revision. */
+  /** Ends the lease, and deletes all its keys in one revision. */
   async revoke(lease: LeaseId, options: WriteOptions = {}): Promise<Written> {
     const request = { ID: leaseIdOf(lease) };
     return (await callMethod(this.#calls, 'LeaseRevoke', request, options)).written;
   }
 
-  /** Gives the lease its full time again, and returns it. Rejects with the code `lease-not-found` if it has ended. */
+  /**
+   * Renews the lease, and returns its time to live in seconds. Rejects with the code `lease-not-found` if it has ended.
+   */
   async keepAliveOnce(lease: LeaseId, options: CallOptions = {}): Promise<number> {
     const request = { ID: leaseIdOf(lease) };
     const { response } = await callMethod(this.#calls, 'LeaseKeepAlive', request, options);
@@ -63,7 +71,10 @@ export class LeaseCalls {
     throw new RelevoError('lease-not-found', 'refused', text);
   }
 
-  /** Keeps the lease alive until `stop` is called or it is lost. `leftMs`: it counts as lost if the first keep-alive takes longer. */
+  /**
+   * Renews the lease until `stop` is called or the lease is lost. It counts as lost if the first keep-alive takes
+   * longer than `leftMs`.
+   */
   keepAlive(lease: LeaseId, leftMs = FIRST_MS): KeptAlive {
     const stopping = new AbortController();
     const ended = this.#keep(leaseIdOf(lease), leftMs, stopping.signal);
@@ -81,7 +92,7 @@ export class LeaseCalls {
       try {
         const timeoutMs = Math.min(TIMER_MS_MAX, Math.max(1, Math.ceil(aliveUntil - sentAt)));
         const ttlMs = (await this.keepAliveOnce(lease, { timeoutMs, signal })) * 1_000;
-        // The lease lives at least so long from the time of the request.
+        // The server renewed the lease after `sentAt`, so this is a safe lower bound.
         aliveUntil = sentAt + ttlMs;
         // After a slow answer, a whole pause could outlast the lease, and its loss would be reported late.
         pauseMs = Math.max(0, sentAt + ttlMs / ATTEMPTS_PER_TERM - performance.now());
@@ -97,7 +108,7 @@ export class LeaseCalls {
     return null;
   }
 
-  /** Null: the lease has ended. */
+  /** Reads the remaining time of a lease, and with `keys` also its keys. Resolves with null if the lease has ended. */
   async timeToLive(
     lease: LeaseId,
     options: CallOptions & { readonly keys?: boolean } = {},
@@ -111,7 +122,7 @@ export class LeaseCalls {
     return { lease: response.ID, ttl: response.TTL, grantedTtl: response.grantedTTL, keys };
   }
 
-  /** In the order in which they were granted. */
+  /** Lists all leases in the order in which they were granted. */
   async list(options: CallOptions = {}): Promise<readonly Lease[]> {
     const leases: LeaseDescription[] = [];
     for (let more = true; more;) {
@@ -124,7 +135,10 @@ export class LeaseCalls {
   }
 }
 
-/** Ends early when the signal is aborted. A timer can't wait as long as any lease, and an earlier keep-alive does no harm. */
+/**
+ * Sleeps until the signal is aborted at the latest. A very long time is cut to what a timer can wait, because an early
+ * keep-alive does no harm.
+ */
 function pause(ms: number, signal: AbortSignal): Promise<void> {
   return sleep(Math.min(ms, TIMER_MS_MAX), undefined, { signal }).catch(() => undefined);
 }

@@ -1,4 +1,7 @@
-/** Logs a user in, and again if the login has ended. */
+/**
+ * Holds the auth token of a client that was connected with a user. When the token expires, it logs in again and retries
+ * the call, so that the program does not notice.
+ */
 import { ANONYMOUS } from '../../../core/session/frames.js';
 import { callMethod } from './call-method.js';
 import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
@@ -7,22 +10,15 @@ import { RelevoError } from './error.js';
 import { parseRequestId } from './results.js';
 import type { User } from './types.js';
 
-/** Explicitly no login, so that `Calls` adds none. */
+/** The login request is explicitly anonymous, so that `Calls` does not add the expired token. */
 const WITHOUT_LOGIN: CallSettings = { ...DEFAULT_CALL, caller: ANONYMOUS };
 
 const LOGGED_OUT: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);
 
-/**
- * Resolves with the token of a new login; undefined: authentication is not enabled. Rejects with a RelevoError, which has the
- * code `login-failed` if the name or the password is wrong.
- */
-export async function logIn(
-  calls: Calls,
-  user: User,
-  settings: CallSettings,
-): Promise<string | undefined> {
+/** Resolves with a new token, or with undefined if authentication is not enabled. */
+async function logIn(calls: Calls, user: User): Promise<string | undefined> {
   try {
-    return (await callMethod(calls, 'Authenticate', user, {}, settings)).response.token;
+    return (await callMethod(calls, 'Authenticate', user, {}, WITHOUT_LOGIN)).response.token;
   } catch (error) {
     if (error instanceof RelevoError && error.code === 'auth-disabled') return undefined;
     throw error;
@@ -40,9 +36,12 @@ export class Login implements UserLogin {
     this.#calls = calls;
   }
 
-  /** Rejects with the code `login-failed` if the name or the password is wrong. */
+  /**
+   * Gets a new token. Concurrent callers share one request. Rejects with the code `login-failed` if the name or the
+   * password is wrong.
+   */
   renew(): Promise<void> {
-    this.#renewing ??= logIn(this.#calls, this.#user, WITHOUT_LOGIN)
+    this.#renewing ??= logIn(this.#calls, this.#user)
       .then((token) => void (this.token = token))
       .finally(() => (this.#renewing = null));
     return this.#renewing;
@@ -63,6 +62,7 @@ export class Login implements UserLogin {
         const isUnknown = error.outcome === 'unknown';
         if (logins >= loginsMax || (isUnknown && !error.requestId)) throw error;
         if (isUnknown) requestId = parseRequestId(error.requestId ?? '');
+        // Another call may have renewed the token meanwhile.
         if (this.token !== token) continue;
         await this.renew().catch((failure: unknown) => {
           throw isUnknown ? error : failure;

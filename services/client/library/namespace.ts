@@ -1,4 +1,7 @@
-/** The keys with one prefix, as if they were all keys. It adds the prefix to requests, and removes it from results. */
+/**
+ * Implements `client.namespace`, a view of the keys with one prefix, so that applications can share a cluster without
+ * name clashes. It adds the prefix to requests, and removes it from results.
+ */
 import { checkArguments } from './checks.js';
 import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
@@ -32,7 +35,10 @@ import type {
   WatchOptions,
 } from './types.js';
 
-/** Its methods are those of `Relevo`. Leases belong to the whole cluster, so `lease` shows whole keys. */
+/**
+ * A namespace has the same methods on keys as `Relevo`. Leases belong to the whole cluster, so `lease` returns keys
+ * with their prefix.
+ */
 export class Namespace extends Keyspace implements Keys {
   static {
     checkArguments<Omit<Namespace, keyof Keyspace>>(this.prototype, NAMESPACE_SIGNATURES);
@@ -122,7 +128,7 @@ export class Namespace extends Keyspace implements Keys {
     return { key, end: isOpen ? endOfPrefix(this.#prefix) : this.#key(end) };
   }
 
-  /** Replaces all fields that select keys. If one stayed, it could win over the new ones. */
+  /** Replaces all fields that select keys, because a leftover one could override the prefixed ones. */
   #within<Given extends KeySelector>(given: Given): Given {
     const rest = Object.entries(given).filter(([name]) => !SELECTING.has(name));
     return { ...Object.fromEntries(rest), ...this.#selector(given) } as Given;

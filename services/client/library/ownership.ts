@@ -1,6 +1,7 @@
 /**
- * What locks and elections share. Each candidate puts the key `NAME/LEASE` with a lease of its own, and the oldest key wins. These are
- * the keys of etcd's recipes (client/v3/concurrency), so the clients of both exclude each other.
+ * The algorithm behind the library's locks and elections. Each candidate puts the key `NAME/LEASE` with a lease of its
+ * own, and the oldest key wins. These are the keys of etcd's recipes (client/v3/concurrency), so our clients and etcd's
+ * exclude each other.
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '../../../core/api/errors.js';
@@ -11,7 +12,7 @@ import { OWNERSHIP_SIGNATURES } from './signatures.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
 export interface LockOptions {
-  /** In seconds: if this program dies, the next candidate wins after this time. Default 10. */
+  /** If this program dies, the next candidate wins after this many seconds. The default is 10. */
   readonly ttl?: number;
   /** The longest wait, in milliseconds. Default: no limit. */
   readonly timeoutMs?: number;
@@ -21,17 +22,17 @@ export interface LockOptions {
 
 /** A lock that this program holds, or an election that it has won. */
 export interface Ownership extends AsyncDisposable {
-  /** It exists as long as the ownership lasts. */
+  /** The owner's key, which exists as long as the ownership lasts. */
   readonly key: string;
   /** The fencing revision. Each later owner has a higher one, so another system can refuse the requests of an earlier owner. */
   readonly revision: number;
   /** Keys with this lease are deleted when the owner releases, or dies. */
   readonly lease: LeaseId;
-  /** For a transaction that must happen only while the ownership lasts. It must be in the namespace of the lock. */
+  /** A compare that lets a transaction succeed only while the ownership lasts. Use it in the namespace of the lock. */
   readonly isOwner: Compare;
   /**
-   * Aborted when the ownership ends or may have ended; the reason is a `RelevoError`. A process that is paused learns that too late, so
-   * guard what must not go wrong with `isOwner` or `revision`.
+   * This signal is aborted with a `RelevoError` when the ownership ends or may have ended. A paused process learns that
+   * too late, so guard critical writes with `isOwner` or `revision`.
    */
   readonly signal: AbortSignal;
   /** Lets the next candidate win. It may be called again. If it rejects, the ownership ends after its time to live. */
@@ -47,17 +48,17 @@ export interface Candidacy {
 }
 
 const TTL = 10;
-/** For a candidate that gives up. If the cluster takes longer, its key ends with its lease. */
+/** A candidate that gives up waits this long for its lease to be revoked. After that, the lease is left to expire. */
 const WITHDRAW_MS = 1_000;
 
-/** Resolves when all older candidates are gone. */
+/** Enters as a candidate, and resolves when all older candidates are gone. */
 export async function win(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
   const candidate = await Candidate.enter(candidacy, options);
   await candidate.waitForTurn(true);
   return candidate;
 }
 
-/** Null: there is an older candidate. */
+/** Like `acquire`, but withdraws and resolves with null if there is an older candidate. */
 export async function tryToWin(
   candidacy: Candidacy,
   options: LockOptions,
@@ -66,14 +67,17 @@ export async function tryToWin(
   return (await candidate.waitForTurn(false)) ? candidate : null;
 }
 
-/** The keys of all candidates. Throws a `TypeError` for a wrong name. */
+/** Selects the keys of all candidates. Throws a `TypeError` for an invalid name. */
 export function candidatesOf(name: string): { readonly prefix: string } {
   const given: unknown = name;
   if (typeof given === 'string' && given !== '') return { prefix: `${given}/` };
   throw new TypeError('the name of a lock or an election has to be text, and not empty');
 }
 
-/** Resolves when one of these keys has changed after this revision, or may have, and when the signal is aborted. */
+/**
+ * Resolves when a selected key has changed after `revision`, when that revision is compacted, or when the signal is
+ * aborted.
+ */
 export async function untilChanged(
   keys: Pick<Keys, 'watch'>,
   selector: KeySelector,
@@ -89,7 +93,7 @@ export async function untilChanged(
   }
 }
 
-export class Candidate implements Ownership {
+class Candidate implements Ownership {
   static {
     checkArguments<Ownership>(this.prototype, OWNERSHIP_SIGNATURES);
   }
@@ -116,6 +120,7 @@ export class Candidate implements Ownership {
   /** @internal */
   static async enter(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
     const { keys, leases, name, value } = candidacy;
+    // This throws for an invalid name, before a lease is granted.
     candidatesOf(name);
     const wait = new Wait(name, options);
     const askedAt = performance.now();
@@ -181,7 +186,10 @@ export class Candidate implements Ownership {
     return this.release();
   }
 
-  /** It reads only two keys, and watches one, because thousands of candidates may wait. */
+  /**
+   * Waits for the direct predecessor only, so that a release does not wake thousands of candidates. Returns whether
+   * this one is the oldest.
+   */
   async #becomeOldest(waits: boolean): Promise<boolean> {
     const { keys, name } = this.#candidacy;
     const view = { sortBy: 'create', descending: true, limit: 2, keysOnly: true } as const;
@@ -200,7 +208,7 @@ export class Candidate implements Ownership {
     }
   }
 
-  /** An operator may delete the key, and so pass the lock on. */
+  /** Ends the ownership when its key disappears, because an operator may delete the key to pass the lock on. */
   async #guardKey(): Promise<void> {
     const { keys } = this.#candidacy;
     const { key, signal } = this;
@@ -229,7 +237,7 @@ export class Candidate implements Ownership {
   }
 }
 
-/** The limits of one wait, which consists of many calls. */
+/** Applies the user's timeout and signal to a whole wait, which consists of many calls. */
 class Wait {
   readonly #name: string;
   readonly #timeoutMs: number | undefined;
@@ -250,7 +258,7 @@ class Wait {
     return { signal: AbortSignal.any(signals), ...(timeoutMs !== undefined && { timeoutMs }) };
   }
 
-  /** A candidate that has failed owns nothing, whatever became of its last call. */
+  /** Rethrows an error, but never with the outcome `unknown`: a candidate that has failed owns nothing. */
   readonly explain = (error: unknown): never => {
     if (!(error instanceof RelevoError)) throw error;
     if (this.#timeout?.aborted === true) {

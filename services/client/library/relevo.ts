@@ -1,4 +1,7 @@
-/** The library's API. Each method builds a request of etcd's API, calls `callMethod`, and shapes the response. */
+/**
+ * `Relevo` is the class with which programs use a cluster. Each method builds a request of etcd's API, sends it with
+ * `callMethod`, and converts the response. Retries and failover happen below it, in `core/session.ts`.
+ */
 import { RangeResponse } from '../../../proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
 import { callAndRead, callMethod, callWithPairs } from './call-method.js';
@@ -101,7 +104,9 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   ): Promise<Relevo> {
     const { addresses, scheme } = parseEndpoints(endpoints);
     if (scheme === 'http' && options.tls !== undefined) {
-      throw new TypeError('the option tls does not fit an endpoint with http://; write https://');
+      throw new TypeError(
+        'the option tls cannot be used with an endpoint with http://; write https://',
+      );
     }
     const identity = identityFor(
       addresses,
@@ -112,7 +117,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * The same over another transport. `endpoints` are the addresses that it dials. `token`: a login that exists already.
+   * Like `connect`, over another transport, which dials `endpoints`. `options.token` reuses an existing login.
    *
    * @internal
    */
@@ -141,12 +146,12 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return new Relevo(calls);
   }
 
-  /** The other side of the connection. Null while there is none. */
+  /** The proxy or node that this client is connected to, or null while there is no connection. */
   get peer(): Peer | null {
     return this.#calls.peer;
   }
 
-  /** The present login, for other programs that call this cluster for the same user; undefined: there is none. */
+  /** The current auth token, with which other programs can call as the same user. It is undefined without a login. */
   get token(): string | undefined {
     return this.#calls.login?.token;
   }
@@ -164,7 +169,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     }
   }
 
-  /** Reads one key. Null: it does not exist. */
+  /** Reads one key. Resolves with null if it does not exist. */
   get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
     try {
       const request = { key: bytesOf(key), revision: options.revision };
@@ -174,7 +179,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     }
   }
 
-  /** The same, with the revision of the store and the node that answered. */
+  /** Like `get`, but also returns the revision of the store and the node that answered. */
   async getWithMeta(key: Data, options: ReadOptions = {}): Promise<GetResult> {
     const request = { key: bytesOf(key), revision: options.revision };
     const { response, written } = await callMethod(this.#calls, 'Range', request, options);
@@ -214,16 +219,16 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * The changes of some keys, as they happen: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. It goes on
-   * over lost nodes and connections: each change comes once, and in order. It ends with `break`, with its signal, or when
-   * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old revisions
-   * are removed (docs/decisions/history.md).
+   * Streams the changes of the selected keys: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. It
+   * resumes after a failover, so each change comes once and in order. It ends with `break`, with its signal, or when
+   * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old
+   * revisions are removed (docs/decisions/history.md).
    */
   watch(selector: Data | KeySelector, options: WatchOptions = {}): Watcher {
     return new Watch(this.#calls, selectorOf(selector), options);
   }
 
-  /** All changes of one key that are not compacted yet. */
+  /** Reads the changes of one key that are not compacted yet. */
   history(key: Data, options: HistoryOptions = {}): Promise<KeyHistory> {
     const { timeoutMs, signal } = options;
     const settings = {
@@ -233,7 +238,10 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return readHistory(this.#calls, key, () => this.getWithMeta(key, settings), options);
   }
 
-  /** The keys with this prefix, as if they were all keys. It uses the connection of this client, and is no security boundary. */
+  /**
+   * Returns a view of the keys with this prefix. It shares the connection of this client, and is not a security
+   * boundary.
+   */
   namespace(prefix: Data): Namespace {
     return new Namespace(this, prefix);
   }
@@ -266,5 +274,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 }
 
+/**
+ * `put` and `get` are not `async`, which saves allocations, so they turn a thrown error into a rejection themselves.
+ */
 const rejection = (error: unknown): Promise<never> =>
   Promise.reject(error instanceof Error ? error : new Error(String(error)));

@@ -21,7 +21,7 @@ import type {
   TxnOperation,
 } from './types.js';
 
-/** As the end of a range: no upper bound. As a key: the smallest possible key. */
+/** As the end of a range, this means no upper bound. As a key, it is the smallest possible one. */
 const ZERO_BYTE = new Uint8Array(1);
 
 /** Returns `data` for a bytes field of a request. ASCII text needs no copy, because it is a byte string already. */
@@ -38,7 +38,7 @@ export function selectorOf(keys: Data | KeySelector): KeySelector {
   return typeof keys === 'string' || keys instanceof Uint8Array ? { key: keys } : keys;
 }
 
-/** The fields with which etcd's requests select keys. An empty `rangeEnd` means only `key` itself. */
+/** Returns the fields with which etcd's requests select keys. An empty `rangeEnd` means only `key` itself. */
 export function keysOf(selector: KeySelector): Record<'key' | 'rangeEnd', Uint8Array | string> {
   if ('all' in selector) return { key: ZERO_BYTE, rangeEnd: ZERO_BYTE };
   if ('prefix' in selector) {
@@ -55,12 +55,12 @@ export function keysOf(selector: KeySelector): Record<'key' | 'rangeEnd', Uint8A
   return { key, rangeEnd };
 }
 
-/** The smallest key after all keys with this prefix. */
+/** Returns the smallest key after all keys with this prefix, or `ZERO_BYTE` if there is none. */
 export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   for (let at = prefix.length - 1; at >= 0; at -= 1) {
     const byte = prefix[at] ?? 0xff;
     if (byte === 0xff) continue;
-    // Not `slice`: on a Buffer it would return a view, and the next line would change the prefix.
+    // On a Buffer, `slice` would return a view, and the next line would change the caller's prefix.
     const end = new Uint8Array(prefix.subarray(0, at + 1));
     end[at] = byte + 1;
     return end;

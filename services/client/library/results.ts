@@ -1,4 +1,7 @@
-/** Turns etcd's responses into the results of the library's methods. */
+/**
+ * Turns etcd's responses into the results of the library's methods (`types.ts`). It is the counterpart of
+ * `requests.ts`.
+ */
 import { escapeControl } from '../../../core/text/safe-text.js';
 import { decodeViews, MalformedMessage, type MessageType } from '../../../core/protobuf/index.js';
 import {
@@ -22,6 +25,7 @@ import type {
   Written,
 } from './types.js';
 
+/** The result of a successful call, with its response still encoded. */
 export type Done = Extract<Settlement, { outcome: 'ok' }>;
 
 export function requestIdText(id: RequestId | null): string {
@@ -41,7 +45,7 @@ export function parseRequestId(text: string): RequestId {
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Null if the bytes are not UTF-8. */
+/** Decodes UTF-8. Returns null if the bytes are not valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | null {
   try {
     return UTF8.decode(bytes);
@@ -50,7 +54,7 @@ export function textOf(bytes: Uint8Array): string | null {
   }
 }
 
-/** A member with this name and the text. If the bytes are not UTF-8, its name ends with `64`, and it has them in base64. */
+/** Returns `{ name: text }` for JSON output, or `{ name64: base64 }` if the bytes are not UTF-8. */
 export function bytesJson(name: string, bytes: Uint8Array): Record<string, string> {
   const text = textOf(bytes);
   if (text !== null) return { [name]: text };
@@ -59,7 +63,7 @@ export function bytesJson(name: string, bytes: Uint8Array): Record<string, strin
 
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
-/** Has its own copies of the bytes, so that the message that contained them can be freed. */
+/** A pair owns copies of its bytes, so that the message that contained them can be freed. */
 class PairOfBytes implements Pair {
   constructor(
     readonly key: Uint8Array,
@@ -83,7 +87,7 @@ class PairOfBytes implements Pair {
       return JSON.parse(UTF8.decode(this.value));
     } catch (error) {
       const key = JSON.stringify(this.keyText ?? Buffer.from(this.key).toString('hex'));
-      throw new SyntaxError(`the value of the key ${escapeControl(key)} is no JSON`, {
+      throw new SyntaxError(`the value of the key ${escapeControl(key)} is not valid JSON`, {
         cause: error,
       });
     }
@@ -140,12 +144,12 @@ export function pairOf(pair: KeyValue<Uint8Array>): Pair {
   return new PairOfBytes(key, value, createRevision, modRevision, version, lease);
 }
 
-/** Every response of the API. */
+/** Every response of the API has this shape. */
 export interface WithHeader {
   readonly header?: ResponseHeader | undefined;
 }
 
-/** Throws only a `RelevoError`. */
+/** Decodes a response without copying its bytes. Throws a `RelevoError` if it is malformed. */
 export function decodeResponse<Views>(type: MessageType<unknown, Views>, bytes: Uint8Array): Views {
   try {
     return decodeViews(type, bytes);
@@ -192,7 +196,7 @@ export function getResult(done: Done): Pair | null {
   return firstPair(response);
 }
 
-/** Null if the range is empty. */
+/** Returns null if the range is empty. */
 export function firstPair({ kvs }: RangeResponse<Uint8Array>): Pair | null {
   return kvs[0] === undefined ? null : pairOf(kvs[0]);
 }
@@ -202,7 +206,7 @@ export function rangePart(response: RangeResponse<Uint8Array>, isFirst: boolean)
   return { revision: revisionOf(response), pairs: kvs.map(pairOf), count, isFirst };
 }
 
-/** `before`: the encoded responses that came before the last one. */
+/** Collects the pairs of a long range. `before` has the encoded responses that came before the last one. */
 export function allPairs(before: readonly Uint8Array[], last: RangeResponse<Uint8Array>): Pair[] {
   const pairs: Pair[] = [];
   for (const message of before) {
@@ -237,7 +241,7 @@ function operationResultOf(response: ResponseOp<Uint8Array>): TxnOperationResult
   throw unreadable('a transaction contains an empty result');
 }
 
-/** The server says that the call was carried out, but the response can't be read. */
+/** Creates the error for a call that the server has carried out, but whose response cannot be read. */
 export function unreadable(what: string): RelevoError {
   const text = `the response can't be read: ${what}; run the same release on both sides`;
   return new RelevoError('malformed', 'unknown', text);

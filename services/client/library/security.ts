@@ -1,4 +1,7 @@
-/** Decides whether connections use TLS. Without TLS, they must stay on this machine, unless `plaintext` is set. */
+/**
+ * Loads the TLS files of a client. It refuses unencrypted connections to other machines unless `plaintext` is set, so
+ * that a forgotten option does not expose the data. The library and the command line use it.
+ */
 import {
   clientProfile,
   identityFiles,
@@ -11,7 +14,10 @@ import type { ConnectOptions, TlsFiles } from './types.js';
 
 type Security = Pick<ConnectOptions, 'tls' | 'plaintext'>;
 
-/** The client's certificate; null: no TLS. Throws a RelevoError, or a TlsProblem that names the file. */
+/**
+ * Returns the TLS identity for these endpoints, or null for plaintext. Throws a RelevoError if plaintext is not
+ * allowed, or a TlsProblem that names a wrong file.
+ */
 export function identityFor(endpoints: readonly string[], security: Security): TlsIdentity | null {
   const { tls, plaintext = false } = security;
   if (tls !== undefined) return identityOf(profileOf(tls));
@@ -25,7 +31,10 @@ export function identityFor(endpoints: readonly string[], security: Security): T
   );
 }
 
-/** The library writes no log. If new files are wrong, the old ones stay in use. */
+/**
+ * Loads the files, and reloads them when they change. A failed reload keeps the old files and is not reported, because
+ * the library has no log.
+ */
 export function identityOf(profile: Profile): TlsIdentity {
   return new TlsIdentity(profile, { renewed: () => undefined, failed: () => undefined });
 }

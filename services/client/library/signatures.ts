@@ -1,4 +1,7 @@
-/** What each method of the library accepts. The compiler compares these tables with the methods and with `types.ts`. */
+/**
+ * Declares which arguments each public method of the library accepts at run time. The classes pass these tables to
+ * `checkArguments`. The compiler compares them with the methods and with `types.ts`, so they cannot drift apart.
+ */
 import { escapeControl, isPem } from '../../../core/text/safe-text.js';
 import {
   is,
@@ -23,7 +26,7 @@ const isCount = (value: number): boolean => Number.isSafeInteger(value) && value
 
 const TEXT_OR_BYTES = is<Api.Data>('text or bytes', isData);
 const TEXT = is<string>('text', isText);
-/** UTF-8 has no half surrogate pairs, so different texts with them would be the same key. */
+/** UTF-8 cannot encode a lone surrogate, so different texts that contain one would become the same key. */
 const DATA: Check<Api.Data> = (value) =>
   isText(value) && /\p{Surrogate}/u.test(value)
     ? ' has half of a surrogate pair'
@@ -95,7 +98,7 @@ const SELECTING = {
 const noSelection = (example = 'a/'): string =>
   ` has to select keys with one of { prefix: ${escapeControl(JSON.stringify(example))} }, { key }, { key, end } and { all: true }`;
 
-/** An object that selects keys in exactly one way, and has these other fields. */
+/** Accepts an object that selects keys in exactly one way, and has these other fields. */
 function selecting<Type extends Api.KeySelector>(
   others: Checks<Omit<Type, Selecting>>,
 ): Check<Type> {

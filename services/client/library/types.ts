@@ -58,9 +58,7 @@ export interface User {
 }
 
 export interface CallOptions {
-  /**
-   * In milliseconds. After this time the call fails, and the outcome of the error says whether it may have happened.
-   */
+  /** The call fails after this many milliseconds. The outcome of the error says whether it may have happened. */
   readonly timeoutMs?: number;
   /** Ends the call like a timeout. If it is aborted before the call, nothing is sent. */
   readonly signal?: AbortSignal;
@@ -68,9 +66,9 @@ export interface CallOptions {
 
 export interface ReadOptions extends CallOptions {
   readonly consistency?: Consistency;
-  /** The answer must come from a state that is at least this new. With `stale`, a client can so read its own writes. */
+  /** The answer comes from at least this revision. With `stale`, this lets a client read its own writes. */
   readonly minRevision?: number;
-  /** Read the state at this revision; 0 or left out: the current state. */
+  /** Reads the state at this revision. The default, 0, is the current state. */
   readonly revision?: number;
 }
 
@@ -108,11 +106,11 @@ export type KeySelector =
   { readonly key: Data; readonly end?: Data } | { readonly prefix: Data } | { readonly all: true };
 
 export interface RangeView {
-  /** The maximum number of pairs; 0 or left out: no limit. */
+  /** The maximum number of pairs. The default, 0, means no limit. */
   readonly limit?: number;
   readonly keysOnly?: boolean;
   readonly countOnly?: boolean;
-  /** Default: `key`. `create` and `mod` are the revisions. */
+  /** The default is `key`. `create` and `mod` sort by `createRevision` and `modRevision`. */
   readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value';
   readonly descending?: boolean;
   /** Leaves out the keys that were created after this revision. `count` still includes them. */
@@ -130,13 +128,13 @@ export interface RangeOptions extends ReadOptions, RangeView {
 
 export interface WatchOptions {
   /**
-   * The first revision whose changes you want; left out: the next one. With the revision of a read plus one, you miss no
-   * change after it.
+   * The first revision whose changes you want; the default is the next one. With the revision of a read plus one, you
+   * miss no change after that read.
    */
   readonly from?: number;
   /** Also return the pairs before the changes. */
   readonly previous?: boolean;
-  /** Leaves out the other changes. */
+  /** Returns only this kind of change. */
   readonly only?: 'puts' | 'deletes';
   /** Ends the watch. */
   readonly signal?: AbortSignal;
@@ -146,7 +144,9 @@ export interface WatchOptions {
 export interface Changes {
   /** You have all changes up to this revision. Continue with the next one if your program starts again. */
   readonly revision: number;
-  /** Empty at the beginning, and every few seconds if nothing changed. */
+  /**
+   * The list is empty in the first message, and in a progress message that comes every few seconds if nothing changes.
+   */
   readonly changes: readonly Change[];
   /** More changes of the same revision follow. That happens only after a large deletion. */
   readonly isPartial: boolean;
@@ -201,7 +201,7 @@ export interface RangePart {
  */
 export interface Pair {
   readonly key: Uint8Array;
-  /** Empty with `keysOnly`. */
+  /** The value is empty if the range was read with `keysOnly`. */
   readonly value: Uint8Array;
   /** The key as text; null if its bytes are not UTF-8. */
   readonly keyText: string | null;
@@ -211,7 +211,7 @@ export interface Pair {
   readonly modRevision: number;
   /** The number of changes since the key was created; 1 for a new key. */
   readonly version: number;
-  /** 0: none. */
+  /** The lease of the key, or 0 if it has none. */
   readonly lease: LeaseId;
   /** Parses the value. Throws a `SyntaxError` that names the key. */
   json(): unknown;
@@ -227,6 +227,7 @@ export interface Served {
   readonly linearizable: boolean;
 }
 
+/** The fields that the result of every write has. */
 export interface Written extends Served {
   /** The request id (`session:sequence`); empty for a read-only transaction. */
   readonly requestId: string;
@@ -238,9 +239,9 @@ export interface Written extends Served {
 }
 
 export interface PutResult extends Written {
-  /** Only with `returnPrevious`, and only if the key existed. */
+  /** The pair before the write. It is set only with `returnPrevious`, and only if the key existed. */
   readonly previous?: Pair;
-  /** Only with `ttl`: the lease that was granted for the key. */
+  /** The lease that was granted for the key, if the option `ttl` was given. */
   readonly lease?: LeaseId;
 }
 
@@ -264,13 +265,13 @@ export interface LeaseStatus {
   readonly ttl: number;
   /** The seconds that it was granted for. */
   readonly grantedTtl: number;
-  /** Only with `keys`; at most 10,000. */
+  /** The keys of the lease. The list is empty without the option `keys`. */
   readonly keys: readonly Uint8Array[];
 }
 
 /** A lease that this client keeps alive. */
 export interface KeptAlive extends Disposable {
-  /** Stops. The lease then lives for the rest of its time. */
+  /** Stops the keep-alives. The lease then lives for the rest of its time. */
   stop(): void;
   /**
    * Resolves with null after `stop`, and with an error if the lease is lost: it has ended, or its time passed without
@@ -289,7 +290,7 @@ export interface RangeResult extends Served {
 
 export interface DeleteResult extends Written {
   readonly deleted: number;
-  /** Empty without `returnPrevious`. */
+  /** The deleted pairs. The list is empty without `returnPrevious`. */
   readonly previous: readonly Pair[];
 }
 
@@ -318,7 +319,7 @@ export interface Keys {
 }
 
 export interface GetResult extends Served {
-  /** Null: the key does not exist. This is not the same as an empty value. */
+  /** The pair is null if the key does not exist, which is not the same as an empty value. */
   readonly pair: Pair | null;
 }
 
@@ -382,7 +383,7 @@ export interface Peer {
 
 export type Access = 'read' | 'write' | 'read-write';
 
-/** A range of keys as in a `KeySelector`. `end` null: only `key`. */
+/** Access to the keys from `key` up to, but not including, `end`. If `end` is null, it covers only `key`. */
 export interface Permission {
   readonly key: Uint8Array;
   readonly end: Uint8Array | null;
@@ -391,15 +392,15 @@ export interface Permission {
 
 export interface AuthOptions extends CallOptions {
   readonly consistency?: Consistency;
-  /** Return what a backup stores of the passwords. Needs the role root. */
+  /** Also returns the password hashes, for a backup. This needs the role root. */
   readonly secrets?: boolean;
 }
 
 export interface AuthStatus {
   readonly enabled: boolean;
-  /** Increased by each change. */
+  /** Each change of the users or roles increases this number. */
   readonly revision: number;
-  /** False: there may be others, which only users with the role root see. */
+  /** Whether the lists are complete. Only users with the role root see all users and roles. */
   readonly all: boolean;
   readonly users: readonly {
     readonly name: string;

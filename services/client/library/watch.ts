@@ -1,4 +1,8 @@
-/** Watches: the changes of some keys, as they happen. */
+/**
+ * Implements `client.watch` as an async iterator. It acknowledges a message only when the program asks for the next
+ * one, so a slow program slows the server down instead of filling its memory. The session resumes the watch after a
+ * failover.
+ */
 import { encode } from '../../../core/protobuf/index.js';
 import {
   EventType,
@@ -15,19 +19,22 @@ import type { Change, Changes, KeySelector, Watcher, WatchOptions } from './type
 
 interface Arrived {
   readonly payload: Uint8Array;
-  /** The next message may come. */
+  /** Lets the session deliver the next message. */
   readonly taken: () => void;
 }
 
 export class Watch implements Watcher {
-  /** Set if the watch ended because its next change is compacted: the first revision that a watch can begin with. */
+  /**
+   * If the watch has ended because its next change is compacted, this is the oldest revision at which a new one can
+   * begin.
+   */
   oldest: number | null = null;
   readonly #open: OpenWatch;
   readonly #stop = new AbortController();
   readonly #arrived: Arrived[] = [];
   /** The message that the caller works on. */
   #current: Arrived | null = null;
-  /** How it ended: by the caller (null), or with an error. */
+  /** This is null while the watch runs. Afterwards, `error` is null if the caller has stopped it. */
   #end: { readonly error: Error | null } | null = null;
   #wake: () => void = () => undefined;
 

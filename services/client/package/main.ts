@@ -1,4 +1,7 @@
-/** The program `relevo` of the npm package: the commands that need nothing but a connection to the cluster. */
+/**
+ * The entry point of the program `relevo` in the npm package. It has only the commands that work over a connection to
+ * the cluster.
+ */
 import { withRemoteCommands } from '../cli/commands/remote.js';
 import { runProgram } from '../cli/program.js';
 

@@ -1,4 +1,7 @@
-/** Writes backups: the lines, and where they go, which is a file or standard output. */
+/**
+ * Writes a backup to a file or to standard output, for `relevo backup` and `relevo recover`. The keys are streamed, so
+ * a backup of any size needs little memory.
+ */
 import { createHash } from 'node:crypto';
 import type { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
 import {
@@ -12,8 +15,10 @@ import { backupWriter, type LineFileWriter } from '../../../../core/storage/inde
 import { UsageError } from '../exit-code.js';
 import type { Output } from '../environment.js';
 
+/** The destination of a backup: an `AtomicFile` or a `BackupStream`. */
 type BackupOutput = Pick<AtomicFile, 'write' | 'restart' | 'commit' | 'abandon'>;
 
+/** Sends a backup to standard output. Unlike a file, it cannot take back bytes that were written. */
 export class BackupStream implements BackupOutput {
   readonly #stdout: Output;
   #isEmpty = true;
@@ -57,7 +62,7 @@ export class BackupWriter {
   #lines: LineFileWriter | null = null;
   #hash = createHash('sha256');
   keys = 0;
-  /** Some of the keys have a lease. */
+  /** Whether any key that was passed to `add` has a lease. */
   hasLeases = false;
   bytes = 0;
 
@@ -82,7 +87,7 @@ export class BackupWriter {
     this.addLines(pairs.map(keyLine));
   }
 
-  /** Adds keys that are lines already. */
+  /** Adds keys that are already encoded as lines. */
   addLines(lines: Iterable<string>): void {
     for (const line of lines) {
       this.#write(this.#lines?.add(line));
@@ -90,12 +95,14 @@ export class BackupWriter {
     }
   }
 
-  /** Adds the rest, after all keys. */
+  /** Adds the leases, users and roles. Call it after the last key. */
   addTables(tables: BackupTables): void {
     for (const line of tableLines(tables)) this.#write(this.#lines?.add(line));
   }
 
-  /** Returns the SHA-256 of the backup, in hexadecimal. `keys`: how many its source has. */
+  /**
+   * Commits the backup, and returns its SHA-256 in hexadecimal. Throws a UsageError unless it has exactly `keys` keys.
+   */
   end(keys: number): string {
     if (this.#lines === null || this.keys !== keys) {
       throw new UsageError(`received ${this.keys} keys instead of ${keys}; take another backup`);

@@ -1,5 +1,7 @@
 /**
- * Reads a backup in parts, twice: first to check that it is complete, then to write the first state of a new cluster.
+ * Reads a backup, or a snapshot file of a node, for `relevo restore` and `relevo recover`. The file may be larger than
+ * the memory, so it is read in chunks and more than once: first to verify it, then to write the state of the new
+ * cluster.
  */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import {
@@ -50,14 +52,14 @@ export class BackupSource {
     }
   }
 
-  /** The lines of the new state. */
+  /** Yields all lines of the new cluster's state. `head` comes from `check`. */
   *lines(head: RestoredHead): Generator<string, void> {
     yield head.line;
     yield* this.keyLines(head);
     yield* tableLines(head);
   }
 
-  /** The lines of the keys of the new state. Throws a UsageError if the file has changed since the check. */
+  /** Yields only the lines of the keys. Throws a UsageError if the file has changed since `check`. */
   *keyLines(head: RestoredHead): Generator<string, void> {
     let lines: string[] = [];
     const reader = backupReader({
@@ -75,6 +77,7 @@ export class BackupSource {
     this.#headerOf(reader);
   }
 
+  /** Ends one pass over the file and returns its header. Throws a UsageError if the file is damaged or was replaced. */
   #headerOf(reader: LineFileReader<BackupHeader>): BackupHeader {
     const whole = reader.end();
     if (typeof whole === 'string')
@@ -85,13 +88,13 @@ export class BackupSource {
   }
 
   *#parts(what: string): Generator<Uint8Array, void> {
-    const file = this.#attempt(() => openSync(this.#file, 'r'));
+    const file = tryRead(this.#file, () => openSync(this.#file, 'r'));
     try {
       const { size } = fstatSync(file);
       const buffer = new Uint8Array(PART_BYTES);
       for (let at = 0; ;) {
         const from = at;
-        const read = this.#attempt(() => readSync(file, buffer, 0, buffer.length, from));
+        const read = tryRead(this.#file, () => readSync(file, buffer, 0, buffer.length, from));
         if (read === 0) return;
         at += read;
         yield buffer.subarray(0, read);
@@ -101,12 +104,13 @@ export class BackupSource {
       closeSync(file);
     }
   }
+}
 
-  #attempt<Result>(step: () => Result): Result {
-    try {
-      return step();
-    } catch (error) {
-      throw new UsageError(`cannot read ${this.#file}: ${(error as Error).message}`);
-    }
+/** Runs `read`, and turns its failure into a UsageError that names the file. */
+export function tryRead<Result>(path: string, read: () => Result): Result {
+  try {
+    return read();
+  } catch (error) {
+    throw new UsageError(`cannot read ${path}: ${(error as Error).message}`);
   }
 }

@@ -1,10 +1,14 @@
-/** Reads a snapshot of etcd from a file, for `relevo restore`. */
+/**
+ * Reads a file of `etcdctl snapshot save` for `relevo restore`. This file does the I/O and verifies the checksum;
+ * `EtcdImport` decodes etcd's database.
+ */
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
 import { DatabaseDamaged, isDatabase, type FileBytes } from '../../../../core/bbolt/index.js';
 import { CHECKSUM_BYTES, EtcdImport, hasChecksum } from '../../../../core/kv/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
+import { tryRead } from './backup-reader.js';
 
 /** How many bytes are hashed at once. */
 const PART_BYTES = 1024 * 1024;
@@ -17,7 +21,7 @@ export class EtcdSnapshotFile {
   readonly #opened: Stats;
   #bytesRead = 0;
 
-  /** Null if the file has another format. */
+  /** Opens the file. Returns null if it is not an etcd database. */
   static open(path: string, progress: Progress): EtcdSnapshotFile | null {
     const snapshot = new EtcdSnapshotFile(path, progress);
     if (isDatabase(snapshot.#bytes(snapshot.#opened.size))) return snapshot;
@@ -28,11 +32,11 @@ export class EtcdSnapshotFile {
   private constructor(path: string, progress: Progress) {
     this.#path = path;
     this.#progress = progress;
-    this.#file = this.#attempt(() => openSync(path, 'r'));
+    this.#file = tryRead(path, () => openSync(path, 'r'));
     this.#opened = fstatSync(this.#file);
   }
 
-  /** Reads and checks the whole file. `skipsHash`: accept one whose checksum is missing or wrong. */
+  /** Reads and verifies the whole file. With `skipsHash`, a missing or wrong checksum is accepted. */
   check(skipsHash: boolean): EtcdImport {
     const { size } = this.#opened;
     if (!skipsHash) this.#checkHash();
@@ -43,7 +47,7 @@ export class EtcdSnapshotFile {
     }
   }
 
-  /** The lines of the new state. */
+  /** Yields the lines of the new cluster's state. `state` comes from `check`. */
   *lines(state: EtcdImport, keepsRevisions: boolean): Generator<string, void> {
     try {
       yield* state.lines(keepsRevisions);
@@ -80,7 +84,9 @@ export class EtcdSnapshotFile {
   #read(offset: number, length: number): Uint8Array {
     const bytes = Buffer.allocUnsafe(length);
     for (let at = 0; at < length;) {
-      const read = this.#attempt(() => readSync(this.#file, bytes, at, length - at, offset + at));
+      const read = tryRead(this.#path, () =>
+        readSync(this.#file, bytes, at, length - at, offset + at),
+      );
       if (read === 0) throw this.#changed();
       at += read;
     }
@@ -104,13 +110,5 @@ export class EtcdSnapshotFile {
     return new UsageError(
       `${this.#path} can't be restored as a snapshot of etcd: ${error.message}; use another snapshot`,
     );
-  }
-
-  #attempt<Result>(step: () => Result): Result {
-    try {
-      return step();
-    } catch (error) {
-      throw new UsageError(`cannot read ${this.#path}: ${(error as Error).message}`);
-    }
   }
 }

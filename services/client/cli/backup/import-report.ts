@@ -1,4 +1,7 @@
-/** What an operator must know before the nodes start with restored data. */
+/**
+ * Compares the data that `relevo restore` has read with the limits of the new cluster. The operator learns before the
+ * nodes start whether the data fits, and which parts of an etcd snapshot are left out.
+ */
 import { REQUEST_BYTES_CEILING } from '../../../../core/api/sizes.js';
 import { BCRYPT_COST_MAX, costOf, shownText, type EtcdImport } from '../../../../core/kv/index.js';
 import { capacityOfHost, memoryFor, type NodeConfig } from '../../../../runtime/config/index.js';
@@ -40,7 +43,7 @@ export function checkSize(size: Size, limits: Limits, print: Printer): void {
   print.note(`${problem}, so the new cluster will refuse new data. ${remedy}, or delete keys`);
 }
 
-/** One sentence for each thing of the snapshot that the new cluster lacks, or will soon lack. */
+/** Returns one warning for each part of the etcd snapshot that the new cluster does not get, or will soon compact. */
 export function omissionsOf(state: EtcdImport, keepsRevisions: boolean, limits: Limits): string[] {
   const { oldVersions, keysWithoutLease, replacedChanges } = state.counts;
   const notes = [
@@ -52,7 +55,7 @@ export function omissionsOf(state: EtcdImport, keepsRevisions: boolean, limits: 
       replacedChanges > 0 &&
       `${replacedChanges} changes are left out of the history, because the same revision changed their key again`,
     state.proxyRecords > 0 &&
-      'the keys and leases of the proxies of Relevo that stood in front of that etcd are left out; no client could see them',
+      'the internal keys and leases of the Relevo proxies in front of that etcd are left out; no client could see them',
     keysWithoutLease > 0 &&
       `${keysWithoutLease} keys name a lease that the snapshot lacks; they are restored without a lease`,
     state.alarms.length > 0 &&

@@ -1,4 +1,7 @@
-/** Reads the state that the data directory of a surviving node holds. */
+/**
+ * Reads the state of a survivor for `relevo recover`. A survivor is a node whose data directory still exists after the
+ * cluster has lost its majority for good. Its state is its newest snapshot plus its log.
+ */
 import { join } from 'node:path';
 import {
   CommandMalformed,
@@ -21,13 +24,13 @@ import { BackupSource } from './backup-reader.js';
 import { readDirectory } from '../files/directory.js';
 import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
-import { inspected } from '../commands/inspect.js';
+import { inspected } from '../inspect/data-directory.js';
 
 /** The state after all entries of the log. */
 interface State extends BackupTables {
   readonly keys: number;
   readonly revision: number;
-  /** See `Store.highestMember`. */
+  /** The highest node id that the cluster has used. See `Store.highestMember`. */
   readonly highestMember: number;
   /** The lines of the keys, for the state of a new cluster. */
   keyLines(): Iterable<string>;
@@ -44,8 +47,8 @@ export interface Survivor extends State {
 type DataFile = Inspection['snapshots'][number];
 
 /**
- * Includes every valid entry of the log, also those that the node did not know to be committed: the others may have
- * acknowledged them. A node that is only behind could lose such entries, but here no other node can have them.
+ * Reads the state after every valid log entry, including entries that this node did not know to be committed: the lost
+ * leader may have acknowledged them to clients. Throws a UsageError if the directory has no complete state.
  */
 export function survivorIn(directory: string, progress: Progress): Survivor {
   const inspection = inspected(directory);
@@ -77,8 +80,12 @@ function membersIn({ kind, text }: Inspection['entries'][number]): readonly numb
 }
 
 /** These commands change no key, and neither does a compaction. */
-const WITHOUT_KEYS: ReadonlySet<Command['kind']> = new Set([
-  ...(['open-session', 'close-session', 'member', 'raise-format', 'begin-epoch'] as const),
+const WITHOUT_KEYS: ReadonlySet<Command['kind']> = new Set<Command['kind']>([
+  'open-session',
+  'close-session',
+  'member',
+  'raise-format',
+  'begin-epoch',
 ]);
 
 /** Whether the data file has all keys, because the entries after it changed none. */
@@ -91,7 +98,7 @@ function isUpToDate({ index }: DataFile, { entries }: Inspection): boolean {
   });
 }
 
-/** Leaving an entry out would silently lose a write. */
+/** Throws a UsageError if the entry cannot be decoded, because skipping it would silently lose a write. */
 function commandOf({ index, text }: Inspection['entries'][number]): Command {
   try {
     return decodeCommand(contentOf(text));
@@ -113,7 +120,7 @@ function stateOfFile(path: string, progress: Progress): State {
 
 const EVERYTHING: Range = {
   kind: 'range',
-  // All keys from the smallest on.
+  // In etcd's API, this pair of bounds selects all keys.
   key: '\0',
   end: '\0',
   limit: 0,

@@ -1,4 +1,7 @@
-/** Checks whether the nodes of a cluster, and a program that will join them, have compatible versions. */
+/**
+ * Checks that the nodes of a cluster have compatible protocol and format versions. `relevo rolling` uses it before and
+ * during an upgrade, and `relevo doctor` reports the result.
+ */
 import type { NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import {
   formatProblem,
@@ -7,7 +10,7 @@ import {
   type Versions,
 } from '../../../../core/session/versions.js';
 
-/** Names the first two nodes that are not compatible, and the remedy; null: all are compatible. */
+/** Describes the first two nodes that are not compatible, with the remedy. Returns null if all are compatible. */
 export function problemAmong(states: readonly NodeState[]): string | null {
   for (const [at, one] of states.entries()) {
     for (const other of states.slice(at + 1)) {
@@ -18,7 +21,10 @@ export function problemAmong(states: readonly NodeState[]): string | null {
   return null;
 }
 
-/** Why a node with other versions can't work with the existing nodes; null: it can. */
+/**
+ * Explains why a node with the versions `newcomer` could not join these nodes, or returns null if it could. `who` names
+ * it in the message.
+ */
 export function problemOfNewcomer(
   newcomer: Versions,
   who: string,

@@ -1,4 +1,7 @@
-/** For `relevo member add`: the id and address of the new member, and how to start its node. */
+/**
+ * Parses the arguments of `relevo member add`, and writes the instructions that tell the operator how to start the new
+ * node.
+ */
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import type { MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
 import {
@@ -13,9 +16,9 @@ import { PreconditionFailed, UsageError } from '../exit-code.js';
 
 export interface NewMember {
   readonly id: number;
-  /** Empty: the node reports it when it connects. The same holds for `address`. */
+  /** The name and the address may be empty. The node then reports them when it connects. */
   readonly name: string;
-  /** As in NODES. */
+  /** The address has the same form as in the setting NODES. */
   readonly address: string;
 }
 
@@ -61,7 +64,10 @@ function withPort(text: string): string {
   throw new UsageError(`"${text}" is not an address; expected HOST, or HOST:PORT`);
 }
 
-/** Assumes that the nodes use TLS if this client does. */
+/**
+ * Returns the numbered steps that start the new node and make it a voter. It assumes that the nodes use TLS if this
+ * client does.
+ */
 export function joinInstructions(
   invocation: Invocation,
   list: MemberList,
@@ -78,11 +84,12 @@ export function joinInstructions(
     ...(name === '' ? [] : [`NODE_NAME=${name}`]),
     `CLUSTER_NAME=${clusterNameOf(list.clusterId)}`,
     'CLUSTER_STATE=existing',
-    ...(hasTls ? ['TLS_DIR=FOLDER'] : isLocal ? [] : ['PLAINTEXT=all']),
+    ...(hasTls ? ['TLS_DIR=NODE_CERTS'] : []),
+    ...(hasTls || isLocal ? [] : ['PLAINTEXT=all']),
   ].map(indented);
-  const security = hasTls ? '--certificates FOLDER' : '--plaintext';
+  const security = hasTls ? '--certificates NODE_CERTS' : '--plaintext';
   const certificate = [
-    "Make its certificate where the cluster's others were made, and copy the new FOLDER to its host:",
+    "Create its certificate beside the cluster's others, and copy the new directory (NODE_CERTS below) to its host:",
     indented(`${invocation.cli.command} certs DIRECTORY --nodes ${id}=${name || 'NAME'}@${host}`),
   ];
   const start = isLocal

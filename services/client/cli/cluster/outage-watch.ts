@@ -1,4 +1,8 @@
-/** Finds out why a command gets no answer, and ends it early if waiting is useless. */
+/**
+ * Diagnoses why a command gets no answer. The library retries until its timeout, so a user with a wrong address or a
+ * cluster without a majority would wait long and learn nothing. After a few seconds, this monitor checks the endpoints,
+ * and ends the command with the cause if waiting is useless. `run-command.ts` runs every command under it.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { parseEndpoint } from '../../../../runtime/config/index.js';
@@ -16,12 +20,15 @@ import { ExitCode, Interrupted } from '../exit-code.js';
 import type { Settings } from '../settings.js';
 import { StatusUnavailable } from './status-client.js';
 
-/** Longer than a failover, and than the nodes need to find a cause. With the check, the error comes within 10 s. */
+/**
+ * This is longer than a failover, and gives the nodes time to diagnose their connections. The error still comes within
+ * 10 s.
+ */
 const PATIENCE_MS = 5_000;
 const CHECK_MS_MAX = 2_000;
 const CHECK_PAUSE_MS = 1_000;
 
-/** Watches one command. */
+/** Monitors one run of one command. */
 export class OutageWatch {
   readonly #settings: Settings;
   readonly #cli: CliEnvironment;
@@ -31,7 +38,7 @@ export class OutageWatch {
   readonly #watching = new AbortController();
   #hasBegun = false;
   #isConnecting = false;
-  /** Why the command was ended; null: it was not. */
+  /** Why the monitor aborted the command, or null if it did not. */
   #cause: string | null = null;
 
   constructor(settings: Settings, cli: CliEnvironment, isBrief: boolean) {
@@ -60,7 +67,7 @@ export class OutageWatch {
     }
   }
 
-  /** The command connects. Only its first attempt is watched. */
+  /** Starts the monitoring when the command first connects. Later attempts are ignored. */
   readonly connecting = (attempt: Promise<unknown>): void => {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
@@ -95,12 +102,16 @@ export class OutageWatch {
     }
   }
 
-  /** Null if one of the endpoints may still answer. `isConnecting` false: a proxy that is gone may come back in time. */
+  /**
+   * Returns the outage if it affects all endpoints, and otherwise null. An unreachable endpoint counts only while the
+   * command is connecting, because later it may be a proxy that restarts.
+   */
   async #check(isConnecting: () => boolean): Promise<Obstacle | null> {
     const causes = await Promise.all(
       this.#settings.endpoints.map(async (endpoint) => {
         const { unreachable, cutOff } = await examine(endpoint, this.#settings, this.#cli);
-        return isConnecting() ? (unreachable ?? cutOff) : this.#isBrief ? cutOff : null;
+        if (isConnecting()) return unreachable ?? cutOff;
+        return this.#isBrief ? cutOff : null;
       }),
     );
     const found = causes.filter((cause) => cause !== null);
@@ -109,6 +120,7 @@ export class OutageWatch {
     return { text, mayPass: found.some(({ mayPass }) => mayPass) };
   }
 
+  /** Replaces the generic error of the command by one that names the cause, if the cause is known. */
   async #explained(error: unknown): Promise<unknown> {
     if (this.#cause === null) {
       if (failureOf(error)?.code !== status.UNAVAILABLE || !this.#hasBegun) return error;
@@ -126,14 +138,14 @@ export class OutageWatch {
 
 interface Obstacle {
   readonly text: string;
-  /** A restart looks the same, so the command goes on waiting. */
+  /** True if a restart would look the same. The command then keeps waiting. */
   readonly mayPass: boolean;
 }
 
 interface Examined {
   /** Why the endpoint can't be reached. */
   readonly unreachable?: Obstacle;
-  /** Why it can't reach a majority of the nodes; null: it can, or it is unknown. */
+  /** Why the endpoint cannot reach a majority of the nodes. It is null if it can, or if that is unknown. */
   readonly cutOff: Obstacle | null;
 }
 
@@ -165,7 +177,7 @@ async function examine(
   }
 }
 
-/** The error of gRPC behind a status that could not be read. */
+/** Returns the gRPC error that caused a `StatusUnavailable`, or null. */
 function failureOf(error: unknown): ServiceError | null {
   const cause = error instanceof StatusUnavailable ? error.cause : null;
   return cause instanceof Error && 'details' in cause ? (cause as ServiceError) : null;

@@ -1,8 +1,8 @@
-/** How much data the cluster has, and how much it may have. */
+/** Describes how much of its data quota the cluster uses, for `relevo cluster` and `relevo doctor`. */
 import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 
 export interface QuotaUsage {
-  /** `refused`: writes that add data are refused. */
+  /** How much room is left. In the state `refused`, the cluster refuses writes that add data. */
   readonly state: 'enough' | 'low' | 'refused';
   /** For example `120 of 1400 MiB (9 %)`. */
   readonly text: string;
@@ -10,12 +10,15 @@ export interface QuotaUsage {
   readonly remedy: string;
 }
 
-/** The same as for the alert `RelevoDataNearLimit`. */
+/** From this share of the quota on, room is low. The alert `RelevoDataNearLimit` has the same threshold. */
 const LOW_SHARE = 0.8;
 const MIB = 1024 * 1024;
 const REMEDY = 'delete keys that you do not need, or give every node more memory';
 
-/** Null: no node reports a limit. The fullest node counts, because others may not have applied everything. */
+/**
+ * Reports the fullest node, because the others may not have applied everything yet. Returns null if no node reports a
+ * quota.
+ */
 export function quotaUsageOf({ nodes }: ClusterView): QuotaUsage | null {
   const [fullest] = nodes
     .flatMap(({ state }) => (state !== undefined && state.dataLimitBytes > 0 ? [state] : []))

@@ -1,4 +1,8 @@
-/** Asks a proxy or node about the cluster, or for a leadership transfer, over gRPC. Tries the endpoints in turn. */
+/**
+ * The client of the gRPC service `Admin`: cluster status, members, leadership transfer and key checksums. These are
+ * unary calls outside the library's session, so this class does its own failover between the endpoints. The command
+ * line and the local cluster use it.
+ */
 import {
   connectivityState,
   Metadata,
@@ -28,7 +32,7 @@ import { isOfCluster } from '../../../../core/session/cluster-id.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { printable } from '../../../../core/text/safe-text.js';
 
-/** Another cluster answered than the expected one. No other request was sent to it. */
+/** The endpoint belongs to a different cluster than expected. No other request was sent to it. */
 export class WrongCluster extends Error {
   override readonly name = 'WrongCluster';
 }
@@ -66,8 +70,8 @@ export class StatusClient {
   #preferred = 0;
 
   /**
-   * `tls`: throws a TlsProblem if its files are not valid; null: connections without TLS. `clusterId`: the
-   * cluster that must answer; null: any.
+   * `tls` is null for plaintext connections. `clusterId` is the cluster that must answer, or null for any. Throws a
+   * TlsProblem if the TLS files are not valid.
    */
   constructor(
     endpoints: readonly string[],
@@ -96,14 +100,17 @@ export class StatusClient {
     );
   }
 
-  /** `to`: the id of a node; 0: the leader chooses. `token`: the login of the user. Also rejects with `AdminRefused` and `AdminUnknown`. */
+  /**
+   * Transfers the leadership to the node with the id `to`; with 0, the leader chooses. `token` is the user's auth
+   * token. Rejects like `read`, or with `AdminRefused` or `AdminUnknown`.
+   */
   transfer(to: number, timeoutMs: number, token?: string): Promise<TransferLeadershipResponse> {
     return this.#once(timeoutMs, (client, options, done) =>
       client.transferLeadership({ to }, metadataOf({ token }), options, done),
     );
   }
 
-  /** All texts in the answer are safe for a terminal. */
+  /** Lists the members as the leader knows them. */
   async members(timeoutMs: number): Promise<MemberList> {
     if (this.#clusterId !== null) await this.read(timeoutMs);
     const list = await this.#inTurn<MemberList>(timeoutMs, (client, options, done) =>
@@ -112,7 +119,7 @@ export class StatusClient {
     return statusErrorText(list);
   }
 
-  /** Also rejects with `AdminRefused` and `AdminUnknown`. */
+  /** Resolves with the new members when the change is committed. Rejects like `transfer`. */
   async changeMember(change: MemberChange, timeoutMs: number, token?: string): Promise<MemberList> {
     const list = await this.#once<MemberList>(timeoutMs, (client, options, done) =>
       client.changeMember(change, metadataOf({ token }), options, done),
@@ -120,7 +127,7 @@ export class StatusClient {
     return statusErrorText(list);
   }
 
-  /** `token`: the login of the user. Also rejects with `AdminRefused`. */
+  /** Gets the checksum of one node's keys. Rejects with `StatusUnavailable` or `AdminRefused`. */
   async hashKeys(
     request: HashKeysRequest,
     timeoutMs: number,
@@ -137,7 +144,10 @@ export class StatusClient {
     this.#identity?.close();
   }
 
-  /** For requests that change something: if no answer comes in time, another endpoint must not do it again. */
+  /**
+   * Sends a request that changes the cluster. After a timeout it does not fail over, because the change could happen
+   * twice.
+   */
   async #once<Response>(timeoutMs: number, ask: Ask<Response>): Promise<Response> {
     if (this.#clusterId !== null) await this.read(timeoutMs);
     return this.#inTurn(timeoutMs, (client, options, done) =>
@@ -148,6 +158,9 @@ export class StatusClient {
     );
   }
 
+  /**
+   * Tries the endpoints in turn until one answers. An endpoint that is slow to connect moves to the end of the order.
+   */
   async #inTurn<Response>(timeoutMs: number, ask: Ask<Response>): Promise<Response> {
     let last: unknown = 'there are no endpoints';
     const count = this.#clients.length;
@@ -202,7 +215,7 @@ async function isSilent(client: AdminClient | undefined, timeoutMs: number): Pro
   return false;
 }
 
-/** The leader with the highest term, as the nodes report themselves; null: there is none. */
+/** Returns the connected node that claims to lead in the highest term, or null if there is none. */
 export function leaderOf(response: ClusterResponse): NodeState | null {
   let leader: NodeState | null = null;
   for (const { state, connected } of response.nodes) {
@@ -221,11 +234,11 @@ function statusErrorText<Answer>(answer: Answer): Answer {
 
 function plainly(response: ClusterResponse): ClusterView {
   const { health, ...plain } = statusErrorText(response);
-  // An older release does not report the health, so it is determined here.
+  // Protobuf cannot require a field. If the health is missing, it follows from the states of the nodes.
   return health === undefined ? { ...plain, ...evaluateHealth(plain.nodes) } : { ...plain, health };
 }
 
-/** Undefined: the error is one of gRPC itself. */
+/** Returns the outcome that the server put into the trailers, or undefined if the error comes from gRPC itself. */
 function outcomeOf(error: unknown): unknown {
   return (error as Partial<ServiceError>).metadata?.get(OUTCOME_TRAILER)[0];
 }

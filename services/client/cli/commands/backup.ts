@@ -1,3 +1,7 @@
+/**
+ * `relevo backup` writes all keys at one revision, with the leases, users and roles, to a text file. It reads through
+ * the client library, so it works from any host while the cluster serves.
+ */
 import { Auth, fromBytes, type Pair as KvPair } from '../../../../core/kv/index.js';
 import {
   RelevoError,
@@ -14,7 +18,7 @@ import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { Progress } from '../output/progress.js';
 import { refuseExisting, required, type Command } from '../command.js';
 
-/** The limit for the whole backup, whatever its size. `readAll` gives up earlier if no data arrives. */
+/** The limit for the whole backup. `copyKeys` gives up earlier if no data arrives. */
 const TIMEOUT_MS = 3_600_000;
 const END_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
@@ -29,7 +33,7 @@ export const backup: Command = {
   async run(invocation, args, options) {
     const file = required(args, 0);
     if (file !== '-') refuseExisting(file, options);
-    // A missing right shows before any byte is written.
+    // Check the permission first, so that a refused backup writes nothing.
     await readAuth(invocation, { secrets: false });
     const { nodes, clusterId } = await invocation.status();
     const output =
@@ -110,25 +114,20 @@ function authOf({ enabled, revision, users, roles }: AuthStatus): Auth {
   });
 }
 
-/** Times out when no data arrives any more, however long the whole backup takes. */
+/** Streams all keys into the backup. The user's timeout applies to the wait for each part, not to the whole backup. */
 async function readAll(invocation: Invocation, writer: BackupWriter): Promise<RangeResult> {
   const client = await invocation.client();
   const { timeoutMs } = invocation.settings;
   const silence = new AbortController();
-  let timer = setTimeout(() => undefined, 0);
-  const wait = (): void => {
-    clearTimeout(timer);
-    timer = setTimeout(() => silence.abort(), timeoutMs);
-  };
+  const timer = setTimeout(() => silence.abort(), timeoutMs);
   const progress = new Progress(invocation);
   const onPart = ({ isFirst, revision, pairs }: RangePart): void => {
-    wait();
+    timer.refresh();
     if (isFirst) writer.begin(revision);
     writer.add(pairs.map(kvPair));
     progress.moved('wrote', writer.bytes, null);
   };
   const signal = AbortSignal.any([invocation.signal, silence.signal]);
-  wait();
   try {
     const options = { ...invocation.readOptions(), timeoutMs: Math.max(timeoutMs, TIMEOUT_MS) };
     return await client.range({ all: true }, { ...options, signal, onPart });

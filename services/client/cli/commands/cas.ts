@@ -1,9 +1,12 @@
+/**
+ * `relevo cas` (compare and swap) writes a key only if a condition holds. It is one transaction, whose failure branch
+ * reads the key, so that the user sees the current value.
+ */
 import type { Compare, Data, Pair, TxnResult } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { pairJson } from '../output/printer.js';
-import { wholeNumber } from '../settings.js';
+import { wholeNumber } from '../option-values.js';
 import {
   list,
   numberOption,
@@ -12,7 +15,7 @@ import {
   type Options,
   type Command,
 } from '../command.js';
-import { reportWritten } from './written.js';
+import { pairJson, reportWritten } from './missing.js';
 
 const USAGE =
   'expected cas KEY OLD NEW, or cas KEY NEW --absent (if the key does not exist), or cas KEY NEW --rev N ' +
@@ -54,6 +57,10 @@ export const cas: Command = {
   },
 };
 
+/**
+ * Returns the condition and the new value. Throws a UsageError unless the arguments have one of the three forms of
+ * `USAGE`.
+ */
 async function comparison(
   invocation: Invocation,
   key: Data,

@@ -1,3 +1,7 @@
+/**
+ * `relevo certs` creates and renews the certificate authorities of a cluster, and a certificate for each process. This
+ * file parses the options and prints the result; `runtime/tls/authority` issues the certificates.
+ */
 import type {
   Certificate,
   CertificateDirectory,
@@ -6,12 +10,12 @@ import type {
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { whileLocked } from '../files/locked-directory.js';
-import { wholeNumber } from '../settings.js';
+import { wholeNumber } from '../option-values.js';
 import { numberOption, required, type Options, type Command } from '../command.js';
 
 const DAYS = 90;
 const RENEW_DAYS = 30;
-/** Ten years, because a new authority means new files for every process. */
+/** An authority lasts ten years, because replacing it means new files for every process. */
 const AUTHORITY_DAYS = 3_650;
 
 export const certs: Command = {
@@ -21,9 +25,12 @@ export const certs: Command = {
   completes: 'none',
   options(parser) {
     parser
-      .option('--nodes <list>', 'id=name@host,...; several hosts of a node: id=name@host1+host2')
-      .option('--proxies <list>', 'name@host,...')
-      .option('--clients <list>', 'name,...')
+      .option(
+        '--nodes <list>',
+        'the nodes, as id=name@host,...; for a node with several addresses: id=name@host1+host2',
+      )
+      .option('--proxies <list>', 'the proxies, as name@host,...')
+      .option('--clients <list>', 'the clients, as name,...')
       .option('--days <days>', 'how many days new certificates are valid', wholeNumber, DAYS)
       .option(
         '--rotate-authority <step>',
@@ -44,7 +51,7 @@ export const certs: Command = {
     if (days < 1 || days > AUTHORITY_DAYS) {
       throw new UsageError(`--days ${days}: expected 1 to ${AUTHORITY_DAYS} days`);
     }
-    // Loaded here, because only this command needs the library.
+    // The X.509 library is loaded late, because only this command needs it.
     const { CertificateDirectory, IncompleteDirectory } =
       await import('../../../../runtime/tls/authority/index.js');
     const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
@@ -117,7 +124,10 @@ function show({ print }: Invocation, certificates: readonly Certificate[], hint:
   print.line(hint);
 }
 
-/** An entry that was given replaces the known entry with the same kind and name. */
+/**
+ * Adds the given processes to those that already have certificates. A given one replaces a known one of the same kind
+ * and name.
+ */
 function merged(folder: CertificateDirectory, given: readonly Process[]): Process[] {
   const all = [...folder.listProcesses(given), ...given];
   const ids = all.flatMap(({ nodeId }) => (nodeId === undefined ? [] : [nodeId]));
@@ -164,7 +174,7 @@ function clientOf(name: string): Process {
   return { kind: 'client', name, hosts: [] };
 }
 
-/** No hosts: the text is not valid. */
+/** Parses `name@host1+host2`. The list of hosts is empty if the text is not valid. */
 function namedHosts(text: string): { readonly name: string; readonly hosts: readonly string[] } {
   const [, name = '', list = ''] = /^([^@]+)@(.+)$/.exec(text) ?? [];
   const hosts = list.split('+');

@@ -1,3 +1,7 @@
+/**
+ * `relevo cluster` shows a table of the nodes with their roles, health and log positions. Its exit code reports the
+ * health of the cluster, so that scripts can use it as a check.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { healthText, isHalted, type ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 import { connectionCauses } from '../../../../runtime/rpc/admin/connection-causes.js';
@@ -46,8 +50,8 @@ const ROLE_NAMES: Readonly<Record<number, string>> = {
 export const cluster = clusterCommand();
 
 /**
- * `withProcess` may correct what the cluster says of a node, by a caller that sees the process of the node. The cluster
- * sees only that a node does not answer.
+ * Creates the command. The cluster sees only that a node does not answer. `npm start` knows whether the process is
+ * paused or stopped, and adds that through `withProcess`.
  */
 export function clusterCommand(
   withProcess: (node: NodeView) => NodeView = (node) => node,
@@ -97,8 +101,8 @@ async function withNames(invocation: Invocation, view: ClusterView): Promise<Clu
   return { ...view, nodes };
 }
 
-/** One row for each node, as the proxy (or node) that answers knows it. */
-export function clusterRows(response: ClusterView): readonly (readonly string[])[] {
+/** Returns one row for each node, in the order of `COLUMNS`. */
+function clusterRows(response: ClusterView): readonly (readonly string[])[] {
   const committed = Math.max(0, ...response.nodes.map(({ state }) => state?.commitIndex ?? 0));
   return response.nodes.map((view) => rowOf(view, committed));
 }
@@ -121,8 +125,8 @@ function rowOf(view: NodeView, committed: number): readonly string[] {
 }
 
 /**
- * For example `0.1.0`, `1-2`, `1 of 2`. The last one is the format level that the cluster writes, and the highest level
- * that the node reads. Members of etcd have only a release.
+ * Returns the cells RELEASE, PROTOCOL and FORMAT, for example `0.1.0`, `1-2`, `1 of 2`. The last one is the format
+ * level that the cluster writes, and the highest level that the node reads. Members of etcd have only a release.
  */
 function versionCells(state: NodeState): readonly string[] {
   const { protocolMin, protocolMax, formatLevel, formatMax } = state;
@@ -136,34 +140,37 @@ function versionCells(state: NodeState): readonly string[] {
 function unheardRow(view: NodeView): readonly string[] {
   const { state, address } = view;
   const role = titleOf(state?.role ?? NodeRole.NODE_ROLE_UNSPECIFIED);
-  return [
-    state?.name ? state.name : '?',
-    standingOf(view, withProblem(role ?? 'reachable', view.problem)),
-    healthyText(view),
-    ...[state?.term, state?.lastIndex].map((known) => (known ? String(known) : '-')),
-    ...Array.from({ length: 6 }, () => '-'),
-    address,
-    ...Array.from({ length: 4 }, () => '-'),
-  ];
+  const cells: Readonly<Record<string, string | number | undefined>> = {
+    NAME: state?.name || '?',
+    ROLE: standingOf(view, withProblem(role ?? 'reachable', view.problem)),
+    HEALTHY: healthyText(view),
+    TERM: state?.term || undefined,
+    LAST: state?.lastIndex || undefined,
+    ADDRESS: address,
+  };
+  return HEAD.map((column) => String(cells[column] ?? '-'));
 }
 
 const healthyText = ({ problem }: NodeView): string => (problem === '' ? 'yes' : 'no');
 
-/** The role of the node. If it is silent or unreachable, for how long, because its last report may be outdated. */
+/**
+ * The last reported role of a silent or unreachable node may be outdated, so its cell shows how long it has not
+ * answered.
+ */
 function standingOf({ connected, silentMs, problem }: NodeView, role: string): string {
   const seconds = (silentMs / 1_000).toFixed(silentMs < 10_000 ? 1 : 0);
   if (!connected) return silentMs === 0 ? 'unreachable' : `unreachable ${seconds} s`;
   return problem === 'silent' ? `silent ${seconds} s` : role;
 }
 
-/** Undefined: this release does not know the role. */
+/** Returns undefined for a role that this release does not know. */
 const titleOf = (role: number): string | undefined =>
   role === LEADER ? 'leader ★' : ROLE_NAMES[role];
 
 const withProblem = (name: string, problem: string): string =>
   problem === '' ? name : `${name} (${problem})`;
 
-/** Unchanged, except that the role is a word. */
+/** Replaces the number of the role by its name, for the JSON output. */
 function viewJson(view: NodeView): unknown {
   const { state } = view;
   return state === undefined
@@ -194,7 +201,7 @@ function leftOut(names: readonly string[], columns: number): string {
   return `not shown: ${names.slice(0, 2).join(', ')} and ${names.length - 2} more (see -o json)`;
 }
 
-/** A sentence for each problem, one for the health of the cluster, and one for the size of the data. */
+/** Returns a sentence for each problem, one for the health of the cluster, and one for the size of the data. */
 function healthLines(view: ClusterView): readonly string[] {
   const { nodes, health } = view;
   const problems = nodes
@@ -209,7 +216,7 @@ function dataLines(view: ClusterView): readonly string[] {
   return [`data: ${room.text}${room.remedy === '' ? '' : `; ${room.remedy}`}`];
 }
 
-/** How long the nodes wait for a silent leader and why, and how long the last failover took. */
+/** Explains the election timeouts of the nodes, and how long the last failover took. */
 function failoverLines({ nodes, lastFailover }: ClusterView): readonly string[] {
   const timeouts = nodes.flatMap(({ state, problem }) =>
     state?.timeout === undefined || problem === 'silent'

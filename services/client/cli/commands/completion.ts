@@ -1,9 +1,13 @@
+/**
+ * `relevo completion` prints a completion script for bash or zsh. The script calls `relevo ls`, so that it offers the
+ * current keys.
+ */
 import { Command as Parser } from 'commander';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { addGlobalOptions, FORMS } from '../settings.js';
 import { required, type Command } from '../command.js';
 
-/** Prints a completion script for the shell. The script asks `relevo` for the keys, so they are up to date. */
+/** Creates the command. `commands` is a function because the list contains this command too. */
 export function completionOf(commands: () => readonly Command[]): Command {
   return {
     name: 'completion',

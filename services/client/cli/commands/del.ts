@@ -1,9 +1,9 @@
+/** `relevo del` deletes one key, or all keys with a prefix in one revision. */
 import type { KeySelector } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { optional, type Options, type Command } from '../command.js';
-import { reportMissing } from './missing.js';
-import { reportWritten } from './written.js';
+import { reportWritten, reportMissing } from './missing.js';
 
 export const del: Command = {
   name: 'del',
@@ -29,6 +29,10 @@ export const del: Command = {
   },
 };
 
+/**
+ * Returns the keys to delete, and their name for messages. Throws a UsageError unless there is either a key or a
+ * prefix.
+ */
 function selection(
   invocation: Invocation,
   key: string | undefined,

@@ -1,3 +1,8 @@
+/**
+ * `relevo doctor` checks this host, its connections and the cluster, and prints one finding for each check, with a
+ * remedy. This file chooses the checks for the role of the host (node, proxy or client); the checks are in
+ * `../doctor/`.
+ */
 import {
   parseEndpoint,
   endpointText,
@@ -39,7 +44,7 @@ export const doctor: Command = {
   options(parser) {
     parser.option(
       '--as <role>',
-      'the role of this host: node or proxy (checks the settings of that service), or client (checks RELEVO_ENDPOINTS); default: what its settings tell',
+      'the role of this host: node or proxy (checks the settings of that service), or client (checks RELEVO_ENDPOINTS); default: detected from its settings',
     );
   },
   async run(invocation, _args, options) {
@@ -69,34 +74,35 @@ function roleOf({ cli, settings }: Invocation, options: Options): HostRole {
 /** What is checked on this host, depending on its role. */
 interface Host {
   readonly targets: readonly Target[];
-  /** `host:port` of each. */
+  /** The `host:port` of each target, in the same order. */
   readonly addresses: readonly string[];
-  /** The cluster that its settings describe; null: they contain only endpoints. */
+  /** The cluster that the settings describe. It is null for a client, which knows only endpoints. */
   readonly expected: {
     readonly clusterName: string;
     readonly nodes: readonly NodeAddress[];
   } | null;
-  /** The id or the name that the cluster must have; null: any cluster. */
+  /** The id or the name that the cluster must have, or null for any cluster. */
   readonly clusterId: string | null;
-  /** By role; a TlsProblem if the settings are not enough. */
+  /** The TLS settings of each kind of connection, or the error that they caused. */
   readonly profiles: Profiles | TlsProblem;
-  /** Null: it stores no data. */
+  /** Only a node has a data directory. */
   readonly dataDirectory: string | null;
-  /** Settings that are ignored or doubtful. */
+  /** Warnings about settings that are ignored or look wrong. */
   readonly remarks: readonly string[];
 }
 
 interface DoctorReport {
   readonly findings: readonly Finding[];
-  /** Null: no process answered, or none could be asked. */
+  /** The state of the cluster, or null if no process answered or none was queried. */
   readonly view: ClusterView | null;
+  /** False if an invalid certificate prevented all queries. */
   readonly isAsked: boolean;
 }
 
 async function examined(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
   const host = hostOf(invocation, role);
   const { targets, profiles, dataDirectory } = host;
-  // First, and alone: the time for reading certificates would be measured as time of the network.
+  // This runs first and alone, because the time for reading certificates would otherwise count as network latency.
   const reached = await Promise.all(targets.map(reachFindings));
   const answers = await answersOf(invocation, host);
   const view = answers === null ? null : viewOf(host, answers);
@@ -117,7 +123,7 @@ const UNASKED = skipped(
   'this needs a valid certificate; correct the certificates first',
 );
 
-/** Null: this host has no valid certificate for its requests. */
+/** Reads the status of each target. Returns null if this host has no valid certificate for that. */
 async function answersOf(invocation: Invocation, host: Host): Promise<readonly Answer[] | null> {
   const { profiles } = host;
   if (profiles instanceof TlsProblem) return null;
@@ -153,15 +159,22 @@ function answerFindings({ targets, expected }: Host, answers: readonly Answer[])
   return [...clocks, skipped('list of nodes', why)];
 }
 
-/** Throws a ConfigError that names all mistakes, as the service itself would. */
+/** Loads the settings of the role. Throws a ConfigError that names all mistakes, as the service itself would. */
 function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
   const { environment, directory } = cli;
   if (role === 'client') {
     const { endpoints, clusterId, unreachableReason: silence, tls } = settings;
     if (silence !== null) throw new StatusUnavailable(silence);
     const targets = endpoints.map(endpointTarget);
-    const nothing = { expected: null, dataDirectory: null, remarks: [] };
-    return { targets, addresses: endpoints, clusterId, profiles: { client: tls }, ...nothing };
+    return {
+      targets,
+      addresses: endpoints,
+      clusterId,
+      profiles: { client: tls },
+      expected: null,
+      dataDirectory: null,
+      remarks: [],
+    };
   }
   const load = role === 'node' ? loadNodeConfig : loadProxyConfig;
   const config = load([], environment, directory);
@@ -170,7 +183,7 @@ function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
     targets: nodes.map((node) => nodeTarget(node, role === 'node')),
     addresses: nodes.map(({ host, port }) => endpointText(host, port)),
     expected: { clusterName, nodes },
-    // Another cluster is a finding of its own.
+    // Accept any cluster here, because a wrong cluster is reported as a finding of its own.
     clusterId: null,
     profiles: profilesOf(() =>
       'backend' in config ? proxyProfiles(config, config.backend === null) : nodeProfiles(config),
@@ -196,7 +209,7 @@ function endpointTarget(endpoint: string): Target {
   return { name: endpoint, kind: 'proxy', host, ports, setting: 'RELEVO_ENDPOINTS' };
 }
 
-/** `seesPeers`: this host is itself a node, so it also needs the port for peers. */
+/** `needsPeerPort` is true if this host is a node too. */
 function nodeTarget({ id, host, port, peerPort }: NodeAddress, seesPeers: boolean): Target {
   const ports = [
     { ...CLIENT_PORT, port, otherPort: peerPort },

@@ -1,3 +1,7 @@
+/**
+ * `relevo files` lists the files in a node's data directory with their checksums, so that a user can compare the nodes.
+ * It reads the local disk, so it must run on the host of the node.
+ */
 import { printableLine } from '../../../../core/text/safe-text.js';
 import type { Invocation } from '../invocation.js';
 import { leaderOf } from '../cluster/status-client.js';
@@ -5,6 +9,9 @@ import { listDataFiles, type DataFile } from '../files/data-files.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkReadable } from '../inspect/data-directory.js';
 import { required, type Command } from '../command.js';
+
+const SHA256_DIGITS = 16;
+const PREVIEW_COLUMNS_MIN = 20;
 
 export const files: Command = {
   name: 'files',
@@ -32,12 +39,16 @@ function reportTable(
   found: readonly DataFile[],
 ): void {
   if (print.decorated) print.line(directory);
-  const rows = found.map(({ path, size, sha256 }) => [path, String(size), sha256.slice(0, 16)]);
+  const rows = found.map(({ path, size, sha256 }) => [
+    path,
+    String(size),
+    sha256.slice(0, SHA256_DIGITS),
+  ]);
   print.table(['FILE', 'BYTES', 'SHA256'], rows);
   if (!print.decorated) return;
   for (const { path, firstLine } of found) {
     if (!path.endsWith('.jsonl')) continue;
-    const room = Math.max(20, cli.stdout.columns - path.length - 4);
+    const room = Math.max(PREVIEW_COLUMNS_MIN, cli.stdout.columns - `${path}: `.length - 2);
     const text = printableLine(firstLine).slice(0, room);
     print.line(print.colors.dim(`${path}: ${text}`));
   }

@@ -1,11 +1,11 @@
+/** `relevo get` reads the value of one key, now or at an earlier revision. */
 import type { Pair } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { pairJson } from '../output/printer.js';
-import { wholeNumber } from '../settings.js';
+import { wholeNumber } from '../option-values.js';
 import { numberOption, required, type Command } from '../command.js';
-import { reportMissing } from './missing.js';
+import { pairJson, reportMissing } from './missing.js';
 
 export const get: Command = {
   name: 'get',
@@ -35,14 +35,14 @@ export const get: Command = {
       ...(minRevision === undefined ? {} : { minRevision }),
     });
     if (pair === null) return reportMissing(invocation, argument);
-    if (invocation.print.form === 'table' || invocation.print.form === 'raw')
-      reportValue(invocation, pair);
-    else invocation.print.json({ found: true, ...pairJson(pair), ...served });
+    if (invocation.print.isJson)
+      invocation.print.json({ found: true, ...pairJson(pair), ...served });
+    else reportValue(invocation, pair);
     return ExitCode.ok;
   },
 };
 
-/** On a terminal: escaped, and an empty value is marked. In a pipe: the bytes themselves. */
+/** A terminal gets the value with escapes, or a mark if it is empty. A pipe gets the unchanged bytes. */
 function reportValue({ print }: Invocation, { value }: Pair): void {
   if (print.decorated) {
     print.line(value.length === 0 ? print.colors.dim('(empty value)') : shown(value));

@@ -1,17 +1,20 @@
+/**
+ * `relevo history` shows the changes of one key that are not compacted yet, so that a user can find an earlier value.
+ */
 import type { Change, KeyHistory } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { wholeNumber } from '../settings.js';
+import { wholeNumber } from '../option-values.js';
 import { numberOption, required, type Command } from '../command.js';
-import { changeJson } from './watch.js';
+import { changeJson } from './missing.js';
 
 const CHANGES_SHOWN = 100;
 
 export const history: Command = {
   name: 'history',
   usage: '<key>',
-  summary: 'show what happened to a key, the newest change last; exit code 1 if nothing is known',
+  summary: 'show the changes of a key, the newest last; exit code 1 if there are none',
   example: ['history greeting', 'show all its values'],
   completes: 'key',
   isBrief: true,
@@ -56,7 +59,7 @@ function row(change: Change): readonly string[] {
   return [String(modRevision), String(version), shown(value)];
 }
 
-/** Where the history begins, if not with the first revision. */
+/** Returns a note that says where the history begins. It is empty if nothing was compacted. */
 function beginning({ from }: KeyHistory): string {
   return from === 1 ? '' : `; the history begins at rev ${from}, older changes are compacted`;
 }

@@ -1,4 +1,7 @@
-/** All commands, in the order of the help. */
+/**
+ * Lists all commands of `relevo` on a host of the cluster, in the order of the help. It adds the commands for operators
+ * to those of `remote.ts`, which the npm package has too.
+ */
 import { certs } from './certs.js';
 import { doctor } from './doctor.js';
 import { files } from './files.js';

@@ -1,14 +1,14 @@
-import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+/**
+ * `relevo inspect` shows the identity, vote, log and snapshots in data directories, and finds damage and contradictions
+ * between them. It only reads, so the nodes may run meanwhile. The options `--follow` and `--cluster` are in
+ * `../inspect/`.
+ */
 import { Option } from 'commander';
 import { escapeControl, escapeLines } from '../../../../core/text/safe-text.js';
 import {
   compare,
   contentOf,
-  DATA,
   KEYS,
-  LOG,
-  inspect as inspectSteps,
   readState,
   type Comparison,
   type Inspection,
@@ -18,22 +18,17 @@ import {
 import type { Invocation } from '../invocation.js';
 import { readDirectory } from '../files/directory.js';
 import { compareNodes } from '../inspect/compare-nodes.js';
-import {
-  checkReadable,
-  keysFileText,
-  ownDirectories,
-  readOrRefuse,
-} from '../inspect/data-directory.js';
+import { inspected, keysFileText, ownDirectories } from '../inspect/data-directory.js';
 import { describeEntry } from '../inspect/entry-description.js';
 import { followLog } from '../inspect/follow-log.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { tableLines, type Printer } from '../output/printer.js';
-import { wholeNumber } from '../settings.js';
+import { wholeNumber } from '../option-values.js';
 import { list, numberOption, type Options, type Command } from '../command.js';
 
 const ENTRIES_SHOWN = 10;
-const ATTEMPTS_MAX = 5;
 
+/** The legend for entries that are not committed yet. */
 const WHY: Readonly<Record<Exclude<Standing, 'committed'>, string>> = {
   confirmed: 'the entry is on disk, but the log does not say yet that it is committed',
   unconfirmed: 'the entry may not be synced to disk, so a crash could lose it',
@@ -106,27 +101,6 @@ function explainAll(
   return isSound(directories, comparison) ? ExitCode.ok : ExitCode.negative;
 }
 
-/** Throws a UsageError if the directory cannot be read. */
-export function inspected(name: string): Inspection {
-  for (let attempt = 1; ; attempt++) {
-    checkReadable(name);
-    const before = fileNamesIn(name);
-    const inspection = readOrRefuse(name, inspectSteps());
-    // A running node may replace its snapshot and shorten its log while they are read. That looks like damage.
-    const isSure = isIntact(inspection) || fileNamesIn(name) === before;
-    if (isSure || attempt === ATTEMPTS_MAX) return inspection;
-  }
-}
-
-function isIntact({ verdict, snapshots }: Inspection): boolean {
-  return verdict.code !== 'refused' && snapshots.every(({ fault }) => fault === null);
-}
-
-function fileNamesIn(directory: string): string {
-  const folders = [LOG, DATA].map((folder) => join(directory, folder));
-  return folders.flatMap((folder) => (existsSync(folder) ? readdirSync(folder) : [])).join();
-}
-
 function isSound(directories: readonly NamedInspection[], comparison: Comparison | null): boolean {
   const refused = directories.some(({ inspection }) => inspection.verdict.code === 'refused');
   return !refused && (comparison === null || comparison.differences.length === 0);
@@ -158,33 +132,22 @@ function explain(
 type Row = readonly [title: string, text: string];
 
 function identityRows({ identity, vote }: Inspection): readonly Row[] {
-  return [
-    [
-      'identity',
-      identity === null
-        ? 'none'
-        : `${identity.name}, node ${identity.nodeId} of cluster ${identity.clusterId}, ` +
-          `store ${identity.storeId}, format ${identity.format}`,
-    ],
-    [
-      'vote',
-      vote === null
-        ? 'none'
-        : `term ${vote.term}, ${vote.votedFor === null ? 'not voted' : `voted for ${vote.votedFor}`}`,
-    ],
-  ];
+  const rows: Row[] = [];
+  if (identity === null) rows.push(['identity', 'none']);
+  else {
+    const { name, nodeId, clusterId, storeId, format } = identity;
+    const node = `${name}, node ${nodeId} of cluster ${clusterId}`;
+    rows.push(['identity', `${node}, store ${storeId}, format ${format}`]);
+  }
+  if (vote === null) return [...rows, ['vote', 'none']];
+  const choice = vote.votedFor === null ? 'not voted' : `voted for ${vote.votedFor}`;
+  return [...rows, ['vote', `term ${vote.term}, ${choice}`]];
 }
 
-function logRows({
-  entries,
-  base,
-  committed,
-  confirmed,
-  segments,
-  bad,
-}: Inspection): readonly Row[] {
+function logRows(inspection: Inspection): readonly Row[] {
+  const { entries, base, committed, confirmed, segments, bad } = inspection;
   const last = entries.at(-1)?.index ?? base;
-  return [
+  const rows: Row[] = [
     [
       'log',
       entries.length === 0
@@ -192,15 +155,10 @@ function logRows({
         : `entries ${base + 1} to ${last}; committed to ${committed}, synced to ${confirmed}`,
     ],
     ...segments.map((file): Row => ['', `${file.path}, ${file.size} bytes, crc ${file.checksum}`]),
-    ...(bad === null
-      ? []
-      : [
-          [
-            'bad line',
-            `${bad.path}, line ${bad.line}: ${bad.why}${bad.isDamage ? ' (damage)' : ''}`,
-          ] as const,
-        ]),
   ];
+  if (bad === null) return rows;
+  const damage = bad.isDamage ? ' (damage)' : '';
+  return [...rows, ['bad line', `${bad.path}, line ${bad.line}: ${bad.why}${damage}`]];
 }
 
 function dataRows({ snapshots }: Inspection): readonly Row[] {

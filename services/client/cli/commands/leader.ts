@@ -1,3 +1,4 @@
+/** `relevo leader` prints the name, address and term of the current leader, for scripts that need only this. */
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
 import { ExitCode } from '../exit-code.js';
 import type { Command } from '../command.js';
@@ -9,7 +10,7 @@ export const leader: Command = {
   completes: 'none',
   async run(call) {
     const { nodes, health } = await call.status();
-    // A deposed leader may not know it yet.
+    // A deposed leader may still claim the role, so the highest term decides.
     const [newest] = nodes
       .filter(({ state }) => state?.role === NodeRole.NODE_ROLE_LEADER)
       .sort((one, other) => (other.state?.term ?? 0) - (one.state?.term ?? 0));

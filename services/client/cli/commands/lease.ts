@@ -1,12 +1,13 @@
+/** `relevo lease` grants, renews, revokes and lists leases. A lease is a time to live that several keys can share. */
 import { RelevoError, type LeaseId } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
-import { leaseId, seconds } from '../settings.js';
+import { leaseId, seconds } from '../option-values.js';
 import { leaseOption, type Options } from '../command.js';
 import { withSubcommands, type Actions } from './subcommands.js';
-import { reportWritten } from './written.js';
+import { reportWritten } from './missing.js';
 
 type Action = (invocation: Invocation, word: string, options: Options) => Promise<ExitCode>;
 
@@ -20,18 +21,18 @@ const ACTIONS: Actions<Action> = {
 
 export const lease = withSubcommands(
   'lease',
-  'keys that are deleted together, unless a client keeps their lease alive',
+  'manage leases, whose keys are deleted when their time to live ends',
   ACTIONS,
   (run, { invocation, words: [word = ''], options }) => run(invocation, word, options),
   {
-    options: (command) =>
-      command
+    options: (parser) =>
+      parser
         .option(
           '--id <id>',
           'the id of the new lease (grant); default: the cluster chooses it',
           leaseId,
         )
-        .option('--once', 'keep the lease alive once, and not until you press Ctrl+C (keep-alive)')
+        .option('--once', 'renew the lease once and exit (keep-alive)')
         .option('--keys', 'show the keys of the lease (timetolive)'),
     help: `
 lease grant 30s             prints the id of a new lease that lives for 30 seconds
@@ -133,7 +134,7 @@ async function listAll(invocation: Invocation): Promise<ExitCode> {
   return ExitCode.ok;
 }
 
-/** A lease that has ended is an answer, and no mistake. */
+/** Runs `work`. If the lease has ended, that is a negative answer (exit code 1) and not a usage error. */
 async function orMissing(
   invocation: Invocation,
   id: LeaseId,

@@ -1,4 +1,7 @@
-/** `lock` and `elect`, like those of etcdctl. They hold their key until Ctrl+C, or while a program runs. */
+/**
+ * `relevo lock` and `relevo elect` offer the library's locks and elections to shell scripts, like the commands of
+ * etcdctl. They hold their key until Ctrl+C, or while a program runs.
+ */
 import { once } from 'node:events';
 import type { LockOptions, Ownership } from '../../index.js';
 import { shown } from '../output/bytes.js';
@@ -6,11 +9,12 @@ import { printableLine } from '../../../../core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { Job } from '../lock/job.js';
-import { pairJson } from '../output/printer.js';
-import { seconds } from '../settings.js';
+import { pairJson } from './missing.js';
+import { seconds } from '../option-values.js';
 import { list, numberOption, optional, required, type Options, type Command } from '../command.js';
 
-const TTL_HELP = 'if this program dies, the next one wins after this time (default: 10s)';
+const TTL_HELP = 'if this command dies, the next candidate wins after this time (default: 10s)';
+const RELEASE_TIMEOUT_MS = 2_000;
 
 export const lock: Command = {
   name: 'lock',
@@ -89,6 +93,7 @@ function lockOptions({ signal, settings }: Invocation, options: Options): LockOp
   return { signal, ...(ttl !== undefined && { ttl }), ...(isTimeoutGiven && { timeoutMs }) };
 }
 
+/** Keeps the ownership while the program runs, or until Ctrl+C if there is no program. Then releases it. */
 async function hold(
   call: Invocation,
   held: Ownership,
@@ -103,8 +108,8 @@ async function hold(
     call.print.note(`relevo: ${(held.signal.reason as Error).message}`);
     return ExitCode.unavailable;
   } finally {
-    // Its failure must not hide the exit code. The lease ends by itself.
-    await held.release({ timeoutMs: 2_000 }).catch(() => undefined);
+    // A failed release must not hide the exit code. The lease expires by itself.
+    await held.release({ timeoutMs: RELEASE_TIMEOUT_MS }).catch(() => undefined);
   }
 }
 

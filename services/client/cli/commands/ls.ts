@@ -1,3 +1,7 @@
+/**
+ * `relevo ls` lists the keys with a prefix. It reads them in pages of one revision, so the list is consistent at any
+ * size.
+ */
 import { Option } from 'commander';
 import type { Pair, RangeOptions } from '../../index.js';
 import { shown } from '../output/bytes.js';
@@ -5,10 +9,11 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { pages } from '../pages.js';
 import { bytesJson } from '../../library/results.js';
-import { PAIR_HEAD, pairJson, pairRow } from '../output/printer.js';
-import { wholeNumber } from '../settings.js';
+import { pairJson } from './missing.js';
+import { wholeNumber } from '../option-values.js';
 import { numberOption, optional, type Options, type Command } from '../command.js';
 
+const PAIR_HEAD = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
 const LINE_FEED = new Uint8Array([0x0a]);
 
 export const ls: Command = {
@@ -67,12 +72,8 @@ async function reportPairs(
   const kept: Pair[] = [];
   let count: number | null = null;
   let revision = 0;
-  for await (const page of pages(
-    await invocation.client(),
-    prefix,
-    numberOption(options, 'limit') ?? 0,
-    range,
-  )) {
+  const limit = numberOption(options, 'limit') ?? 0;
+  for await (const page of pages(await invocation.client(), prefix, limit, range)) {
     count ??= page.count;
     revision = page.revision;
     if (print.form === 'ndjson') for (const pair of page.pairs) print.json(asJson(pair));
@@ -87,7 +88,7 @@ async function reportPairs(
   if (print.decorated) reportRest(invocation, kept.length, count ?? 0, revision);
 }
 
-/** The bytes themselves: the key and the value, each on its own line. */
+/** Prints the unchanged bytes of the key and of the value, each on its own line. */
 function reportRaw({ print }: Invocation, pair: Pair, keysOnly: boolean): void {
   print.bytes(pair.key);
   print.bytes(LINE_FEED);
@@ -100,4 +101,8 @@ function reportRest({ print }: Invocation, listed: number, count: number, revisi
   const keys = count === 1 ? '1 key' : `${count} keys`;
   const first = listed < count ? `, of which the first ${listed} are shown` : '';
   print.line(print.colors.dim(`${keys} at rev ${revision}${first}`));
+}
+
+function pairRow(pair: Pair): readonly string[] {
+  return [shown(pair.key), shown(pair.value), String(pair.modRevision), String(pair.version)];
 }

@@ -1,3 +1,7 @@
+/**
+ * `relevo member` lists and changes the members of the cluster. A new node joins as a learner, and is promoted to a
+ * voter when it has caught up (Raft dissertation, section 4.2.1), so that it never delays commits.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   MemberChangeType,
@@ -8,7 +12,7 @@ import {
 import type { Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { joinInstructions, newMember } from '../cluster/new-member.js';
-import { duration } from '../settings.js';
+import { duration } from '../option-values.js';
 import { leaderOf, StatusUnavailable } from '../cluster/status-client.js';
 import { numberOption } from '../command.js';
 import { withSubcommands, type Actions } from './subcommands.js';
@@ -65,8 +69,8 @@ export const member = withSubcommands(
     return ExitCode.ok;
   },
   {
-    options: (command) =>
-      command.option(
+    options: (parser) =>
+      parser.option(
         '--wait <time>',
         'how long `promote` and `replace` wait until the node has the log (default: 600s)',
         duration,
@@ -93,12 +97,13 @@ async function add(invocation: Invocation, { node, address }: Change): Promise<M
   return after;
 }
 
-/** Each step is left out if an interrupted run has already done it. */
+/** Removes a node, adds it again as a learner, and promotes it. It skips the steps that an interrupted run has done. */
 async function replace(invocation: Invocation, { node, waitMs }: Change): Promise<MemberList> {
   const before = await invocation.members();
   const found = before.members.find((each) => isNamed(each, node));
-  const id = found?.id ?? Number(node);
-  if (!Number.isInteger(id) || id < 1) memberOf(before, node);
+  // An interrupted run may have removed the node. Then only its id can name it.
+  const isId = Number.isInteger(Number(node)) && Number(node) >= 1;
+  const id = found === undefined && isId ? Number(node) : memberOf(before, node).id;
   const address = found?.address ?? '';
   if (found !== undefined && !found.learner) {
     await removed(invocation, id);
@@ -113,7 +118,10 @@ async function replace(invocation: Invocation, { node, waitMs }: Change): Promis
   return promoted(invocation, id, waitMs);
 }
 
-/** The leader hands over first, so that writes go on. It stays if the removal will be refused for lack of a majority. */
+/**
+ * Removes a member. A leader first transfers its leadership, so that writes continue. The transfer is skipped if the
+ * other voters have no majority, because the removal will then be refused.
+ */
 async function removed(invocation: Invocation, id: number): Promise<MemberList> {
   const status = await invocation.status();
   if (leaderOf(status)?.nodeId === id) {
@@ -127,7 +135,7 @@ async function removed(invocation: Invocation, id: number): Promise<MemberList> 
   return changed(invocation, { type: REMOVE, id, address: '' });
 }
 
-/** Makes the change, also if there is no leader at this moment, or the change before is not committed yet. */
+/** Retries the change while there is no leader, or while the previous change is not committed yet. */
 async function changed(invocation: Invocation, change: MemberChange): Promise<MemberList> {
   const end = invocation.cli.now() + ELECTION_MS_MAX;
   for (;;) {
@@ -140,7 +148,7 @@ async function changed(invocation: Invocation, change: MemberChange): Promise<Me
   }
 }
 
-/** Asks the leader until the learner has almost the whole log and is a voter. */
+/** Retries the promotion until the leader accepts it, which it does when the learner has almost the whole log. */
 async function promoted(invocation: Invocation, id: number, waitMs: number): Promise<MemberList> {
   const end = invocation.cli.now() + waitMs;
   let tellAt = invocation.cli.now();

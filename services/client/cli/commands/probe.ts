@@ -1,3 +1,7 @@
+/**
+ * `relevo probe` writes continuously, so that an operator can see what a failover does to a client. This file has the
+ * options and connects the parts in `../probe/`.
+ */
 import { randomBytes } from 'node:crypto';
 import process from 'node:process';
 import { InvalidArgumentError } from 'commander';
@@ -7,13 +11,16 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { Display, type Verdict } from '../probe/display.js';
 import { Probe, type Summary } from '../probe/run.js';
 import { libraryStore, type ProbeStore } from '../probe/store.js';
-import { seconds, wholeNumber } from '../settings.js';
+import { seconds, wholeNumber } from '../option-values.js';
 import { numberOption, type Options, type Command } from '../command.js';
 
 const WRITES_PER_SECOND = 20;
 const WRITES_PER_SECOND_MAX = 1_000;
 const REDRAW_MS = 100;
-/** These end a probe like Ctrl+C, so that it removes its keys: `timeout`, or a terminal that is closed. */
+/**
+ * These signals end a probe like Ctrl+C, so that it removes its keys. They come from `timeout` and from a closed
+ * terminal.
+ */
 const END_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 const EXIT_CODE_OF: Readonly<Record<Verdict, ExitCode>> = {
@@ -108,7 +115,7 @@ async function openStore(invocation: Invocation, prefix: string): Promise<ProbeS
   } catch (error) {
     if (!(error instanceof RelevoError) || error.code !== 'unimplemented') throw error;
   }
-  // Loaded late, because etcd's messages would slow down the start of every command.
+  // This is loaded late, because etcd's messages would slow down the start of every command.
   const { EtcdStore } = await import('../probe/etcd-store.js');
   const store = new EtcdStore(invocation.settings);
   try {

@@ -1,3 +1,8 @@
+/**
+ * `relevo recover` is the last resort after a cluster has lost its majority for good. It reads the data directory of
+ * one surviving node. It can describe the data, write a backup of it, or turn the node into a new cluster with one
+ * member.
+ */
 import { randomBytes } from 'node:crypto';
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -61,7 +66,7 @@ function write(survivor: Survivor, file: string, replaces: boolean): void {
   }
 }
 
-/** Writes the directory `made` of a new cluster, and returns the id of that cluster. */
+/** Writes the data directory of a new cluster to `newDirectory`, and returns the id of that cluster. */
 async function makeCluster(made: string, survivor: Survivor): Promise<string> {
   const { identity } = survivor;
   const clusterId = `${clusterNameOf(identity.clusterId)}-${randomBytes(4).toString('hex')}`;
@@ -69,7 +74,7 @@ async function makeCluster(made: string, survivor: Survivor): Promise<string> {
   const whose = { clusterId, nodeId: identity.nodeId, name: identity.name, storeId };
   rmSync(made, { recursive: true, force: true });
   try {
-    // Leaves a released lock. Without one, the node would wait ten seconds before it takes the directory.
+    // Locking leaves a released lock file. Without one, the node would wait ten seconds before it takes the directory.
     await whileLocked(made, () => {
       makeDirectory(made, restoreDirectory(whose, [identity.nodeId], newLines(survivor)));
     });
@@ -80,7 +85,10 @@ async function makeCluster(made: string, survivor: Survivor): Promise<string> {
   return clusterId;
 }
 
-/** The old directory stays beside the new one. It is read under its lock, because a node that still stops may add entries. */
+/**
+ * Replaces the directory by that of a new cluster, and keeps the old one beside it. The old one is read under its lock,
+ * because a node that is still shutting down may add entries.
+ */
 async function renew(
   invocation: Invocation,
   directory: string,
@@ -96,7 +104,7 @@ async function renew(
   try {
     // With sudo, the user of the service could otherwise not open it.
     copyOwner(directory, made);
-    // This fails if another run was faster, because `kept` is not empty then.
+    // This fails if another run was faster, because `oldCopy` is not empty then.
     renameSync(directory, kept);
     renameSync(made, directory);
     syncDirectory(dirname(directory));

@@ -1,4 +1,7 @@
-/** The commands that need nothing but a connection to the cluster, in the order of the help. */
+/**
+ * Lists the commands that need only a connection to the cluster. The npm package has just these, so that it does not
+ * contain the storage code.
+ */
 import type { Command } from '../command.js';
 import { backup } from './backup.js';
 import { cas } from './cas.js';
@@ -18,7 +21,7 @@ import { transfer } from './transfer.js';
 import { auth, role, user } from './users.js';
 import { watch } from './watch.js';
 
-/** `others` are shown after them. */
+/** Returns the remote commands followed by `others`, in the order of the help. */
 export function withRemoteCommands(others: readonly Command[]): readonly Command[] {
   const commands: readonly Command[] = [
     set,

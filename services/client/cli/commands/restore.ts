@@ -1,3 +1,7 @@
+/**
+ * `relevo restore` creates the data directory of one node of a new cluster, from a backup, a node's snapshot file or an
+ * etcd snapshot. The operator runs it for every node with the same file, so that all nodes start with the same state.
+ */
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +20,7 @@ import { Progress } from '../output/progress.js';
 import { argvOf } from '../settings.js';
 import { optional, required, type Options, type Command } from '../command.js';
 
-/** The settings of a node that determine its directory, by the names of this command's options. */
+/** Maps the options of this command to the flags of a node, so that the node's own loader checks them. */
 const NODE_FLAGS = {
   nodes: '--nodes',
   clusterName: '--cluster-name',
@@ -43,7 +47,7 @@ export const restore: Command = {
       )
       .option(
         '--keep-revisions',
-        'keep the revisions and the history of a snapshot of etcd; only if its source took no later write',
+        'keep the revisions and the history of an etcd snapshot; use it only if the old cluster accepted no writes after the snapshot',
       )
       .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
   },
@@ -116,18 +120,16 @@ async function fromEtcd(
 
 function report({ print }: Invocation, config: NodeConfig, restored: Restored): void {
   const { clusterId, keys, revision, keepsRevisions } = restored;
-  const [directory, leases, users] = [
-    config.dataDirectory,
-    restored.leases.size,
-    restored.auth.tables.users.size,
-  ];
+  const directory = config.dataDirectory;
+  const leases = restored.leases.size;
+  const users = restored.auth.tables.users.size;
   if (print.isJson) {
     print.json({ directory, clusterId, keys, revision, leases, users, keepsRevisions });
     return;
   }
   print.line(
     `${directory}: created for ${config.name} (node ${config.nodeId}) of cluster ${clusterId}, with ` +
-      `${keys} keys of revision ${revision}; ${keepsRevisions ? 'the revisions go on from there' : 'new revisions will be much higher'}`,
+      `${keys} keys of revision ${revision}; ${keepsRevisions ? 'the revisions continue from there' : 'new revisions will be much higher'}`,
   );
   if (leases + users > 0) {
     print.line(
@@ -140,8 +142,8 @@ function report({ print }: Invocation, config: NodeConfig, restored: Restored): 
 }
 
 /**
- * The id depends on the data, because Raft can't tell two restored states apart: both are "entry 1 of term 1". So nodes refuse each other
- * if they were restored from different backups, or if one is of the old cluster.
+ * Derives the cluster id from the data, because Raft cannot tell two restored states apart: both are "entry 1 of term
+ * 1". So nodes refuse each other if they were restored from different backups, or if one belongs to the old cluster.
  */
 function restoredClusterId(
   { clusterName, clusterId }: NodeConfig,
@@ -160,7 +162,7 @@ function refuseFilled(directory: string): void {
   );
 }
 
-/** Returns the id of the new cluster. After a failure, nothing that it has made is left. */
+/** Writes the data directory, and returns the id of the new cluster. After a failure it removes what it has written. */
 async function make(config: NodeConfig, lines: () => Iterable<string>): Promise<string> {
   const clusterId = restoredClusterId(config, lines());
   const { nodeId, name, nodes, dataDirectory } = config;
@@ -172,7 +174,7 @@ async function make(config: NodeConfig, lines: () => Iterable<string>): Promise<
     try {
       makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines()));
     } catch (error) {
-      // Not the directories above it: the restore of another node may use them.
+      // The parent directories stay, because the restore of another node may use them.
       for (const entry of isNew ? ['.'] : readdirSync(dataDirectory)) {
         rmSync(join(dataDirectory, entry), { recursive: true, force: true });
       }

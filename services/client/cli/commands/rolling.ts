@@ -1,3 +1,7 @@
+/**
+ * `relevo rolling` does a rolling restart or upgrade. It runs the operator's shell command for one node at a time, and
+ * waits for a healthy cluster in between, so that a majority always serves.
+ */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
@@ -5,12 +9,12 @@ import { healthText } from '../../../../runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
 import { AdminUnknown, leaderOf } from '../cluster/status-client.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
-import { duration, wholeNumber } from '../settings.js';
+import { duration, wholeNumber } from '../option-values.js';
 import { problemAmong, problemOfNewcomer } from '../cluster/compatibility.js';
 import { numberOption, type Command } from '../command.js';
 
 const BACK_MS_MAX = 120_000;
-/** In entries. The next node waits until no node is further behind than this. */
+/** The next node waits until no node is more than this many log entries behind. */
 const LAG_MAX = 1_000;
 const LOOK_MS = 100;
 /** How long the proxy may take to notice a new process. */
@@ -32,7 +36,7 @@ export const rolling: Command = {
       )
       .option(
         '--max-lag <entries>',
-        'how many log entries a node may be behind before the next node',
+        'continue with the next node when none is more than this many log entries behind',
         wholeNumber,
         LAG_MAX,
       )
@@ -52,11 +56,9 @@ export const rolling: Command = {
     await untilHealthy(invocation, terms, 'before the first node');
     await refuseIncompatible(invocation);
     const done = new Set<number>();
-    for (
-      let node = await nextOf(invocation, done);
-      node !== null;
-      node = await nextOf(invocation, done)
-    ) {
+    for (;;) {
+      const node = await nextOf(invocation, done);
+      if (node === null) break;
       await step(invocation, node, template, terms);
       done.add(node.nodeId);
     }
@@ -87,7 +89,7 @@ async function refuseIncompatible(invocation: Invocation): Promise<void> {
   );
 }
 
-/** The next node: followers in the order of their ids, then the leader; null: none is left. */
+/** Chooses the followers in the order of their ids, and then the leader. Returns null when all are done. */
 async function nextOf(
   invocation: Invocation,
   done: ReadonlySet<number>,
@@ -212,6 +214,7 @@ async function untilHealthy(
   }
 }
 
+/** Returns why the next node must still wait, or null if the cluster is ready for it. */
 async function problemOf(invocation: Invocation, lagMax: number): Promise<string | null> {
   const response = await invocation.status().catch((error: unknown) => String(error));
   if (typeof response === 'string') return response;

@@ -1,7 +1,8 @@
+/** `relevo set` writes one key, optionally with a time to live or a lease. */
 import { ExitCode, UsageError } from '../exit-code.js';
-import { leaseId, seconds } from '../settings.js';
+import { leaseId, seconds } from '../option-values.js';
 import { leaseOption, numberOption, required, VALUES_HELP, type Command } from '../command.js';
-import { reportWritten } from './written.js';
+import { reportWritten } from './missing.js';
 
 export const set: Command = {
   name: 'set',
@@ -24,7 +25,9 @@ export const set: Command = {
     const startedMs = call.cli.now();
     const [ttl, lease] = [numberOption(options, 'ttl'), leaseOption(options, 'lease')];
     if (ttl !== undefined && (lease !== undefined || call.settings.requestId !== null)) {
-      throw new UsageError('--ttl grants a new lease, so it does not fit --lease or --request-id');
+      throw new UsageError(
+        '--ttl grants a new lease, so it cannot be combined with --lease or --request-id',
+      );
     }
     const result = await client.put(key, value, {
       ...call.writeOptions(),

@@ -1,4 +1,8 @@
-/** Commands whose first argument is an action, such as `user add NAME`. */
+/**
+ * Builds a command whose first argument is an action, such as `user add NAME`, from a table of its actions. The table
+ * gives the help and the check of the arguments, so the commands `lease`, `member`, `auth`, `user` and `role` need
+ * neither.
+ */
 import type { Command as Parser } from 'commander';
 import type { Invocation } from '../invocation.js';
 import { UsageError, type ExitCode } from '../exit-code.js';
@@ -11,7 +15,7 @@ export interface Words {
   readonly options: Options;
 }
 
-/** By name: the arguments, with optional ones in brackets, and what it does. */
+/** Maps the name of each action to its usage, such as `NAME [HOST]`, and to the function that runs it. */
 export type Actions<Run> = Readonly<Record<string, readonly [usage: string, run: Run]>>;
 
 interface More {
@@ -19,6 +23,7 @@ interface More {
   readonly options?: (parser: Parser) => unknown;
 }
 
+/** Creates the command `name`. `dispatch` gets the chosen action after the number of its arguments was checked. */
 export function withSubcommands<Run>(
   name: string,
   what: string,

@@ -1,3 +1,7 @@
+/**
+ * `relevo transfer` moves the leadership to another node without waiting for an election timeout (Raft dissertation,
+ * section 3.10), for example before maintenance of the leader's host.
+ */
 import type { ClusterResponse } from '../../../../proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';

@@ -1,4 +1,7 @@
-/** Users, roles and their permissions: `auth`, `user` and `role`. */
+/**
+ * `relevo auth`, `relevo user` and `relevo role` manage logins and permissions, with the same model as etcd. Each
+ * action calls the library's `Auth`.
+ */
 import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
@@ -6,6 +9,7 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import type { Options } from '../command.js';
 import { withSubcommands, type Actions, type Words } from './subcommands.js';
 
+/** An action resolves with true if it has printed its own output. Otherwise `runAction` prints OK. */
 type Action = (auth: Auth, given: Words, write: WriteOptions) => Promise<unknown>;
 
 const ACCESS: readonly Access[] = ['read', 'write', 'read-write'];
@@ -83,12 +87,12 @@ export const auth = withSubcommands(
     help: `
 auth enable SECRET      adds the user root with this password, and from then on every request needs a user
 relevo --user root:SECRET ...   sends a command as this user (or set RELEVO_USER)
-A password that is only - is read from standard input.`,
+Give - as the password to read it from standard input.`,
   },
 );
 
 export const user = withSubcommands('user', 'show or change the users', USER, carryOut, {
-  help: '\nA user without a password cannot log in with one, and cannot get one later. A password that is only - is read from standard input.',
+  help: '\nA user without a password cannot log in with one, and cannot get one later. Give - as the password to read it from standard input.',
 });
 
 export const role = withSubcommands(
@@ -101,8 +105,8 @@ export const role = withSubcommands(
 role permit app read config/ --prefix      users with the role app may read all keys that start with config/
 role permit app read-write lock            and read and write the key lock
 The role root permits everything.`,
-    options: (command) =>
-      command.option('--prefix', 'all keys that start with this text (permit, forbid)'),
+    options: (parser) =>
+      parser.option('--prefix', 'all keys that start with this text (permit, forbid)'),
   },
 );
 
@@ -115,7 +119,6 @@ async function carryOut(run: Action, given: Words): Promise<ExitCode> {
   return ExitCode.ok;
 }
 
-/** These return true, because they print their answer themselves. */
 async function showStatus(auth: Auth, { invocation }: Words): Promise<true> {
   const { print } = invocation;
   const { enabled, users, roles } = await auth.status(invocation.readOptions());
@@ -174,6 +177,7 @@ function keysOf(invocation: Invocation, word: string, options: Options): KeySele
   return options['prefix'] === true ? { prefix: key } : { key };
 }
 
+/** Returns the argument, or standard input for `-`, without a final line break. */
 async function secret(invocation: Invocation, word: string): Promise<string> {
   const text = word === '-' ? Buffer.from(await invocation.value('-')).toString('utf8') : word;
   return text.replace(/\r?\n$/, '');

@@ -1,10 +1,13 @@
+/**
+ * `relevo watch` prints each change of the keys with a prefix. The library resumes the watch after a failover, so no
+ * change is missed or printed twice.
+ */
 import type { Change } from '../../index.js';
-import { bytesJson } from '../../library/results.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { pairJson } from '../output/printer.js';
-import { wholeNumber } from '../settings.js';
+import { changeJson } from './missing.js';
+import { wholeNumber } from '../option-values.js';
 import { numberOption, optional, type Command } from '../command.js';
 
 export const watch: Command = {
@@ -49,10 +52,4 @@ function report({ print }: Invocation, change: Change): void {
     const { pair } = change;
     print.line(`${pair.modRevision}\tput\t${shown(pair.key)}\t${shown(pair.value)}`);
   }
-}
-
-export function changeJson(change: Change): Record<string, unknown> {
-  if (change.kind === 'put') return { event: 'put', ...pairJson(change.pair) };
-  const { key, revision } = change;
-  return { event: 'delete', revision, ...bytesJson('key', key) };
 }

@@ -1,4 +1,7 @@
-/** Checks the certificates for each role of a process. */
+/**
+ * The certificate checks of `relevo doctor`. They find files that would keep a service from starting, and certificates
+ * and authorities that expire soon.
+ */
 import type { X509Certificate } from 'node:crypto';
 import {
   readMaterial,
@@ -8,20 +11,17 @@ import {
 } from '../../../../runtime/tls/index.js';
 import { bad, poor, well, type Finding } from './finding.js';
 
-/** By role. */
+/** The TLS settings of a process, for each role that it has in a connection. */
 export type Profiles = Pick<NodeProfiles, 'client'> & Partial<NodeProfiles>;
 
 const ROLES = ['peer', 'server', 'client', 'cluster'] as const;
 const DAY_MS = 86_400_000;
 const SOON_DAYS = 14;
-/**
- * No certificate lasts longer than the authority that signed it. Replacing an authority takes three rounds over all
- * hosts.
- */
+/** The warning for an authority comes earlier, because replacing it takes three rounds over all hosts. */
 const AUTHORITY_SOON_DAYS = 90;
 const WOULD_NOT_START = 'correct this before you restart the service, because it would not start';
 
-/** Returns the error instead of throwing it, because it is a finding. */
+/** Calls `load`. A TlsProblem is returned instead of thrown, because it becomes a finding. */
 export function profilesOf(make: () => Profiles): Profiles | TlsProblem {
   try {
     return make();
@@ -31,18 +31,19 @@ export function profilesOf(make: () => Profiles): Profiles | TlsProblem {
   }
 }
 
+/** Checks each certificate once, even if several roles share it. */
 export function certificateFindings(profiles: Profiles | TlsProblem): Finding[] {
   if (profiles instanceof TlsProblem) {
     return [bad('certificates', profiles.problems.join('; '), WOULD_NOT_START)];
   }
-  const seen: Profile[] = [];
+  const checked: Profile[] = [];
   const findings = ROLES.flatMap((role) => {
     const profile = profiles[role] ?? null;
-    if (profile === null || seen.some((other) => haveSameFiles(profile, other))) return [];
-    seen.push(profile);
+    if (profile === null || checked.some((other) => haveSameFiles(profile, other))) return [];
+    checked.push(profile);
     return findingsOf(role, profile);
   });
-  if (seen.length > 0) return findings;
+  if (checked.length > 0) return findings;
   return [well('certificates', 'none, because TLS_DIR is not set; connections are not encrypted')];
 }
 
@@ -81,7 +82,7 @@ function ownFinding(what: string, expiresAt: number | null): Finding {
 function authorityFindings(what: string, authorities: readonly X509Certificate[]): Finding[] {
   if (authorities.length === 0) return [];
   const days = authorities.map(({ validTo }) => daysUntil(Date.parse(validTo)));
-  // Other files may be bundles, in which an old authority does no harm.
+  // Files that `relevo certs` did not create may be bundles, in which an old authority does no harm.
   const areOurs = authorities.every(({ subject }) => /^CN=relevo (peer|client)s$/.test(subject));
   const seen = `valid for ${areOurs ? days.join(' and ') : Math.max(...days)} days`;
   if (areOurs && days.length > 1) {

@@ -1,4 +1,7 @@
-/** Asks the processes, and checks their clocks and the health of the cluster. */
+/**
+ * The cluster checks of `relevo doctor`. They read the status of each process, and find clock skew, settings that name
+ * another cluster, unhealthy nodes, a full quota and mixed releases.
+ */
 import { isOfCluster } from '../../../../core/session/cluster-id.js';
 import {
   listsConflict,
@@ -23,8 +26,9 @@ import { bad, poor, well, type Finding } from './finding.js';
 
 const CLOCK_MS_MAX = 2_000;
 
+/** The result of one status request. */
 export interface Answer {
-  /** Null: there was no answer. */
+  /** The cluster as the process sees it, or null if the process did not answer. */
   readonly view: ClusterView | null;
   /** Why there was no answer. */
   readonly failure: string;
@@ -32,6 +36,7 @@ export interface Answer {
   readonly aheadMs: number;
 }
 
+/** Reads the status once and closes the connection. It never rejects. */
 export async function ask(status: StatusReader, timeoutMs: number): Promise<Answer> {
   const asked = Date.now();
   try {
@@ -46,7 +51,7 @@ export async function ask(status: StatusReader, timeoutMs: number): Promise<Answ
   }
 }
 
-/** `name`: the process that answered, for example `node 6787`. */
+/** Checks the clock skew. `name` is the process that answered, for example `node 6787`. */
 export function clockFinding(name: string, { aheadMs }: Answer): Finding {
   const what = `clock of ${name}`;
   const seen = `differs by ${(Math.abs(aheadMs) / 1_000).toFixed(1)} s from the clock of this host`;
@@ -56,7 +61,10 @@ export function clockFinding(name: string, { aheadMs }: Answer): Finding {
   return poor(what, seen, remedy);
 }
 
-/** Builds the view of the cluster from what each node reports about itself. For hosts that know no proxy. */
+/**
+ * Builds the view of the cluster from what each node reports about itself, for hosts that know no proxy. Returns null
+ * if no node answered.
+ */
 export function viewOfNodes(
   nodes: readonly NodeAddress[],
   answers: readonly Answer[],
@@ -109,7 +117,7 @@ export function identityFindings(
   ];
 }
 
-/** Uses the same definition of health as `relevo cluster`. */
+/** Checks the health of the nodes, with the same definition as `relevo cluster`. */
 export function healthFindings(view: ClusterView): Finding[] {
   const { nodes, health } = view;
   const exit = exitCodeOfHealth(view);
@@ -143,7 +151,7 @@ function dataFindings(view: ClusterView): Finding[] {
   return [grades[room.state]('data', room.text, room.remedy)];
 }
 
-/** `states`: the nodes that have reported their state. A node that is asked reports only its own. */
+/** Checks that the nodes that have reported their state run the same release. */
 function releasesFinding(states: readonly NodeState[]): Finding {
   const seen = states.map((state) => `${state.name} ${printableRelease(state)}`).join(', ');
   const apart = problemAmong(states);

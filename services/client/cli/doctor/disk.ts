@@ -1,4 +1,7 @@
-/** Checks the disk with the data: the free space, and how long a sync takes. */
+/**
+ * The disk checks of `relevo doctor` on the host of a node: free space, file ownership, and the latency of a sync,
+ * which limits the speed of every write.
+ */
 import {
   closeSync,
   existsSync,
@@ -17,23 +20,23 @@ import { bad, poor, skipped, well, type Finding } from './finding.js';
 
 const SYNCS = 30;
 const LINE = Buffer.alloc(200, 'x');
-/** Every write of the cluster waits for two such syncs. */
+/** A median sync from this time on gives a warning, because every write of the cluster waits for syncs. */
 const SLOW_MS = 25;
 const VERY_SLOW_MS = 250;
 const GIB = 1024 ** 3;
 const FREE_MIN = GIB / 4;
 const FREE_GOOD = GIB;
 const FREE_SPACE =
-  'free some space, or use a larger disk. A node with a full disk stops writing, and goes on by itself when there is room';
+  'free some space, or use a larger disk. A node with a full disk stops writing, and resumes by itself when there is room';
 
-/** Writes and syncs a temporary file next to the data. */
+/** Runs all disk checks. To measure the latency, it writes a temporary file next to the data. */
 export function diskFindings(dataDirectory: string): Finding[] {
   const directory = existing(dataDirectory);
   const owners = directory === dataDirectory ? ownerFindings(directory) : [];
   return [roomOf(directory), ...owners, syncsOf(directory)];
 }
 
-/** After one start as root, the user of the service can't read its newest files. */
+/** Finds files with another owner. After one start as root, the user of the service cannot read its newest files. */
 function ownerFindings(directory: string): Finding[] {
   const { uid } = statSync(directory);
   const files = ['', 'log', 'data'].flatMap((folder) => filesIn(join(directory, folder)));
@@ -43,7 +46,7 @@ function ownerFindings(directory: string): Finding[] {
   return [bad('files', seen, `run: sudo chown -R ${userName(uid)} ${directory}`)];
 }
 
-/** The files that a node needs. Empty if this user may not see them. */
+/** Lists the JSON files of a directory with their owners. The list is empty if this user may not read it. */
 function filesIn(folder: string): { readonly path: string; readonly owner: number }[] {
   try {
     const paths = readdirSync(folder).map((name) => join(folder, name));
@@ -55,7 +58,7 @@ function filesIn(folder: string): { readonly path: string; readonly owner: numbe
   }
 }
 
-/** `code`: the error of a write in the directory, such as ENOSPC. */
+/** Turns the error code of a failed write, such as ENOSPC, into a finding with a remedy. */
 export function writeFinding(directory: string, code: string): Finding {
   const seen = `cannot write to ${directory} (${code})`;
   if (code === 'ENOSPC' || code === 'EDQUOT') return bad('disk', `${seen}: it is full`, FREE_SPACE);
@@ -67,7 +70,7 @@ export function writeFinding(directory: string, code: string): Finding {
   return skipped('disk latency', `${directory} belongs to ${owner}; run this command as ${owner}`);
 }
 
-/** The data directory, or its nearest parent directory that exists. */
+/** Returns the directory, or its nearest parent that exists. */
 function existing(directory: string): string {
   let found = directory;
   while (!existsSync(found) && dirname(found) !== found) found = dirname(found);
@@ -102,7 +105,7 @@ function syncsOf(directory: string): Finding {
     : bad('disk latency', seen, remedy);
 }
 
-/** Ascending, in ms. */
+/** Returns the duration of each sync in milliseconds, in ascending order. */
 function timedSyncs(path: string): number[] {
   const file = openSync(path, 'w');
   try {

@@ -1,22 +1,34 @@
-/** The result of one check of `relevo doctor`. If something is wrong, it says what to do. */
+/**
+ * A finding is the result of one check of `relevo doctor`. All checks create theirs with these functions. The fields
+ * are also the JSON output of the command.
+ */
 
 export type Grade = 'ok' | 'warn' | 'bad' | 'skipped';
 
 export interface Finding {
   readonly grade: Grade;
+  /** The subject of the check, such as `disk space`. */
   readonly what: string;
-  /** What was found. If the check was skipped: why. */
+  /** What the check observed, or why it was skipped. */
   readonly seen: string;
   /** What to do; empty if there is nothing to do. */
   readonly remedy: string;
 }
 
-const graded =
-  (grade: Grade) =>
-  (what: string, seen: string, remedy: string): Finding => ({ grade, what, seen, remedy });
+export function well(what: string, seen: string): Finding {
+  return { grade: 'ok', what, seen, remedy: '' };
+}
 
-export const poor = graded('warn');
-export const bad = graded('bad');
-export const well = (what: string, seen: string): Finding => graded('ok')(what, seen, '');
-export const skipped = (what: string, why: string): Finding =>
-  graded('skipped')(what, `not checked: ${why}`, '');
+/** Reports a problem that does not change the exit code. */
+export function poor(what: string, seen: string, remedy: string): Finding {
+  return { grade: 'warn', what, seen, remedy };
+}
+
+/** Reports a problem that makes the command fail. */
+export function bad(what: string, seen: string, remedy: string): Finding {
+  return { grade: 'bad', what, seen, remedy };
+}
+
+export function skipped(what: string, reason: string): Finding {
+  return { grade: 'skipped', what, seen: `not checked: ${reason}`, remedy: '' };
+}

@@ -1,18 +1,21 @@
-/** Checks the way from this host to the others: their names and their ports. */
+/**
+ * The network checks of `relevo doctor`. They test whether the names of the other hosts resolve, and whether their
+ * ports accept connections quickly.
+ */
 import { lookup } from 'node:dns/promises';
 import type { Destination } from '../../../../core/diagnostics/connection-cause.js';
 import { endpointText } from '../../../../runtime/config/index.js';
 import { probeCause, probePort } from '../../../../runtime/rpc/transport/port-probe.js';
 import { bad, poor, well, type Finding } from './finding.js';
 
-/** The fastest counts. The others include the start of this program, and pauses of this host. */
+/** Only the fastest attempt counts, because the others include the start of this program and pauses of this host. */
 const CONNECTS = 5;
 const SLOW_CONNECT_MS = 50;
 
 export interface Port extends Pick<Destination, 'port' | 'otherPort'> {
-  /** For example `port for peers`. */
+  /** The purpose of the port, for example `port for peers`. */
   readonly what: string;
-  /** What it means if this port is slow to connect to. */
+  /** The advice to print if connecting to this port is slow. */
   readonly ifSlow: string;
 }
 
@@ -25,6 +28,7 @@ export interface Target extends Pick<Destination, 'kind' | 'host'> {
   readonly setting: string;
 }
 
+/** Returns one finding for the name of the target and, if it resolves, one for each port. */
 export async function reachFindings(target: Target): Promise<Finding[]> {
   const { name, host, setting, ports } = target;
   const what = `name of ${name}`;

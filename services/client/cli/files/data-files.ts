@@ -1,14 +1,17 @@
-/** Lists the files of a node's data directory. */
+/**
+ * Lists the files of a node's data directory with their checksums. `relevo files` prints them, and the smoke test
+ * compares them between nodes.
+ */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export interface DataFile {
-  /** Relative to the directory, with forward slashes. */
+  /** The path relative to the data directory, with forward slashes. */
   readonly path: string;
   readonly size: number;
-  /** Hexadecimal. */
+  /** The checksum of the content, in hexadecimal. */
   readonly sha256: string;
   /** The first line, cut at 200 bytes. Bytes that are not UTF-8 appear as U+FFFD. */
   readonly firstLine: string;
@@ -16,7 +19,9 @@ export interface DataFile {
 
 const FIRST_LINE_BYTES = 200;
 
-/** All regular files below `directory`, sorted by path. Files that disappear in the meantime are left out. */
+/**
+ * Lists all regular files below `directory`, sorted by path. Files that a running node deletes meanwhile are left out.
+ */
 export async function listDataFiles(directory: string): Promise<readonly DataFile[]> {
   const names = await readdir(directory, { recursive: true });
   const files: DataFile[] = [];
@@ -27,7 +32,7 @@ export async function listDataFiles(directory: string): Promise<readonly DataFil
   return files;
 }
 
-/** The newest file of the state (`data/<index>.jsonl`); null: there is none yet. */
+/** Returns the newest snapshot (`data/<index>.jsonl`), or null if there is none yet. */
 export async function newestStateFile(directory: string): Promise<DataFile | null> {
   const names = await readdir(join(directory, 'data')).catch((): string[] => []);
   const newest = names
@@ -40,9 +45,9 @@ export async function newestStateFile(directory: string): Promise<DataFile | nul
 async function describeFile(directory: string, name: string): Promise<DataFile | null> {
   const file = join(directory, name);
   try {
-    const { size } = await stat(file).then((found) => (found.isFile() ? found : { size: null }));
-    if (size === null) return null;
-    return { path: name.replaceAll('\\', '/'), size, ...(await readThrough(file)) };
+    const stats = await stat(file);
+    if (!stats.isFile()) return null;
+    return { path: name.replaceAll('\\', '/'), size: stats.size, ...(await readThrough(file)) };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
@@ -57,7 +62,7 @@ async function readThrough(file: string): Promise<{ sha256: string; firstLine: s
     if (head.length < FIRST_LINE_BYTES)
       head = Buffer.concat([head, chunk]).subarray(0, FIRST_LINE_BYTES);
   }
-  const lineFeed = head.indexOf(0x0a);
+  const lineFeed = head.indexOf('\n');
   const firstLine = head.subarray(0, lineFeed === -1 ? head.length : lineFeed).toString('utf8');
   return { sha256: hash.digest('hex'), firstLine };
 }

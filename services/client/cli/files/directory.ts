@@ -1,4 +1,8 @@
-/** Carries out the storage's operations on a real directory, one after the other: to read one, or to create one. */
+/**
+ * Runs the storage code on a real directory without a node. `core/storage` does no I/O: it yields disk operations
+ * (`Steps`). This file performs them synchronously, so that `inspect`, `recover` and `restore` use the same format code
+ * as a node.
+ */
 import {
   appendFileSync,
   closeSync,
@@ -20,7 +24,7 @@ import type { DiskOperation, DiskResult, Steps } from '../../../../core/storage/
 
 type Found = Omit<DiskResult & { readonly ok: true }, 'ok'>;
 
-/** Refuses all operations that would change the directory. */
+/** Runs steps that only read. Throws a TypeError for an operation that would change the directory. */
 export function readDirectory<Result>(directory: string, steps: Steps<Result>): Result {
   return carryOut(steps, (operation) => {
     switch (operation.op) {
@@ -34,6 +38,7 @@ export function readDirectory<Result>(directory: string, steps: Steps<Result>): 
   });
 }
 
+/** Runs steps that write a new data directory. */
 export function makeDirectory<Result>(directory: string, steps: Steps<Result>): Result {
   return carryOut(steps, (operation) => {
     make(directory, operation);
@@ -63,7 +68,7 @@ function resultOf(
   }
 }
 
-/** Null: there is no such file. */
+/** Returns the result of `read`, or null if the file does not exist. */
 function ifFound<Value>(look: () => Value): Value | null {
   try {
     return look();
@@ -112,7 +117,9 @@ function make(directory: string, operation: DiskOperation): void {
   }
 }
 
-/** If this process is root: gives `directory` and everything in it to the owner of `model`. */
+/**
+ * Gives `directory` and everything in it to the owner of the path `model`. It does nothing unless this process is root.
+ */
 export function copyOwner(model: string, directory: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(model);

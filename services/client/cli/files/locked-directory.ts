@@ -1,4 +1,7 @@
-/** The one way in which a command changes a directory: alone. */
+/**
+ * Locks a directory while a command changes it. It is the lock that a node holds on its data, so `restore`, `recover`
+ * and `certs` exclude running nodes and each other.
+ */
 import { mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { Refused } from '../../../../core/storage/index.js';
@@ -36,6 +39,7 @@ export async function whileLocked<Result>(
   }
 }
 
+/** Creates the directory with its parents, and syncs each new entry, so that they survive a power loss. */
 function create(directory: string): void {
   const first = mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
   if (first === undefined) return;

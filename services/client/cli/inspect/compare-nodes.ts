@@ -7,23 +7,26 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 
-/** A node that needs longer only to say its revision counts as unreachable. */
+/** A node that takes longer than this to report its revision counts as unreachable. */
 const REVISION_MS_MAX = 5_000;
 const SHA256_SHOWN = 16;
 
+/** What is known about the keys of one node. */
 interface NodeKeys {
   readonly node: number;
   readonly name: string;
   readonly address: string;
-  /** Null: it did not answer. */
+  /** The revision is null if the node has not answered. */
   readonly revision: number | null;
   /** This and `sha256` are null if the node was not compared. `problem` then says why. */
   readonly keys: number | null;
   readonly sha256: string | null;
   readonly problem: string | null;
+  /** Whether `problem` is a refusal, such as a missing permission. */
   readonly isRefusal: boolean;
 }
 
+/** Prints the checksums and a verdict. The exit code is 1 if nodes differ, and 3 if too few could be compared. */
 export async function compareNodes(invocation: Invocation, isJson: boolean): Promise<ExitCode> {
   const { timeoutMs } = invocation.settings;
   const members = (await invocation.status()).nodes.map(unasked);
@@ -66,7 +69,10 @@ function unasked({ state, address, connected }: NodeView): NodeKeys {
   };
 }
 
-/** `revision` 0 asks only for the revision. A node that has a problem is not asked again. */
+/**
+ * Gets the node's checksum at `revision`. With 0, it gets only the node's current revision. A node that has a problem
+ * is skipped.
+ */
 async function ask(
   invocation: Invocation,
   known: NodeKeys,

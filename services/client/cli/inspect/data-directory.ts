@@ -1,16 +1,32 @@
-/** Finds the data directory on this host, and says why it cannot be read. */
+/**
+ * Finds and reads the data directories on this host, for `inspect`, `files` and `recover`. It turns errors of the file
+ * system into messages that say what to do, such as using sudo.
+ */
 import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
-import { IDENTITY, KEYS, LOG, Refused, type Steps } from '../../../../core/storage/index.js';
+import {
+  DATA,
+  IDENTITY,
+  inspect as inspectSteps,
+  KEYS,
+  LOG,
+  Refused,
+  type Inspection,
+  type Steps,
+} from '../../../../core/storage/index.js';
 import { DATA_ROOT, dataDirectorySetting } from '../../../../runtime/config/index.js';
 import { readDirectory } from '../files/directory.js';
 import type { CliEnvironment } from '../environment.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
 
+const INSPECT_ATTEMPTS_MAX = 5;
+/** This is enough for the first line of keys.txt, `# revision N`. */
+const KEYS_HEADER_BYTES = 32;
+
 const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
 
-/** DATA_DIR, or else the directories that nodes use without it: `data/NAME`. Throws a UsageError if there is none. */
+/** Returns DATA_DIR, or else the default directories of nodes, `data/NAME`. Throws a UsageError if there is none. */
 export function ownDirectories({ environment, directory, command }: CliEnvironment): string[] {
   const setting = dataDirectorySetting(environment, directory);
   if (setting !== null) return [setting];
@@ -66,10 +82,31 @@ export function readOrRefuse<Result>(directory: string, steps: Steps<Result>): R
   }
 }
 
-/** The size and the revision of keys.txt, in words. */
+/** Reads and verifies the whole directory. Throws a UsageError if it cannot be read. */
+export function inspected(directory: string): Inspection {
+  for (let attempt = 1; ; attempt++) {
+    checkReadable(directory);
+    const before = listFileNames(directory);
+    const inspection = readOrRefuse(directory, inspectSteps());
+    // A running node may replace its snapshot and shorten its log while they are read. That looks like damage.
+    const isReliable = isIntact(inspection) || listFileNames(directory) === before;
+    if (isReliable || attempt === INSPECT_ATTEMPTS_MAX) return inspection;
+  }
+}
+
+function isIntact({ verdict, snapshots }: Inspection): boolean {
+  return verdict.code !== 'refused' && snapshots.every(({ fault }) => fault === null);
+}
+
+function listFileNames(directory: string): string {
+  const paths = [LOG, DATA].map((name) => join(directory, name));
+  return paths.flatMap((path) => (existsSync(path) ? readdirSync(path) : [])).join();
+}
+
+/** Describes the size and the revision of keys.txt, or why it cannot be read. */
 export function keysFileText(directory: string): string {
   const path = join(directory, KEYS);
-  const start = Buffer.alloc(32);
+  const start = Buffer.alloc(KEYS_HEADER_BYTES);
   let size: number;
   try {
     ({ size } = statSync(path));

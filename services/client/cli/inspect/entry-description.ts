@@ -1,11 +1,14 @@
-/** Log entries in words for people. */
+/** Describes a Raft log entry in one readable line, for the tables of `relevo inspect`. */
 import { CommandMalformed, describeCommand, decodeCommand } from '../../../../core/kv/index.js';
 import { bodyOf } from '../../../../core/storage/index.js';
 import { printableLine } from '../../../../core/text/safe-text.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
 
-/** One line that is safe for a terminal, such as `put x = 1`. `content`: as from `contentOf`. */
+/**
+ * Returns a line that is safe for a terminal, such as `put x = 1`. `content` is the text of the entry without its
+ * index, term and checksum.
+ */
 export function describeEntry(content: string): string {
   const body = bodyOf(content);
   if (body === null) return UNREADABLE;

@@ -1,4 +1,7 @@
-/** `inspect --follow`: prints the entries of a log as the node writes them. */
+/**
+ * `relevo inspect --follow` prints the entries of a log as the node writes them, like `tail -f`. It polls the files, so
+ * it needs no connection to the node.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { LogFollower, type LogEvent } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
@@ -8,7 +11,7 @@ import { describeEntry } from './entry-description.js';
 
 const LOOK_MS = 100;
 
-/** Begins with the `count` newest entries. Ends at Ctrl+C. */
+/** Prints the `count` newest entries, and then each new one until Ctrl+C. */
 export async function followLog(
   { print, signal }: Invocation,
   directory: string,

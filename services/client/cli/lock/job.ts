@@ -1,4 +1,7 @@
-/** The job of `relevo lock`: a program, and all processes that it starts. */
+/**
+ * Runs the job of `relevo lock`: a program, and all processes that it starts. No process of the job may outlive the
+ * lock. So this class tracks them in the process table, waits for the last one, and terminates all if the lock is lost.
+ */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,26 +12,33 @@ import { isatty } from 'node:tty';
 import { UsageError } from '../exit-code.js';
 import { hasVariable, processTable, type ProcessRow } from './process-table.js';
 
-/** All that end a process and that Node can catch safely. SIGINT arrives as `interrupted`. */
+/**
+ * The signals that would end this process and that Node can catch safely. SIGINT arrives through
+ * `JobOptions.interrupted`.
+ */
 const ENDING_SIGNALS = 'HUP QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
 /** A suspended command would lose its lock, and its job would later continue beside the next one. */
 const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';
-/** Reads lists of processes. It kills those of the last list when this process is gone, for example after SIGKILL. */
+/**
+ * A shell script that reads lists of pids. When this process is gone, for example after SIGKILL, it kills those of the
+ * last list.
+ */
 const WATCHDOG = 'while read -r line; do last=$line; done; kill -s KILL -- $last';
 
 const POLL_MS = 500;
 /** How long a job may clean up after its lock is lost. The next owner may run already. */
 const LOST_GRACE_MS = 1_000;
-/** As in a shell, for a program that a signal has ended. */
+/** As in a shell, a program that a signal has ended gets this exit code plus the number of the signal. */
 const SIGNAL_EXIT_BASE = 128;
 
 export interface JobOptions {
-  /** Added to the environment. */
+  /** These variables are added to the environment of the program. */
   readonly variables: Readonly<Record<string, string>>;
-  /** Aborted at Ctrl+C. The job gets SIGTERM, and all the time that it needs. */
+  /** This signal is aborted at Ctrl+C. The job then gets SIGTERM, and as much time as it needs. */
   readonly interrupted: AbortSignal;
-  /** The job gets SIGTERM, and soon SIGKILL. */
+  /** This signal is aborted when the lock is lost. The job then gets SIGTERM, and SIGKILL after `LOST_GRACE_MS`. */
   readonly lost: AbortSignal;
+  /** Prints a message for the user. */
   readonly note: (text: string) => void;
 }
 
@@ -43,9 +53,12 @@ export class Job {
   /** The ids of the processes that got SIGTERM. A second one could interrupt their cleanup. */
   readonly #terminated = new Set<string>();
   #members: readonly ProcessRow[] = [];
-  /** Of the program and of its session. Undefined when both have ended, because another process may then get it. */
+  /**
+   * The pid of the program, which is also the id of its session. It is cleared when both have ended, because pids are
+   * reused.
+   */
   #pid: number | undefined;
-  /** Null while the program itself runs. */
+  /** The exit code of the program is null while it runs. */
   #exitCode: number | null = null;
   #isEnding = false;
   #wasSuspended = false;
@@ -97,7 +110,7 @@ export class Job {
     }
   }
 
-  /** Returns a function that removes the listeners. */
+  /** Listens for all signals. Returns a function that removes the listeners. */
   #listen(): () => void {
     const { interrupted, lost, note } = this.#options;
     const end = (): void => this.#end(false);
@@ -125,7 +138,10 @@ export class Job {
     };
   }
 
-  /** `isFromTerminal`: the whole job got the signal too, so some of its processes may be cleaning up already. */
+  /**
+   * Begins to terminate the job. A signal from the terminal has reached the whole job, which may be cleaning up
+   * already.
+   */
   #end(isFromTerminal: boolean): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -138,7 +154,7 @@ export class Job {
 
   async #untilEnded(guard: (pids: readonly number[]) => void): Promise<number> {
     for (let isNoted = false; ;) {
-      // One look can miss a process that starts another one and then ends.
+      // One scan can miss a process that starts another one and then ends.
       if (this.#findMembers().length === 0) this.#findMembers();
       const pids = this.#members.map(({ pid }) => pid);
       if (this.#exitCode !== null && pids.length === 0) return this.#exitCode;

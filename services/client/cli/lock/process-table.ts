@@ -1,18 +1,21 @@
-/** The processes of this host that have not ended. */
+/**
+ * Lists the running processes of this host, so that `Job` can find all descendants of its program. Node has no API for
+ * this, so it reads /proc on Linux and runs `ps` elsewhere.
+ */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import process from 'node:process';
 
 export interface ProcessRow {
   readonly pid: number;
-  /** The pid with the time of its start, because a pid is used again. */
+  /** The pid together with the start time. Unlike a pid, it is never reused. */
   readonly id: string;
   readonly parent: number;
   /** Its session on Linux, and its process group elsewhere. */
   readonly group: number;
 }
 
-/** Empty on Windows. */
+/** Returns all processes except zombies. On Windows the list is empty. */
 export function processTable(platform = process.platform): ProcessRow[] {
   if (platform === 'win32') return [];
   return (platform === 'linux' ? fromProc() : fromPs())
@@ -25,17 +28,20 @@ export function processTable(platform = process.platform): ProcessRow[] {
     }));
 }
 
-/** Whether the process was started with this variable. Only Linux tells. */
+/** Whether the process was started with this environment variable. It is always false outside Linux. */
 export function hasVariable(pid: number, name: string): boolean {
   return readProc(`${pid}/environ`).includes(`${name}=`);
 }
 
-/** Many containers have no `ps`. Source: proc_pid_stat(5). */
+/** The positions of state, ppid, session and starttime among the fields after the name. Source: proc_pid_stat(5). */
+const STAT_FIELDS = [0, 1, 3, 19];
+
+/** Returns the same columns as `scanWithPs`, because many containers have no `ps`. */
 function fromProc(): (string | undefined)[][] {
   return readdirSync('/proc').flatMap((pid) => {
     const stat = /^\d+$/.test(pid) ? readProc(`${pid}/stat`) : '';
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return stat === '' ? [] : [[pid, fields[0], fields[1], fields[3], fields[19]]];
+    return stat === '' ? [] : [[pid, ...STAT_FIELDS.map((at) => fields[at])]];
   });
 }
 
@@ -47,7 +53,7 @@ function fromPs(): string[][] {
   return lines.map((line) => line.trim().split(/\s+/));
 }
 
-/** Empty if the process has ended, or belongs to another user. */
+/** Returns an empty text if the process has ended, or belongs to another user. */
 function readProc(path: string): string {
   try {
     return readFileSync(`/proc/${path}`, 'latin1');

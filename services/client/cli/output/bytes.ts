@@ -3,7 +3,7 @@ import { printableLine } from '../../../../core/text/safe-text.js';
 import { UsageError } from '../exit-code.js';
 import { textOf } from '../../library/results.js';
 
-/** The argument as UTF-8, or the bytes that it contains as base64. */
+/** Encodes the argument as UTF-8, or decodes it from base64. Throws a UsageError for invalid base64. */
 export function argumentBytes(argument: string, isBase64: boolean): Uint8Array {
   if (!isBase64) return new TextEncoder().encode(argument);
   const bytes = Buffer.from(argument, 'base64');
@@ -16,8 +16,8 @@ export function argumentBytes(argument: string, isBase64: boolean): Uint8Array {
 }
 
 /**
- * One line for people, unambiguous and safe for a terminal. Control characters, and bytes that are not UTF-8, appear as
- * \n, \t, \r, \xNN or \u{N}. A backslash appears as \\.
+ * Formats a key or value as one line that is unambiguous and safe for a terminal. Control characters, and bytes that
+ * are not UTF-8, appear as \n, \t, \r, \xNN or \u{N}. A backslash appears as \\.
  */
 export function shown(bytes: Uint8Array): string {
   const text = textOf(bytes);
@@ -28,7 +28,7 @@ export function shown(bytes: Uint8Array): string {
   );
 }
 
-/** The smallest key after `key`. */
+/** Returns the smallest key that sorts after `key`. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const after = new Uint8Array(key.length + 1);
   after.set(key);

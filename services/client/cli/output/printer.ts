@@ -1,19 +1,22 @@
-/** Writes answers in the requested format. Only `bytes` lets a control character of another source through. */
+/**
+ * Prints the output of all commands in the format that `--output` selects. Keys, values and names are untrusted, so
+ * every method except `bytes` escapes control characters.
+ */
 import { randomUUID } from 'node:crypto';
 import Table from 'cli-table3';
 import { escapeLines, printable, printableLine } from '../../../../core/text/safe-text.js';
-import type { Pair } from '../../index.js';
-import { shown } from './bytes.js';
 import type { Form } from '../settings.js';
 import type { Output, CliEnvironment } from '../environment.js';
-import { bytesJson } from '../../library/results.js';
 
 type Colors = Record<
   'plain' | 'bold' | 'dim' | 'red' | 'green' | 'yellow',
   (text: string) => string
 >;
 
-/** Stands for the escape character in our colours until the text is printed. No other source can know it. */
+/**
+ * Our colours contain this placeholder instead of ESC until they are printed. It is random, so untrusted text cannot
+ * forge it.
+ */
 const OUR_ESCAPE = randomUUID();
 
 function colorsOf(isOn: boolean): Colors {
@@ -29,14 +32,16 @@ function colorsOf(isOn: boolean): Colors {
   };
 }
 
-/** The text for the terminal: with our colours, line breaks and tabs, and with all other control characters escaped. */
+/**
+ * Prepares text for the terminal. It keeps our colours, line breaks and tabs, and escapes all other control characters.
+ */
 export function rendered(text: string): string {
   return printable(text, '\n\t').replaceAll(OUR_ESCAPE, '\x1b');
 }
 
 export class Printer {
   readonly form: Form;
-  /** For a text that goes to `line` or `rendered`. */
+  /** These colours work only in text that goes to `line` or `render`. */
   readonly colors: Colors;
   readonly #stdout: Output;
   readonly #stderr: Output;
@@ -77,7 +82,7 @@ export class Printer {
     this.line(escapeLines(JSON.stringify(value, withLongIds, this.form === 'json' ? 2 : 0)));
   }
 
-  /** Aligned columns on a terminal, otherwise tab-separated rows without a header. */
+  /** Prints aligned columns on a terminal, and otherwise tab-separated rows without a header. */
   table(head: readonly string[], rows: readonly (readonly string[])[]): void {
     if (!this.decorated) {
       for (const row of rows) this.line(row.map(printableLine).join('\t'));
@@ -87,7 +92,7 @@ export class Printer {
     for (const line of [this.colors.dim(first), ...others]) this.line(line);
   }
 
-  /** Aligned columns, also if no terminal shows them. */
+  /** Prints aligned columns with a header, even into a pipe. */
   aligned(head: readonly string[], rows: readonly (readonly string[])[]): void {
     for (const line of tableLines(head, rows)) this.line(line);
   }
@@ -114,38 +119,7 @@ export function tableLines(
     .map((line) => line.trimEnd());
 }
 
-/** `key` and `value` if they are text, else `key64` and `value64` in base64. */
-export function pairJson(pair: Pair): Record<string, unknown> {
-  return {
-    ...bytesJson('key', pair.key),
-    ...bytesJson('value', pair.value),
-    createRevision: pair.createRevision,
-    modRevision: pair.modRevision,
-    version: pair.version,
-    ...(pair.lease === 0 ? {} : { lease: pair.lease }),
-  };
-}
-
-export function pairRow(pair: Pair): readonly string[] {
-  return [shown(pair.key), shown(pair.value), String(pair.modRevision), String(pair.version)];
-}
-
-export const PAIR_HEAD = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
-
-const NO_BORDERS = {
-  top: '',
-  'top-mid': '',
-  'top-left': '',
-  'top-right': '',
-  bottom: '',
-  'bottom-mid': '',
-  'bottom-left': '',
-  'bottom-right': '',
-  left: '',
-  'left-mid': '',
-  mid: '',
-  'mid-mid': '',
-  right: '',
-  'right-mid': '',
-  middle: '',
-};
+/** cli-table3 draws every part of a border unless its character is empty. */
+const BORDER_PARTS =
+  'top top-mid top-left top-right bottom bottom-mid bottom-left bottom-right left left-mid mid mid-mid right right-mid middle';
+const NO_BORDERS = Object.fromEntries(BORDER_PARTS.split(' ').map((part) => [part, '']));

@@ -1,10 +1,13 @@
+/**
+ * Reports the progress of a long backup or restore on standard error, so that the user sees that the command still
+ * works.
+ */
 import type { Invocation } from '../invocation.js';
 
-/** Shorter work reports nothing. */
+/** The time between two reports. Work that ends sooner reports nothing. */
 const EVERY_MS = 5_000;
 const MIB = 1024 * 1024;
 
-/** Reports the progress of long work on standard error, every few seconds. */
 export class Progress {
   readonly #invocation: Invocation;
   #toldAt: number;
@@ -14,7 +17,7 @@ export class Progress {
     this.#toldAt = invocation.cli.now();
   }
 
-  /** `what`: as in "checked 120 MiB". `total`: in bytes; null: unknown. */
+  /** Prints a line such as "checked 120 of 500 MiB" if one is due. `total` is in bytes, or null if it is unknown. */
   moved(what: string, bytes: number, total: number | null): void {
     const now = this.#invocation.cli.now();
     if (now - this.#toldAt < EVERY_MS) return;

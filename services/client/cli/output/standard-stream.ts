@@ -1,8 +1,13 @@
-/** Standard output or standard error of a real process. No byte is lost unnoticed. */
+/**
+ * Wraps standard output or standard error of a real process, and detects every failed write. Without this, `relevo
+ * backup -` into a full disk could exit with 0. `terminal.ts` uses it.
+ */
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import type { Output } from '../environment.js';
+
+const DEFAULT_COLUMNS = 80;
 
 interface ProcessStream extends Writable {
   readonly fd: number;
@@ -28,10 +33,10 @@ export class StandardStream implements Output {
 
   get columns(): number {
     const { columns = 0 } = this.#stream;
-    return columns > 0 ? columns : 80;
+    return columns > 0 ? columns : DEFAULT_COLUMNS;
   }
 
-  /** The error of the write that failed, or null. It is final after `flushed`. */
+  /** The error of the write that failed, or null. It is final after `flush`. */
   get failure(): NodeJS.ErrnoException | null {
     return this.#failure;
   }
@@ -40,7 +45,7 @@ export class StandardStream implements Output {
     if (this.#failure !== null) return;
     const { fd } = this.#stream;
     if (this.#stream instanceof Socket) this.#stream.write(data);
-    // Node's own stream for a file takes a short write for a complete one.
+    // Node's own stream for a file would not notice a partial write.
     else this.#attempt(() => writeFileSync(fd, data));
   }
 
@@ -58,7 +63,7 @@ export class StandardStream implements Output {
     const stream = this.#stream;
     // An empty write fails if the reader has left, even if it got everything.
     if (stream.writableLength > 0) await new Promise((resolve) => stream.write('', resolve));
-    // The event of an error comes after the callbacks.
+    // Node emits the error event after the callbacks of the writes.
     await new Promise((resolve) => setImmediate(resolve));
   }
 

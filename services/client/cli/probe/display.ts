@@ -1,4 +1,7 @@
-/** The output of `relevo probe`: a line for each event, a summary, and on a terminal a last line that changes. */
+/**
+ * Prints the output of `relevo probe`: a line for each event, and a summary at the end. On a terminal it also keeps a
+ * live status line below the events.
+ */
 import type { KeyState, NodeName, ProbeEvent, Violation } from './core/events.js';
 import type { WriteCounts } from './core/ledger.js';
 import { PAUSE_MS_MIN } from './core/pauses.js';
@@ -27,7 +30,10 @@ const COLOR_OF = {
   'applied-after-refusal': 'red',
 } as const satisfies Record<ProbeEvent['event'], string>;
 
-/** `broken`: the data is wrong. `unchecked`: the last read failed. `failed`: a write ended with an error. */
+/**
+ * The result of a probe. It is `broken` if the data is wrong, `unchecked` if the last read failed, and `failed` if a
+ * write ended with an error.
+ */
 export type Verdict = 'ok' | 'failed' | 'unchecked' | 'broken';
 
 const VERDICT_TEXT: Readonly<Record<Verdict, string>> = {
@@ -80,7 +86,7 @@ export class Display {
     if (this.#invocation.print.decorated) this.#invocation.cli.stdout.write(CLEAR_LINE);
   }
 
-  /** `command`: the one that can delete the keys. */
+  /** Prints the totals and the verdict. `command` is the program with which the user can delete leftover keys. */
   summary(summary: Summary, verdict: Verdict, command: string): void {
     const { print } = this.#invocation;
     if (print.isJson) {
@@ -98,7 +104,8 @@ export class Display {
 function summaryRows(summary: Summary): readonly (readonly [string, string])[] {
   const { acknowledged, seconds, failed, unknown, appliedAfterRefusal } = summary;
   const doubt = unknown === 0 ? '' : ` (${unknown} with an unknown outcome)`;
-  const wrong = appliedAfterRefusal === 0 ? '' : ` (${appliedAfterRefusal} applied all the same)`;
+  const wrong =
+    appliedAfterRefusal === 0 ? '' : ` (${appliedAfterRefusal} applied despite the error)`;
   return [
     ['writes', `${acknowledged} acknowledged in ${seconds.toFixed(1)} s`],
     ['longest pause', durationText(summary.longestPauseMs)],
@@ -159,6 +166,6 @@ const nodeText = ({ name, address }: NodeName): string =>
 const durationText = (ms: number): string =>
   ms < 1_000 ? `${ms} ms` : `${(ms / 1_000).toFixed(1)} s`;
 
-/** Local time, such as `14:03:07.251`. */
+/** Formats the local time, such as `14:03:07.251`. */
 const clockText = (time: Date): string =>
   `${time.toTimeString().slice(0, 8)}.${String(time.getMilliseconds()).padStart(3, '0')}`;

@@ -1,4 +1,8 @@
-/** The requests of a probe in etcd's API, for a proxy in front of an etcd cluster. No write is sent twice. */
+/**
+ * Sends the requests of `relevo probe` as plain etcd calls, because a proxy in front of an etcd cluster does not accept
+ * the library's session. Without a session nothing deduplicates a retry, so a write that may have been applied is never
+ * sent again.
+ */
 import { Client, status } from '@grpc/grpc-js';
 import { METHODS, type NewRequest, type ResponseOf } from '../../../../core/api/methods.js';
 import { decode, encode, type Rpc } from '../../../../core/protobuf/index.js';
@@ -18,7 +22,7 @@ type Used = 'Put' | 'Range' | 'DeleteRange' | 'Authenticate';
 /** After this time without a connection, the next endpoint is tried. */
 const CONNECT_MS = 500;
 
-/** With these, etcd says that it did not carry out the request. */
+/** These status codes mean that etcd did not carry out the request. */
 const REFUSALS: ReadonlySet<status> = new Set([
   status.INVALID_ARGUMENT,
   status.FAILED_PRECONDITION,
@@ -30,7 +34,7 @@ const REFUSALS: ReadonlySet<status> = new Set([
 export class EtcdStore implements ProbeStore {
   readonly command = 'etcdctl';
   readonly #identity: TlsIdentity | null;
-  /** The one in use is first. */
+  /** The endpoint in use comes first. */
   readonly #endpoints: Client[];
   readonly #user: User | null;
   #token: string | undefined;
@@ -145,7 +149,7 @@ export class EtcdStore implements ProbeStore {
   }
 }
 
-/** The texts are those of etcd's `rpctypes`. */
+/** Recognises the errors of etcd's package `rpctypes` that a new login can solve. */
 function needsLogin(error: unknown): boolean {
   const texts = /user name is empty|invalid auth token|auth store is old|revision in header is old/;
   return error instanceof RelevoError && error.outcome === 'refused' && texts.test(error.message);

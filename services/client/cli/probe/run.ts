@@ -1,4 +1,7 @@
-/** One run of `relevo probe`: it writes, reads back, and follows the state of the nodes. `core/probe` judges the results. */
+/**
+ * The main loop of `relevo probe`: it writes, reads the keys back, and polls the state of the nodes. This file does the
+ * I/O; the classes in `core/` verify the results and measure the pauses.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
@@ -14,12 +17,18 @@ import type { Limit, ProbeStore } from './store.js';
 /** Nodes report their state to a proxy this often. */
 const STATUS_EVERY_MS = 100;
 const STATUS_MS_MAX = 2_000;
-/** So a cluster that refuses every write causes only one line per second. */
+/** With this delay, a cluster that refuses every write causes only one line per second. */
 const REST_AFTER_FAILURE_MS = 1_000;
-/** After the end: the time for the request in flight and the last read, and again for removing the keys. */
+/**
+ * After the stop signal, the request in flight and the last read get this much time. Removing the keys gets the same
+ * again.
+ */
 const FINISH_MS_MAX = 3_000;
 
-/** None, or one that nodes have in every failover. The lines about the leader and the majority say the same in fewer words. */
+/**
+ * Nodes have these problems in every failover. They are not reported, because the events about the leader and the
+ * majority cover them.
+ */
 const ROUTINE_PROBLEMS: ReadonlySet<string> = new Set([
   '',
   'no-leader',
@@ -33,7 +42,7 @@ const ADVICE =
   /; (?:nothing happened|it may have happened|it was sent and may have happened):[^.]*/;
 
 export interface ProbeOptions {
-  /** Of all keys of this run. Ends with `/`. */
+  /** The prefix of all keys of this run. It ends with `/`. */
   readonly prefix: string;
   readonly writesPerSecond: number;
   /** Ends the run. */
@@ -46,7 +55,7 @@ export interface Summary extends WriteCounts {
   readonly longestPauseMs: number;
   /** Whether a read after the last write has succeeded. If not, a lost or repeated write may be unnoticed. */
   readonly checked: boolean;
-  /** The prefix of the keys that could not be removed; null: they are gone. */
+  /** The prefix of the keys that could not be removed, or null if they were removed. */
   readonly keysLeft: string | null;
 }
 
@@ -102,7 +111,10 @@ export class Probe {
     }
   }
 
-  /** The rest comes last, so that a failure of the leader during the rest hits a write, and not a read. */
+  /**
+   * Writes, reads back, and sleeps. The sleep comes last, so that a failure of the leader during it hits a write and
+   * not a read.
+   */
   async #round(): Promise<void> {
     const { writesPerSecond, stop } = this.#options;
     const due = this.#now() + 1_000 / writesPerSecond;
@@ -203,7 +215,7 @@ function seenNode({ state, address, problem }: NodeView): SeenNode {
   };
 }
 
-/** Ends early when the signal is aborted. */
+/** Sleeps, and returns early when the signal is aborted. */
 function rest(ms: number, signal: AbortSignal): Promise<void> {
   return sleep(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
 }

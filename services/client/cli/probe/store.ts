@@ -1,4 +1,7 @@
-/** The three requests of a probe, and their form in the client library. */
+/**
+ * Defines the three requests that `relevo probe` needs, so that it can test both back ends. This file implements them
+ * with the client library, and `etcd-store.ts` with etcd's API.
+ */
 import type { KeyState } from './core/events.js';
 import type { RelevoClient } from '../../index.js';
 
@@ -12,7 +15,7 @@ export interface ProbeStore {
   /** The command with which a user deletes keys of this store. */
   readonly command: string;
   put(key: string, value: string, limit: Limit): Promise<unknown>;
-  /** Reads linearizably. */
+  /** Reads all keys with the prefix, linearizably. */
   read(prefix: string, limit: Limit): Promise<ReadonlyMap<string, KeyState>>;
   remove(prefix: string, limit: Limit): Promise<unknown>;
   close(): void;

@@ -1,4 +1,4 @@
-/** What the prompt offers when the user presses Tab. */
+/** Tab completion for the prompt. It offers commands and options, and asks the cluster for keys and node names. */
 import { Command as Parser, type Option } from 'commander';
 import { printableLine } from '../../../../core/text/safe-text.js';
 import { leaderOf } from '../cluster/status-client.js';
@@ -25,6 +25,7 @@ export class Completer {
     this.#settings = { ...settings, timeoutMs: ANSWER_MS_MAX };
   }
 
+  /** Completes the last word of the line. If the cluster does not answer, there are no candidates. */
   async complete(line: string): Promise<Completion> {
     const words = line.trimStart().split(/\s+/);
     const part = words.at(-1) ?? '';
@@ -35,11 +36,11 @@ export class Completer {
     return [found.length === 1 && only !== undefined ? [`${only} `] : found, part];
   }
 
-  /** `before`: the words that are complete. */
+  /** Returns the candidates for `part`, which follows the complete words `before`. */
   async #candidates(before: readonly string[], part: string): Promise<readonly string[]> {
     const given = before[0] === 'relevo' ? before.slice(1) : before;
-    const { commands, rest } = this.#reading(given);
-    const [name, ...others] = commands;
+    const { positionals, rest } = this.#reading(given);
+    const [name, ...others] = positionals;
     const command = findCommand(this.#commands, name);
     const options = optionsOf(command);
     if (rest !== null) return rest.argChoices ?? (await this.#valuesOf(rest, part));
@@ -52,22 +53,22 @@ export class Completer {
     return command?.completes === 'key' ? this.#keys(part) : [];
   }
 
-  /** The command and its arguments; `rest`: the option whose value is being typed. */
-  #reading(words: readonly string[]): { commands: readonly string[]; rest: Option | null } {
-    const commands: string[] = [];
+  /** Separates the command and its arguments from the options. `pendingOption` is the option whose value is being typed. */
+  #reading(words: readonly string[]): { positionals: readonly string[]; rest: Option | null } {
+    const positionals: string[] = [];
     let rest: Option | null = null;
     for (const word of words) {
       if (rest !== null) {
         rest = null;
       } else if (word.startsWith('-')) {
-        const options = optionsOf(findCommand(this.#commands, commands[0]));
+        const options = optionsOf(findCommand(this.#commands, positionals[0]));
         const option = options.find(({ long, short }) => long === word || short === word);
         rest = option?.required === true ? option : null;
       } else {
-        commands.push(word);
+        positionals.push(word);
       }
     }
-    return { commands, rest };
+    return { positionals, rest };
   }
 
   async #valuesOf({ long }: Option, part: string): Promise<readonly string[]> {

@@ -1,6 +1,6 @@
 /**
- * The history of the prompt, in its own file. Only its owner can read the file, because it contains keys and values.
- * The newest line is last. Lines with a password are left out.
+ * Saves the lines of the prompt in a file, newest last, so that the next prompt can recall them. Only its owner can
+ * read the file, because it contains keys and values. Lines with a password are left out.
  */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -8,7 +8,7 @@ import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
 import { writeAtomically } from '../../../../runtime/lifecycle/atomic-file.js';
 import { mayHavePassword } from './shell-words.js';
 
-/** Newest first, as node:readline expects it. Empty if there is no file. */
+/** Returns the lines with the newest first, as node:readline expects. The list is empty if the file cannot be read. */
 export function readHistory(file: string): string[] {
   try {
     const lines = readFileSync(file, 'utf8').split('\n');
@@ -18,7 +18,10 @@ export function readHistory(file: string): string[] {
   }
 }
 
-/** Returns the error instead of throwing it, because the prompt also works without a history; null: saved. */
+/**
+ * Returns null on success, and otherwise the error message. It does not throw, because the prompt also works without a
+ * history.
+ */
 export function saveHistory(file: string, newestFirst: readonly string[]): string | null {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: DIRECTORY_MODE });

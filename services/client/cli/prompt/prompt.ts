@@ -1,4 +1,7 @@
-/** The prompt: runs one command per line, over one connection that stays open. */
+/**
+ * The interactive prompt, which `relevo` opens without a command, and `npm start` after it has started the cluster. It
+ * runs one command per line over a connection that stays open, and shows the current leader.
+ */
 import { createInterface, type Interface } from 'node:readline';
 import { leaderOf } from '../cluster/status-client.js';
 import { Completer } from './complete.js';
@@ -30,7 +33,7 @@ export class Prompt {
   readonly #print: Printer;
   readonly #lines: string[] = [];
   #readline: Interface | null = null;
-  /** Aborts the line that is running; null: no line is running. */
+  /** Aborts the line that is running. It is null between lines. */
   #running: AbortController | null = null;
   #ended = false;
   #wake: (() => void) | null = null;
@@ -122,7 +125,7 @@ export class Prompt {
     readline.prompt();
   }
 
-  /** `relevo[ada★ t3]> `: the leader and its term, as the proxy knows them. */
+  /** Returns a prompt such as `relevo[ada★ t3]> `, with the leader and its term as the proxy knows them. */
   async #text(): Promise<string> {
     const { colors } = this.#print;
     try {

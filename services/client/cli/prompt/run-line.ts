@@ -1,4 +1,7 @@
-/** Runs one line of the prompt, or of a script on standard input. */
+/**
+ * Runs one line of the prompt, or of a script on standard input. The line is parsed like the arguments of `relevo`,
+ * with the settings of the prompt as its defaults.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { profileOf } from '../../library/security.js';
 import { printable } from '../../../../core/text/safe-text.js';
@@ -21,6 +24,7 @@ const SUMMARY =
   'Type one command per line. JSON such as {"a": 1} needs no quotes. Put quotes around a value with spaces. ' +
   'To leave, type exit or press Ctrl+D.';
 
+/** Returns the exit code of the line. Errors are printed and not thrown. */
 export async function runLine(line: string, context: LineContext): Promise<ExitCode> {
   const { settings, commands, connections, signal } = context;
   const cli = worldOfLine(context.cli, settings);
@@ -55,7 +59,7 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
   }
 }
 
-/** Examples for the first hour. `help all` shows everything. */
+/** Returns the short help for a newcomer. `help all` shows everything. */
 function firstSteps(commands: readonly Command[]): string {
   return (
     `Type one of these lines, and press Enter:\n${examplesOf(commands)}` +
@@ -78,7 +82,7 @@ function worldOfLine(cli: CliEnvironment, settings: Settings): CliEnvironment {
     plaintext,
     user,
   } = settings;
-  // With TLS_DIR alone they stay empty, so that a line can name another folder.
+  // If the TLS files follow from TLS_DIR, their variables stay empty, so that a line can name another directory.
   const isOwn =
     tlsDirectory === null ||
     !isDeepStrictEqual(settings.tls, profileOf({ directory: tlsDirectory }));

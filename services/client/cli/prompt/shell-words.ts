@@ -1,7 +1,11 @@
 /**
- * Splits a line of the prompt into words, at blanks. Most words are kept exactly as they were typed. A word that begins
- * with a quote is read as a shell reads it. A word that begins with a bracket ends only after the closing bracket, so
- * that JSON needs no quotes.
+ * Splits the lines of the prompt into words, and quotes words for commands that are printed. The rules differ from
+ * those of a shell so that a user can type JSON without quoting it.
+ */
+/**
+ * Splits a line at blanks. Most words are kept exactly as they were typed. A word that begins with a quote is read as a
+ * shell reads it. A word that begins with a bracket ends only after the closing bracket. Throws a UsageError if a quote
+ * is not closed.
  */
 import { UsageError } from '../exit-code.js';
 
@@ -72,7 +76,7 @@ function shellWord(line: string, start: number): Found {
   );
 }
 
-/** Where the bracket is closed; null: nowhere. Brackets in JSON strings do not count. */
+/** Returns the position of the matching bracket, or null if there is none. Brackets in JSON strings do not count. */
 function closingOf(line: string, start: number): number | null {
   let depth = 0;
   let inText = false;

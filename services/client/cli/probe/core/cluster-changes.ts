@@ -1,25 +1,29 @@
-/** Turns a series of cluster states into events: who leads, which node is down, and whether a majority is left. */
+/**
+ * Compares each cluster status that `relevo probe` polls with the previous one, and returns the differences as events:
+ * a new leader, a node that is down or back, or a lost majority.
+ */
 import type { ClusterEvent, NodeName } from './events.js';
 
 export interface SeenNode extends NodeName {
   readonly id: number;
   readonly answers: boolean;
   readonly isVoter: boolean;
-  /** The term in which it leads; 0: it does not lead. */
+  /** The term in which the node leads, or 0 if it does not lead. */
   readonly leadsTerm: number;
-  /** What the node reports about itself, such as a full disk; null: nothing. */
+  /** A problem that the node reports about itself, such as a full disk. */
   readonly problem: { readonly code: string; readonly text: string } | null;
 }
 
 export class ClusterChanges {
-  /** Null before the first state. */
+  /** The previous status by node id, or null before the first one. */
   #nodes: ReadonlyMap<number, SeenNode> | null = null;
   #leader = { id: 0, term: 0 };
-  /** The leader before that. A silent leader may be replaced before it counts as down. */
+  /** The id of the previous leader. A silent leader may be replaced before it counts as down. */
   #formerLeader = 0;
   #hasMajority = true;
   #hasStatus = true;
 
+  /** Takes a new status, and returns what has changed. */
   seen(nodes: readonly SeenNode[]): ClusterEvent[] {
     const before = this.#nodes;
     this.#nodes = new Map(nodes.map((node) => [node.id, node]));
@@ -33,7 +37,7 @@ export class ClusterChanges {
     ];
   }
 
-  /** The state could not be read. This is reported once, until it can be read again. */
+  /** Records that the status could not be read. Only the first failure in a row gives an event. */
   unavailable(reason: string): ClusterEvent[] {
     const hadStatus = this.#hasStatus;
     this.#hasStatus = false;

@@ -1,4 +1,7 @@
-/** What `relevo probe` reports while it runs. With `--output ndjson`, each event is one line. Times are in milliseconds. */
+/**
+ * Defines the events that `relevo probe` reports while it runs. With `--output ndjson`, each event is one line with
+ * exactly these fields. Times are in milliseconds.
+ */
 
 /** `name` is empty until the node has reported it. */
 export interface NodeName {
@@ -14,16 +17,18 @@ export type ClusterEvent =
   | { readonly event: 'no-majority'; readonly answering: number; readonly voters: number }
   | { readonly event: 'no-status'; readonly reason: string };
 
-/** A difference between the stored data and the answers that the client got. `count`: how many writes. */
+/**
+ * A difference between the stored data and the answers that the client got. `count` is the number of affected writes.
+ */
 export interface Violation {
   readonly event: 'lost' | 'applied-twice' | 'applied-after-refusal';
   readonly key: string;
   readonly count: number;
-  /** Version 0 and value null: the key does not exist. */
   readonly expected: KeyState;
   readonly found: KeyState;
 }
 
+/** A key that does not exist has the version 0 and the value null. */
 export interface KeyState {
   readonly version: number;
   readonly value: string | null;
@@ -43,5 +48,5 @@ export type ProbeEvent =
   | { readonly event: 'write-found'; readonly key: string }
   | { readonly event: 'read-failed'; readonly reason: string };
 
-/** `unknown`: the write may have been applied, or may still be. */
+/** How a write failed. With `unknown`, the write may have been applied, or may still be. */
 export type FailedOutcome = 'not-done' | 'refused' | 'unknown';

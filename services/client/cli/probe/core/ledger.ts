@@ -1,5 +1,5 @@
 /**
- * Finds writes that were lost or applied twice, in constant memory.
+ * The ledger of `relevo probe` records the outcome of each write, and finds writes that were lost or applied twice.
  *
  * The version of a key counts the writes that were applied to it. So between two linearizable reads it must grow by the
  * number of acknowledged writes. A write with an unknown outcome may add one more, at any later time.
@@ -8,13 +8,13 @@ import type { FailedOutcome, KeyState, ProbeEvent, Violation } from './events.js
 
 /** Writes use this many keys in turn. With one key, a lost write and a repeated one would hide each other. */
 const KEYS_IN_USE = 4;
-/** The others are spare keys. */
+/** The keys beyond `KEYS_IN_USE` are spares, which replace keys that have a write with an unknown outcome. */
 export const KEYS_MAX = 32;
 
 const MISSING: KeyState = { version: 0, value: null };
 
 export interface Write {
-  /** From 1. */
+  /** Writes are numbered from 1. */
   readonly number: number;
   readonly key: string;
   readonly value: string;
@@ -28,10 +28,11 @@ export interface WriteCounts {
   unknown: number;
   lost: number;
   appliedTwice: number;
-  /** Applied, although the error said that nothing was changed. */
+  /** Writes that were applied although their error said that nothing was changed. */
   appliedAfterRefusal: number;
 }
 
+/** What the ledger knows about one key. */
 interface Account {
   readonly key: string;
   /** The state at the last read, plus the writes that were acknowledged since. */
@@ -69,7 +70,10 @@ export class Ledger {
     return { ...this.#counts };
   }
 
-  /** Avoids keys with a write of unknown outcome: there, a repeated write could be mistaken for that one. */
+  /**
+   * Returns the next write. It avoids keys with a write of unknown outcome, because a duplicate could be mistaken for
+   * that write.
+   */
   next(): Write {
     const account = this.#accounts.toSorted((a, b) => a.unknown - b.unknown)[
       this.#writes % KEYS_IN_USE

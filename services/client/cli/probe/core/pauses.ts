@@ -1,4 +1,7 @@
-/** Measures how long a client waits: from a request until the next successful answer. Times are in milliseconds. */
+/**
+ * Measures the pauses that `relevo probe` reports. A pause is the time from a request until the next successful answer,
+ * so it shows how long a failover blocks a client. Times are in milliseconds.
+ */
 import type { ProbeEvent } from './events.js';
 
 /** A shorter wait is reported only if the leader has changed. */
@@ -16,7 +19,7 @@ export class Pauses {
   #hasNewLeader = false;
   #isFirst = true;
 
-  /** Includes the wait that has not ended yet. */
+  /** Returns the longest wait so far, including one that has not ended yet. */
   longestMs(now: number): number {
     return Math.max(this.#longestMs, this.waitingMs(now));
   }
@@ -25,7 +28,7 @@ export class Pauses {
     return Math.round(now - (this.#waitingSince ?? now));
   }
 
-  /** After a failed request, the wait goes on. */
+  /** Starts a wait. After a failed request, the earlier wait continues. */
   sent(now: number): void {
     this.#waitingSince ??= now;
   }
@@ -34,6 +37,7 @@ export class Pauses {
     this.#hasNewLeader = true;
   }
 
+  /** Ends the wait. Returns an event if it was long, or if the leader has changed. */
   answered(now: number): ProbeEvent[] {
     const waitedMs = this.waitingMs(now);
     const ms = this.#isFirst && waitedMs <= FIRST_WRITE_MS_MAX ? 0 : waitedMs;
@@ -49,7 +53,7 @@ export class Pauses {
     if (ms >= PAUSE_MS_MIN) return [{ event: 'pause', ms }];
     if (!hadNewLeader) return [];
     const longest = Math.max(...this.#recent.map((wait) => wait.ms));
-    // A long one was reported when it ended.
+    // A long wait was already reported when it ended.
     return longest < PAUSE_MS_MIN ? [{ event: 'pause', ms: longest }] : [];
   }
 }

@@ -84,6 +84,7 @@ export default defineConfig(
       'results/',
       'coverage/',
       'proto/generated/',
+      'testing/generated/',
     ],
   },
   { linterOptions: { noInlineConfig: true, reportUnusedDisableDirectives: 'error' } },

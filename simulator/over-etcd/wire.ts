@@ -1,23 +1,21 @@
 /** Converts between the operations of `core/kv` and etcd's messages, as far as the simulated clients and the proxy use them. */
 import type { MethodName } from '../../core/api/methods.js';
-import { NO_BYTES } from '../../core/session/frames.js';
-import { fromBytes, toBytes } from '../../core/kv/index.js';
-import type { Compare, KeyRange, Operation, OperationResult, Pair } from '../../core/kv/index.js';
-import { int64Of } from '../../core/protobuf/index.js';
-import * as etcd from '../../proto/generated/etcd/rpc.js';
+import type { Compare, KeyRange, Operation } from '../../core/kv/index.js';
+import { decode, encode, type Encodable, type MessageType } from '../../core/protobuf/index.js';
+import * as etcd from '../../proto/generated/messages.js';
 import { EtcdWriteCodec } from '../../services/proxy/backends/etcd/write-codec.js';
 import type { EtcdRequest, EtcdResult, EtcdWire, EtcdWrite } from './codecs.js';
 
-type Request = NonNullable<etcd.RequestOp['request']>;
-type Response = NonNullable<etcd.ResponseOp['response']>;
+/** The method of each operation. Its fields in a transaction have the same name after `request` or `response`. */
+const OPERATIONS = { put: 'Put', range: 'Range', delete: 'DeleteRange', txn: 'Txn' } as const;
 
 const TARGETS = [
-  ['version', etcd.Compare_CompareTarget.VERSION, 'version'],
-  ['create', etcd.Compare_CompareTarget.CREATE, 'createRevision'],
-  ['mod', etcd.Compare_CompareTarget.MOD, 'modRevision'],
+  ['version', etcd.CompareTarget.VERSION, 'version'],
+  ['create', etcd.CompareTarget.CREATE, 'createRevision'],
+  ['mod', etcd.CompareTarget.MOD, 'modRevision'],
 ] as const;
 
-const RESPONSES = {
+const RESPONSES: Record<EtcdWrite['kind'], MessageType<Pick<etcd.PutResponse, 'header'>>> = {
   put: etcd.PutResponse,
   range: etcd.RangeResponse,
   delete: etcd.DeleteRangeResponse,
@@ -33,216 +31,167 @@ export const etcdWire: EtcdWire = {
   decodeRequest,
   encodeResponse,
   show: (kind, bytes) => {
-    const response = RESPONSES[kind].decode(bytes);
+    const response = decode(RESPONSES[kind], bytes);
     // The headers of inner responses are left out: releases of etcd differ in them.
-    const text = JSON.stringify(response, function (this: Record<string, unknown>, name, value) {
-      const original = this[name];
-      if (original instanceof Uint8Array) return fromBytes(original);
-      return name === 'header' ? undefined : (value as unknown);
+    const text = JSON.stringify(response, (name, value: unknown) => {
+      if (name === 'header') return undefined;
+      return typeof value === 'bigint' ? String(value) : value;
     });
     return kind === 'grant' ? text : `${text} at revision ${response.header?.revision ?? 0}`;
   },
 };
 
 function encodeRequest(write: EtcdWrite): { method: MethodName; message: Uint8Array } {
-  const call = (method: MethodName, writer: { finish(): Uint8Array }) => {
-    return { method, message: writer.finish() };
-  };
-  if (write.kind === 'grant') {
-    const grant = { ID: String(write.lease), TTL: write.ttl };
-    return call('LeaseGrant', etcd.LeaseGrantRequest.encode(grant));
-  }
-  if (write.kind === 'revoke') {
-    return call('LeaseRevoke', etcd.LeaseRevokeRequest.encode({ ID: String(write.lease) }));
-  }
-  if (write.kind === 'compact') {
-    const compaction = { revision: write.revision, physical: false };
-    return call('Compact', etcd.CompactionRequest.encode(compaction));
-  }
-  const { $case, value } = requestOf(write);
-  switch ($case) {
-    case 'requestPut':
-      return call('Put', etcd.PutRequest.encode(value));
-    case 'requestRange':
-      return call('Range', etcd.RangeRequest.encode(value));
-    case 'requestDeleteRange':
-      return call('DeleteRange', etcd.DeleteRangeRequest.encode(value));
-    case 'requestTxn':
-      return call('Txn', etcd.TxnRequest.encode(value));
+  switch (write.kind) {
+    case 'grant':
+      return {
+        method: 'LeaseGrant',
+        message: encode(etcd.LeaseGrantRequest, { ID: write.lease, TTL: write.ttl }),
+      };
+    case 'revoke':
+      return {
+        method: 'LeaseRevoke',
+        message: encode(etcd.LeaseRevokeRequest, { ID: write.lease }),
+      };
+    case 'compact':
+      return {
+        method: 'Compact',
+        message: encode(etcd.CompactionRequest, { revision: write.revision }),
+      };
+    default:
+      return { method: OPERATIONS[write.kind], message: encodeOperation(write) };
   }
 }
 
-function requestOf(operation: Operation): Request {
+function encodeOperation(operation: Operation): Uint8Array {
   switch (operation.kind) {
     case 'put': {
       const { key, value, lease, prevKv } = operation;
-      const put = { key: toBytes(key), value: toBytes(value), lease: String(lease), prevKv };
-      return { $case: 'requestPut', value: { ...put, ignoreValue: false, ignoreLease: false } };
+      return encode(etcd.PutRequest, { key, value, lease, prevKv });
     }
-    case 'range': {
-      const value = { ...etcd.RangeRequest.decode(NO_BYTES), ...bytesOf(operation) };
-      return { $case: 'requestRange', value };
-    }
-    case 'delete': {
-      const value = { ...bytesOf(operation), prevKv: operation.prevKv };
-      return { $case: 'requestDeleteRange', value };
-    }
+    case 'range':
+      return encode(etcd.RangeRequest, toEtcdRange(operation));
+    case 'delete':
+      return encode(etcd.DeleteRangeRequest, {
+        ...toEtcdRange(operation),
+        prevKv: operation.prevKv,
+      });
     case 'txn': {
-      const listOf = (operations: readonly Operation[]): etcd.RequestOp[] =>
-        operations.map((each) => ({ request: requestOf(each) }));
+      const toOp = (each: Operation) => ({
+        [`request${OPERATIONS[each.kind]}`]: encodeOperation(each),
+      });
       const { compares, success, failure } = operation;
-      const compare = compares.map(encodeCompare);
-      const value = { compare, success: listOf(success), failure: listOf(failure) };
-      return { $case: 'requestTxn', value };
+      return encode(etcd.TxnRequest, {
+        compare: compares.map(encodeCompare),
+        success: success.map(toOp),
+        failure: failure.map(toOp),
+      });
     }
   }
 }
 
-function encodeCompare(compare: Compare): etcd.Compare {
+function encodeCompare(compare: Compare): Encodable<etcd.Compare<Uint8Array>> {
   const found = TARGETS.find(([name]) => name === compare.target);
   if (found === undefined || compare.target === 'value' || compare.result !== 'equal') {
     throw new Error('the model compares only numbers, and only for equality');
   }
-  const [, target, $case] = found;
-  const targetUnion = { $case, value: Number(compare.number) };
-  return { ...bytesOf(compare), target, targetUnion, result: etcd.Compare_CompareResult.EQUAL };
+  const [, target, field] = found;
+  return {
+    ...toEtcdRange(compare),
+    target,
+    [field]: Number(compare.number),
+    result: etcd.CompareResult.EQUAL,
+  };
 }
 
 function decodeCompare(compare: etcd.Compare): Compare {
-  const [target] = TARGETS.find(([, number]) => number === compare.target) ?? [];
-  const number = compare.targetUnion?.value;
-  const isEquality = compare.result === etcd.Compare_CompareResult.EQUAL;
-  if (target === undefined || typeof number !== 'number' || !isEquality) {
+  const [target, , field] = TARGETS.find(([, number]) => number === compare.target) ?? [];
+  const number = field && compare[field];
+  if (target === undefined || number === undefined || compare.result !== etcd.CompareResult.EQUAL) {
     throw new Error('the model compares only numbers, and only for equality');
   }
-  return { ...keysOf(compare), result: 'equal', target, number };
+  return { ...toKeyRange(compare), result: 'equal', target, number };
 }
 
 function decodeRequest(method: MethodName, message: Uint8Array): EtcdRequest {
   switch (method) {
     case 'Put':
-      return operationOf({ $case: 'requestPut', value: etcd.PutRequest.decode(message) });
-    case 'DeleteRange': {
-      const value = etcd.DeleteRangeRequest.decode(message);
-      return operationOf({ $case: 'requestDeleteRange', value });
-    }
+      return toOperation({ requestPut: decode(etcd.PutRequest, message) });
+    case 'DeleteRange':
+      return toOperation({ requestDeleteRange: decode(etcd.DeleteRangeRequest, message) });
     case 'Txn':
-      return operationOf({ $case: 'requestTxn', value: etcd.TxnRequest.decode(message) });
+      return toOperation({ requestTxn: decode(etcd.TxnRequest, message) });
     case 'Compact':
-      return { kind: 'compact', revision: etcd.CompactionRequest.decode(message).revision };
+      return { kind: 'compact', revision: decode(etcd.CompactionRequest, message).revision };
     case 'LeaseGrant': {
-      const { ID, TTL } = etcd.LeaseGrantRequest.decode(message);
-      return { kind: 'grant', lease: idOf(ID), ttl: TTL };
+      const { ID, TTL } = decode(etcd.LeaseGrantRequest, message);
+      return { kind: 'grant', lease: ID, ttl: TTL };
     }
     case 'LeaseRevoke':
-      return { kind: 'revoke', lease: idOf(etcd.LeaseRevokeRequest.decode(message).ID) };
+      return { kind: 'revoke', lease: decode(etcd.LeaseRevokeRequest, message).ID };
     case 'LeaseTimeToLive':
-      return { kind: 'time-to-live', lease: idOf(etcd.LeaseTimeToLiveRequest.decode(message).ID) };
+      return { kind: 'time-to-live', lease: decode(etcd.LeaseTimeToLiveRequest, message).ID };
     default:
       throw new Error(`the model of etcd has no method ${method}`);
   }
 }
 
-function operationOf(request: Request | undefined): Operation {
-  switch (request?.$case) {
-    case 'requestPut': {
-      const { key, value, lease, prevKv } = request.value;
-      return {
-        kind: 'put',
-        key: fromBytes(key),
-        value: fromBytes(value),
-        lease: idOf(lease),
-        prevKv,
-      };
-    }
-    case 'requestRange': {
-      const { limit, revision, keysOnly, countOnly } = request.value;
-      return { kind: 'range', ...keysOf(request.value), limit, revision, keysOnly, countOnly };
-    }
-    case 'requestDeleteRange':
-      return { kind: 'delete', ...keysOf(request.value), prevKv: request.value.prevKv };
-    case 'requestTxn': {
-      const { compare, success, failure } = request.value;
-      return {
-        kind: 'txn',
-        compares: compare.map(decodeCompare),
-        success: success.map((each) => operationOf(each.request)),
-        failure: failure.map((each) => operationOf(each.request)),
-      };
-    }
-    case undefined:
-      throw new Error('a transaction has an empty operation');
+function toOperation(request: etcd.RequestOp): Operation {
+  const { requestPut, requestRange, requestDeleteRange, requestTxn } = request;
+  if (requestPut !== undefined) {
+    const { key, value, lease, prevKv } = requestPut;
+    return { kind: 'put', key, value, lease, prevKv };
   }
+  if (requestRange !== undefined) {
+    const { limit, revision, keysOnly, countOnly } = requestRange;
+    return { kind: 'range', ...toKeyRange(requestRange), limit, revision, keysOnly, countOnly };
+  }
+  if (requestDeleteRange !== undefined)
+    return { kind: 'delete', ...toKeyRange(requestDeleteRange), prevKv: requestDeleteRange.prevKv };
+  if (requestTxn === undefined) throw new Error('a transaction has an empty operation');
+  return {
+    kind: 'txn',
+    compares: requestTxn.compare.map(decodeCompare),
+    success: requestTxn.success.map(toOperation),
+    failure: requestTxn.failure.map(toOperation),
+  };
 }
 
 function encodeResponse(result: EtcdResult): Uint8Array {
-  const header = headerAt(result.revision);
-  if (result.kind === 'revoke' || result.kind === 'compact') {
-    return etcd.CompactionResponse.encode({ header }).finish();
-  }
-  if (result.kind === 'grant') {
-    const granted = { header, ID: String(result.lease), TTL: result.ttl, error: '' };
-    return etcd.LeaseGrantResponse.encode(granted).finish();
-  }
-  if (result.kind === 'time-to-live') {
-    const found = {
-      header,
-      ID: String(result.lease),
-      TTL: result.ttl,
-      grantedTTL: result.ttl,
-      keys: [],
-    };
-    return etcd.LeaseTimeToLiveResponse.encode(found).finish();
-  }
-  const { $case, value } = responseOf(result);
-  switch ($case) {
-    case 'responsePut':
-      return etcd.PutResponse.encode(value).finish();
-    case 'responseRange':
-      return etcd.RangeResponse.encode(value).finish();
-    case 'responseDeleteRange':
-      return etcd.DeleteRangeResponse.encode(value).finish();
-    case 'responseTxn':
-      return etcd.TxnResponse.encode(value).finish();
-  }
-}
-
-function responseOf(result: OperationResult): Response {
-  const header = headerAt(result.revision);
+  const header = { clusterId: 1, memberId: 1, revision: result.revision, raftTerm: 1 };
   switch (result.kind) {
-    case 'put': {
-      const prevKv = result.previous === null ? undefined : pairOf(result.previous);
-      return { $case: 'responsePut', value: { header, prevKv } };
+    case 'revoke':
+    case 'compact':
+      return encode(etcd.CompactionResponse, { header });
+    case 'grant':
+      return encode(etcd.LeaseGrantResponse, { header, ID: result.lease, TTL: result.ttl });
+    case 'time-to-live': {
+      const { lease: ID, ttl: TTL } = result;
+      return encode(etcd.LeaseTimeToLiveResponse, { header, ID, TTL, grantedTTL: TTL });
     }
+    case 'put':
+      return encode(etcd.PutResponse, { header, prevKv: result.previous ?? undefined });
     case 'range': {
       const { pairs, more, count } = result;
-      return { $case: 'responseRange', value: { header, kvs: pairs.map(pairOf), more, count } };
+      return encode(etcd.RangeResponse, { header, kvs: pairs, more, count });
     }
     case 'delete': {
-      const value = { header, deleted: result.deleted, prevKvs: result.previous.map(pairOf) };
-      return { $case: 'responseDeleteRange', value };
+      const { deleted, previous } = result;
+      return encode(etcd.DeleteRangeResponse, { header, deleted, prevKvs: previous });
     }
     case 'txn': {
-      const responses = result.results.map((each) => ({ response: responseOf(each) }));
-      return { $case: 'responseTxn', value: { header, succeeded: result.succeeded, responses } };
+      const responses = result.results.map((each) => ({
+        [`response${OPERATIONS[each.kind]}`]: encodeResponse(each),
+      }));
+      return encode(etcd.TxnResponse, { header, succeeded: result.succeeded, responses });
     }
   }
 }
 
-function headerAt(revision: number): etcd.ResponseHeader {
-  return { clusterId: '1', memberId: '1', revision, raftTerm: 1 };
+function toEtcdRange({ key, end }: KeyRange) {
+  return { key, rangeEnd: end ?? '' };
 }
 
-const idOf = (text: string) => int64Of(BigInt(text));
-
-function pairOf(pair: Pair) {
-  return { ...pair, key: toBytes(pair.key), value: toBytes(pair.value), lease: String(pair.lease) };
-}
-
-function bytesOf({ key, end }: KeyRange) {
-  return { key: toBytes(key), rangeEnd: toBytes(end ?? '') };
-}
-
-function keysOf({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }): KeyRange {
-  return { key: fromBytes(key), end: rangeEnd.length === 0 ? null : fromBytes(rangeEnd) };
+function toKeyRange({ key, rangeEnd }: { key: string; rangeEnd: string }): KeyRange {
+  return { key, end: rangeEnd === '' ? null : rangeEnd };
 }

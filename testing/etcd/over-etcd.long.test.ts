@@ -14,7 +14,7 @@ import {
   WatchCreateRequest,
   WatchResponse,
   WatchService,
-} from '../../proto/generated/etcd/rpc.js';
+} from '../generated/etcd/rpc.js';
 import { Position } from '../../proto/generated/messages.js';
 import { loadProxyConfig } from '../../runtime/config/index.js';
 import { hasOrderedProgress } from '../../services/proxy/backends/etcd/core/member-watch.js';

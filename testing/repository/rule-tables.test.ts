@@ -57,9 +57,7 @@ test('the services load no code of the simulator, the tools or the tests', () =>
 });
 
 test('code that creates a state machine of a service does not replace its rules', () => {
-  const drivers = [...loaded].filter(
-    (file) => !isPure(file) && !file.startsWith('proto/generated/'),
-  );
+  const drivers = [...loaded].filter((file) => !isPure(file) && !file.includes('/generated/'));
   expect(drivers).toEqual(
     expect.arrayContaining([
       'services/node/process/start.ts',

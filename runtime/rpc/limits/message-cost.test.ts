@@ -1,4 +1,4 @@
-import { TxnRequest, WatchRequest, type RequestOp } from '../../../proto/generated/etcd/rpc.js';
+import { TxnRequest, WatchRequest, type RequestOp } from '../../../testing/generated/etcd/rpc.js';
 import { decodedBytes, TooComplex } from './message-cost.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { requestShape } from './shapes.js';

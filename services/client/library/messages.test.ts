@@ -4,7 +4,7 @@ import { METHODS } from '../../../core/api/methods.js';
 import { emptyReply, Outcome, RequestKind, type Reply } from '../../../core/session/frames.js';
 import { decode, encode } from '../../../core/protobuf/index.js';
 import { anyMessage } from '../../../core/protobuf/testing/arbitraries.js';
-import * as independent from '../../../proto/generated/etcd/rpc.js';
+import * as independent from '../../../testing/generated/etcd/rpc.js';
 import {
   DeleteRangeResponse,
   KeyValue,

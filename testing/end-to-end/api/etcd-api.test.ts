@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { credentials, status, type Client, type ServiceError } from '@grpc/grpc-js';
-import type { KeyValue } from '../../../proto/generated/etcd/kv.js';
+import type { KeyValue } from '../../generated/etcd/kv.js';
 import {
   KVClient,
   LeaseClient,
@@ -20,7 +20,7 @@ import {
   WatchCreateRequest_FilterType as Filter,
   type WatchRequest,
   type WatchResponse,
-} from '../../../proto/generated/etcd/rpc.js';
+} from '../../generated/etcd/rpc.js';
 import { sharedCluster } from '../temporary.js';
 
 const shared = sharedCluster({ nodes: 1 });

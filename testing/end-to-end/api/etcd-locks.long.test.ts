@@ -17,8 +17,8 @@ import type {
   CampaignResponse,
   ElectionClient,
   LeaderResponse,
-} from '../../../proto/generated/etcd/election.js';
-import type { LockClient, LockResponse } from '../../../proto/generated/etcd/lock.js';
+} from '../../generated/etcd/election.js';
+import type { LockClient, LockResponse } from '../../generated/etcd/lock.js';
 import { ETCD_FILES, protoDirectory } from '../../../runtime/telemetry/index.js';
 import { behindProxy } from '../../etcd/behind-proxy.js';
 import { Connection } from '../../etcd/connection.js';

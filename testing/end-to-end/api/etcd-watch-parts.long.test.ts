@@ -10,7 +10,7 @@ import {
   WatchCreateRequest,
   WatchCreateRequest_FilterType as Filter,
   type WatchResponse,
-} from '../../../proto/generated/etcd/rpc.js';
+} from '../../generated/etcd/rpc.js';
 import { sharedCluster } from '../temporary.js';
 
 const shared = sharedCluster({ nodes: 1 });

@@ -18,7 +18,7 @@ import {
   TxnRequest,
   TxnResponse,
   type RangeStreamResponse,
-} from '../../../proto/generated/etcd/rpc.js';
+} from '../../generated/etcd/rpc.js';
 import { loadProxyConfig } from '../../../runtime/config/index.js';
 import { notConnected } from '../../../services/proxy/backends/etcd/failures.js';
 import { recordKey } from '../../../services/proxy/backends/etcd/reserved-keys.js';

@@ -8,7 +8,7 @@ import {
   WatchCreateRequest,
   type PutResponse,
   type WatchResponse,
-} from '../../../proto/generated/etcd/rpc.js';
+} from '../../generated/etcd/rpc.js';
 import { MemberChangeType } from '../../../proto/generated/relevo/v1/admin.js';
 import { leaderOf, withCluster } from '../temporary.js';
 

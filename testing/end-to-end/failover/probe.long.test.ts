@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { RangeResponse } from '../../../proto/generated/etcd/rpc.js';
+import { RangeResponse } from '../../generated/etcd/rpc.js';
 import { loadProxyConfig } from '../../../runtime/config/index.js';
 import { startProxy } from '../../../services/proxy/process/start.js';
 import { EtcdCluster } from '../../../tools/bench/etcd/etcd-cluster.js';

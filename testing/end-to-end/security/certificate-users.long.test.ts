@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { CertificateDirectory } from '../../../runtime/tls/authority/index.js';
 import { identityIn, TERMS } from '../../../runtime/tls/testing/certificates.js';
-import { KVClient, RangeRequest } from '../../../proto/generated/etcd/rpc.js';
+import { KVClient, RangeRequest } from '../../generated/etcd/rpc.js';
 import { metadataOf } from '../../../runtime/rpc/login.js';
 import { dialSecurity } from '../../../runtime/rpc/transport/security.js';
 import { openClient } from '../../../runtime/rpc/transport/target.js';

@@ -5,7 +5,7 @@
 // source: relevo/v1/extensions.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import {
   type CallOptions,
   type ChannelCredentials,
@@ -17,8 +17,8 @@ import {
   type Metadata,
   type ServiceError,
   type UntypedServiceImplementation,
-} from '@grpc/grpc-js';
-import { Permission } from '../../etcd/auth.js';
+} from "@grpc/grpc-js";
+import { Permission } from "../../etcd/auth.js";
 import {
   AlarmMember,
   AlarmRequest,
@@ -28,13 +28,14 @@ import {
   RangeRequest,
   RangeResponse,
   ResponseHeader,
-} from '../../etcd/rpc.js';
+} from "../../etcd/rpc.js";
 
-export const protobufPackage = 'relevo.v1';
+export const protobufPackage = "relevo.v1";
 
-export const protobufFileName = 'relevo/v1/extensions.proto';
+export const protobufFileName = "relevo/v1/extensions.proto";
 
-export interface OpenSessionRequest {}
+export interface OpenSessionRequest {
+}
 
 export interface OpenSessionResponse {
   header?: ResponseHeader | undefined;
@@ -73,7 +74,9 @@ export interface RenewLeasesRequest {
 }
 
 export interface RenewLeasesResponse {
-  header?: ResponseHeader | undefined;
+  header?:
+    | ResponseHeader
+    | undefined;
   /** In the order of the request, and without headers. */
   leases: LeaseKeepAliveResponse[];
 }
@@ -125,10 +128,13 @@ export interface CheckRightsResponse {
   header?: ResponseHeader | undefined;
 }
 
-export interface DescribeClusterRequest {}
+export interface DescribeClusterRequest {
+}
 
 export interface DescribeClusterResponse {
-  header?: ResponseHeader | undefined;
+  header?:
+    | ResponseHeader
+    | undefined;
   /** Ascending by id. */
   members: MemberDescription[];
   alarms: AlarmMember[];
@@ -151,7 +157,8 @@ export interface MemberDescription {
   isLearner: boolean;
 }
 
-export interface ListAlarmsRequest {}
+export interface ListAlarmsRequest {
+}
 
 /**
  * Further fields in the messages of a watch (session.proto, REQUEST_KIND_WATCH). Their numbers are free in etcd's WatchResponse. The
@@ -179,7 +186,9 @@ export interface Position {
   sent: number;
   counted: number;
   /** The count of the whole range, if it was known from the beginning. */
-  total?: { $case: 'count'; value: number } | undefined;
+  total?:
+    | { $case: "count"; value: number }
+    | undefined;
   /**
    * A revision that the cluster had reached, and the epoch that made it (core/kv/epoch.ts); 0: unknown. A cluster with another history
    * refuses the request with `cluster-replaced`. A new watch may have a position with only these two fields.
@@ -201,7 +210,7 @@ export const OpenSessionRequest: MessageFns<OpenSessionRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -245,7 +254,7 @@ export const OpenSessionResponse: MessageFns<OpenSessionResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -307,7 +316,7 @@ export const ListLeasesRequest: MessageFns<ListLeasesRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -359,7 +368,7 @@ export const ListLeasesResponse: MessageFns<ListLeasesResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -406,12 +415,12 @@ export const ListLeasesResponse: MessageFns<ListLeasesResponse> = {
 };
 
 function createBaseListLeaseKeysRequest(): ListLeaseKeysRequest {
-  return { lease: '0', after: new Uint8Array(0) };
+  return { lease: "0", after: new Uint8Array(0) };
 }
 
 export const ListLeaseKeysRequest: MessageFns<ListLeaseKeysRequest> = {
   encode(message: ListLeaseKeysRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.lease !== '0') {
+    if (message.lease !== "0") {
       writer.uint32(8).int64(message.lease);
     }
     if (message.after.length !== 0) {
@@ -424,7 +433,7 @@ export const ListLeaseKeysRequest: MessageFns<ListLeaseKeysRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -484,7 +493,7 @@ export const ListLeaseKeysResponse: MessageFns<ListLeaseKeysResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -546,7 +555,7 @@ export const RenewLeasesRequest: MessageFns<RenewLeasesRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -595,7 +604,7 @@ export const RenewLeasesResponse: MessageFns<RenewLeasesResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -634,12 +643,12 @@ export const RenewLeasesResponse: MessageFns<RenewLeasesResponse> = {
 };
 
 function createBaseLeaseDescription(): LeaseDescription {
-  return { lease: '0', ttl: 0, granted: 0 };
+  return { lease: "0", ttl: 0, granted: 0 };
 }
 
 export const LeaseDescription: MessageFns<LeaseDescription> = {
   encode(message: LeaseDescription, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.lease !== '0') {
+    if (message.lease !== "0") {
       writer.uint32(8).int64(message.lease);
     }
     if (message.ttl !== 0) {
@@ -655,7 +664,7 @@ export const LeaseDescription: MessageFns<LeaseDescription> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -717,7 +726,7 @@ export const DescribeAuthRequest: MessageFns<DescribeAuthRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -778,7 +787,7 @@ export const DescribeAuthResponse: MessageFns<DescribeAuthResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -849,12 +858,12 @@ export const DescribeAuthResponse: MessageFns<DescribeAuthResponse> = {
 };
 
 function createBaseUserDescription(): UserDescription {
-  return { name: '', roles: [], hasPassword: false, verifier: '' };
+  return { name: "", roles: [], hasPassword: false, verifier: "" };
 }
 
 export const UserDescription: MessageFns<UserDescription> = {
   encode(message: UserDescription, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     for (const v of message.roles) {
@@ -863,7 +872,7 @@ export const UserDescription: MessageFns<UserDescription> = {
     if (message.hasPassword !== false) {
       writer.uint32(24).bool(message.hasPassword);
     }
-    if (message.verifier !== '') {
+    if (message.verifier !== "") {
       writer.uint32(34).string(message.verifier);
     }
     return writer;
@@ -873,7 +882,7 @@ export const UserDescription: MessageFns<UserDescription> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -928,12 +937,12 @@ export const UserDescription: MessageFns<UserDescription> = {
 };
 
 function createBaseRoleDescription(): RoleDescription {
-  return { name: '', permissions: [] };
+  return { name: "", permissions: [] };
 }
 
 export const RoleDescription: MessageFns<RoleDescription> = {
   encode(message: RoleDescription, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     for (const v of message.permissions) {
@@ -946,7 +955,7 @@ export const RoleDescription: MessageFns<RoleDescription> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -985,12 +994,12 @@ export const RoleDescription: MessageFns<RoleDescription> = {
 };
 
 function createBaseCheckRightsRequest(): CheckRightsRequest {
-  return { purpose: '' };
+  return { purpose: "" };
 }
 
 export const CheckRightsRequest: MessageFns<CheckRightsRequest> = {
   encode(message: CheckRightsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.purpose !== '') {
+    if (message.purpose !== "") {
       writer.uint32(10).string(message.purpose);
     }
     return writer;
@@ -1000,7 +1009,7 @@ export const CheckRightsRequest: MessageFns<CheckRightsRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1046,7 +1055,7 @@ export const CheckRightsResponse: MessageFns<CheckRightsResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1089,7 +1098,7 @@ export const DescribeClusterRequest: MessageFns<DescribeClusterRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1112,21 +1121,11 @@ export const DescribeClusterRequest: MessageFns<DescribeClusterRequest> = {
 };
 
 function createBaseDescribeClusterResponse(): DescribeClusterResponse {
-  return {
-    header: undefined,
-    members: [],
-    alarms: [],
-    compactRevision: 0,
-    appliedIndex: 0,
-    dataBytes: 0,
-  };
+  return { header: undefined, members: [], alarms: [], compactRevision: 0, appliedIndex: 0, dataBytes: 0 };
 }
 
 export const DescribeClusterResponse: MessageFns<DescribeClusterResponse> = {
-  encode(
-    message: DescribeClusterResponse,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
+  encode(message: DescribeClusterResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -1152,7 +1151,7 @@ export const DescribeClusterResponse: MessageFns<DescribeClusterResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1223,7 +1222,7 @@ export const DescribeClusterResponse: MessageFns<DescribeClusterResponse> = {
 };
 
 function createBaseMemberDescription(): MemberDescription {
-  return { id: 0, name: '', address: '', peerUrls: [], isLearner: false };
+  return { id: 0, name: "", address: "", peerUrls: [], isLearner: false };
 }
 
 export const MemberDescription: MessageFns<MemberDescription> = {
@@ -1231,10 +1230,10 @@ export const MemberDescription: MessageFns<MemberDescription> = {
     if (message.id !== 0) {
       writer.uint32(8).uint32(message.id);
     }
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(18).string(message.name);
     }
-    if (message.address !== '') {
+    if (message.address !== "") {
       writer.uint32(26).string(message.address);
     }
     for (const v of message.peerUrls) {
@@ -1250,7 +1249,7 @@ export const MemberDescription: MessageFns<MemberDescription> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1325,7 +1324,7 @@ export const ListAlarmsRequest: MessageFns<ListAlarmsRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1366,7 +1365,7 @@ export const WatchDetails: MessageFns<WatchDetails> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1435,7 +1434,7 @@ export const Position: MessageFns<Position> = {
       writer.uint32(40).uint64(message.counted);
     }
     switch (message.total?.$case) {
-      case 'count':
+      case "count":
         writer.uint32(48).uint64(message.total.value);
         break;
     }
@@ -1452,7 +1451,7 @@ export const Position: MessageFns<Position> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1506,7 +1505,7 @@ export const Position: MessageFns<Position> = {
               break;
             }
 
-            message.total = { $case: 'count', value: longToNumber(reader.uint64()) };
+            message.total = { $case: "count", value: longToNumber(reader.uint64()) };
             continue;
           }
           case 7: {
@@ -1546,51 +1545,43 @@ export const ExtensionsService = {
    * more for each write. The responses to the last 100 numbers are kept.
    */
   openSession: {
-    path: '/relevo.v1.Extensions/OpenSession' as const,
+    path: "/relevo.v1.Extensions/OpenSession" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: OpenSessionRequest): Buffer =>
-      Buffer.from(OpenSessionRequest.encode(value).finish()),
+    requestSerialize: (value: OpenSessionRequest): Buffer => Buffer.from(OpenSessionRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): OpenSessionRequest => OpenSessionRequest.decode(value),
-    responseSerialize: (value: OpenSessionResponse): Buffer =>
-      Buffer.from(OpenSessionResponse.encode(value).finish()),
+    responseSerialize: (value: OpenSessionResponse): Buffer => Buffer.from(OpenSessionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): OpenSessionResponse => OpenSessionResponse.decode(value),
   },
   /** Lists the leases with their times to live, in the order in which they were granted, at most 1,000 at a time. */
   listLeases: {
-    path: '/relevo.v1.Extensions/ListLeases' as const,
+    path: "/relevo.v1.Extensions/ListLeases" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: ListLeasesRequest): Buffer =>
-      Buffer.from(ListLeasesRequest.encode(value).finish()),
+    requestSerialize: (value: ListLeasesRequest): Buffer => Buffer.from(ListLeasesRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): ListLeasesRequest => ListLeasesRequest.decode(value),
-    responseSerialize: (value: ListLeasesResponse): Buffer =>
-      Buffer.from(ListLeasesResponse.encode(value).finish()),
+    responseSerialize: (value: ListLeasesResponse): Buffer => Buffer.from(ListLeasesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListLeasesResponse => ListLeasesResponse.decode(value),
   },
   /** Lists the keys of a lease in order, some thousand at a time. A lease that does not exist has none. */
   listLeaseKeys: {
-    path: '/relevo.v1.Extensions/ListLeaseKeys' as const,
+    path: "/relevo.v1.Extensions/ListLeaseKeys" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: ListLeaseKeysRequest): Buffer =>
-      Buffer.from(ListLeaseKeysRequest.encode(value).finish()),
+    requestSerialize: (value: ListLeaseKeysRequest): Buffer => Buffer.from(ListLeaseKeysRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): ListLeaseKeysRequest => ListLeaseKeysRequest.decode(value),
     responseSerialize: (value: ListLeaseKeysResponse): Buffer =>
       Buffer.from(ListLeaseKeysResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): ListLeaseKeysResponse =>
-      ListLeaseKeysResponse.decode(value),
+    responseDeserialize: (value: Buffer): ListLeaseKeysResponse => ListLeaseKeysResponse.decode(value),
   },
   /** Does what LeaseKeepAlive does, for up to 500 leases. If the caller may not keep one of them alive, none is renewed. */
   renewLeases: {
-    path: '/relevo.v1.Extensions/RenewLeases' as const,
+    path: "/relevo.v1.Extensions/RenewLeases" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: RenewLeasesRequest): Buffer =>
-      Buffer.from(RenewLeasesRequest.encode(value).finish()),
+    requestSerialize: (value: RenewLeasesRequest): Buffer => Buffer.from(RenewLeasesRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): RenewLeasesRequest => RenewLeasesRequest.decode(value),
-    responseSerialize: (value: RenewLeasesResponse): Buffer =>
-      Buffer.from(RenewLeasesResponse.encode(value).finish()),
+    responseSerialize: (value: RenewLeasesResponse): Buffer => Buffer.from(RenewLeasesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RenewLeasesResponse => RenewLeasesResponse.decode(value),
   },
   /**
@@ -1598,77 +1589,65 @@ export const ExtensionsService = {
    * a response has left out (session.proto, Reply.read_gone).
    */
   heldRange: {
-    path: '/relevo.v1.Extensions/HeldRange' as const,
+    path: "/relevo.v1.Extensions/HeldRange" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: RangeRequest): Buffer =>
-      Buffer.from(RangeRequest.encode(value).finish()),
+    requestSerialize: (value: RangeRequest): Buffer => Buffer.from(RangeRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): RangeRequest => RangeRequest.decode(value),
-    responseSerialize: (value: RangeResponse): Buffer =>
-      Buffer.from(RangeResponse.encode(value).finish()),
+    responseSerialize: (value: RangeResponse): Buffer => Buffer.from(RangeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RangeResponse => RangeResponse.decode(value),
   },
   /** Returns all users and roles that the caller may see, at one moment. */
   describeAuth: {
-    path: '/relevo.v1.Extensions/DescribeAuth' as const,
+    path: "/relevo.v1.Extensions/DescribeAuth" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: DescribeAuthRequest): Buffer =>
-      Buffer.from(DescribeAuthRequest.encode(value).finish()),
+    requestSerialize: (value: DescribeAuthRequest): Buffer => Buffer.from(DescribeAuthRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): DescribeAuthRequest => DescribeAuthRequest.decode(value),
     responseSerialize: (value: DescribeAuthResponse): Buffer =>
       Buffer.from(DescribeAuthResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): DescribeAuthResponse =>
-      DescribeAuthResponse.decode(value),
+    responseDeserialize: (value: Buffer): DescribeAuthResponse => DescribeAuthResponse.decode(value),
   },
   /** Fails unless the caller has the right for a purpose. A proxy asks this before it answers a call by itself. */
   checkRights: {
-    path: '/relevo.v1.Extensions/CheckRights' as const,
+    path: "/relevo.v1.Extensions/CheckRights" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: CheckRightsRequest): Buffer =>
-      Buffer.from(CheckRightsRequest.encode(value).finish()),
+    requestSerialize: (value: CheckRightsRequest): Buffer => Buffer.from(CheckRightsRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): CheckRightsRequest => CheckRightsRequest.decode(value),
-    responseSerialize: (value: CheckRightsResponse): Buffer =>
-      Buffer.from(CheckRightsResponse.encode(value).finish()),
+    responseSerialize: (value: CheckRightsResponse): Buffer => Buffer.from(CheckRightsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckRightsResponse => CheckRightsResponse.decode(value),
   },
   /** Returns what a proxy needs for etcd's MemberList, Status, Alarm and HashKV. */
   describeCluster: {
-    path: '/relevo.v1.Extensions/DescribeCluster' as const,
+    path: "/relevo.v1.Extensions/DescribeCluster" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: DescribeClusterRequest): Buffer =>
       Buffer.from(DescribeClusterRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): DescribeClusterRequest =>
-      DescribeClusterRequest.decode(value),
+    requestDeserialize: (value: Buffer): DescribeClusterRequest => DescribeClusterRequest.decode(value),
     responseSerialize: (value: DescribeClusterResponse): Buffer =>
       Buffer.from(DescribeClusterResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): DescribeClusterResponse =>
-      DescribeClusterResponse.decode(value),
+    responseDeserialize: (value: Buffer): DescribeClusterResponse => DescribeClusterResponse.decode(value),
   },
   /** Returns the active alarms. It needs no login, because health checks have none. */
   listAlarms: {
-    path: '/relevo.v1.Extensions/ListAlarms' as const,
+    path: "/relevo.v1.Extensions/ListAlarms" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: ListAlarmsRequest): Buffer =>
-      Buffer.from(ListAlarmsRequest.encode(value).finish()),
+    requestSerialize: (value: ListAlarmsRequest): Buffer => Buffer.from(ListAlarmsRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): ListAlarmsRequest => ListAlarmsRequest.decode(value),
-    responseSerialize: (value: AlarmResponse): Buffer =>
-      Buffer.from(AlarmResponse.encode(value).finish()),
+    responseSerialize: (value: AlarmResponse): Buffer => Buffer.from(AlarmResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AlarmResponse => AlarmResponse.decode(value),
   },
   /** Activates or deactivates one alarm. */
   changeAlarm: {
-    path: '/relevo.v1.Extensions/ChangeAlarm' as const,
+    path: "/relevo.v1.Extensions/ChangeAlarm" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AlarmRequest): Buffer =>
-      Buffer.from(AlarmRequest.encode(value).finish()),
+    requestSerialize: (value: AlarmRequest): Buffer => Buffer.from(AlarmRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AlarmRequest => AlarmRequest.decode(value),
-    responseSerialize: (value: AlarmResponse): Buffer =>
-      Buffer.from(AlarmResponse.encode(value).finish()),
+    responseSerialize: (value: AlarmResponse): Buffer => Buffer.from(AlarmResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AlarmResponse => AlarmResponse.decode(value),
   },
 } as const;
@@ -1873,15 +1852,8 @@ export interface ExtensionsClient extends Client {
   ): ClientUnaryCall;
 }
 
-export const ExtensionsClient = makeGenericClientConstructor(
-  ExtensionsService,
-  'relevo.v1.Extensions',
-) as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): ExtensionsClient;
+export const ExtensionsClient = makeGenericClientConstructor(ExtensionsService, "relevo.v1.Extensions") as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): ExtensionsClient;
   service: typeof ExtensionsService;
   serviceName: string;
 };
@@ -1889,10 +1861,10 @@ export const ExtensionsClient = makeGenericClientConstructor(
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is larger than Number.MAX_SAFE_INTEGER');
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
   }
   if (num < globalThis.Number.MIN_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is smaller than Number.MIN_SAFE_INTEGER');
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
   }
   return num;
 }

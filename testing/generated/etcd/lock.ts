@@ -5,7 +5,7 @@
 // source: etcd/lock.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import {
   type CallOptions,
   type ChannelCredentials,
@@ -17,12 +17,12 @@ import {
   type Metadata,
   type ServiceError,
   type UntypedServiceImplementation,
-} from '@grpc/grpc-js';
-import { ResponseHeader } from './rpc.js';
+} from "@grpc/grpc-js";
+import { ResponseHeader } from "./rpc.js";
 
-export const protobufPackage = 'v3lockpb';
+export const protobufPackage = "v3lockpb";
 
-export const protobufFileName = 'etcd/lock.proto';
+export const protobufFileName = "etcd/lock.proto";
 
 export interface LockRequest {
   name: Uint8Array;
@@ -31,7 +31,9 @@ export interface LockRequest {
 }
 
 export interface LockResponse {
-  header?: ResponseHeader | undefined;
+  header?:
+    | ResponseHeader
+    | undefined;
   /** It exists as long as the caller has the lock. */
   key: Uint8Array;
 }
@@ -45,7 +47,7 @@ export interface UnlockResponse {
 }
 
 function createBaseLockRequest(): LockRequest {
-  return { name: new Uint8Array(0), lease: '0' };
+  return { name: new Uint8Array(0), lease: "0" };
 }
 
 export const LockRequest: MessageFns<LockRequest> = {
@@ -53,7 +55,7 @@ export const LockRequest: MessageFns<LockRequest> = {
     if (message.name.length !== 0) {
       writer.uint32(10).bytes(message.name);
     }
-    if (message.lease !== '0') {
+    if (message.lease !== "0") {
       writer.uint32(16).int64(message.lease);
     }
     return writer;
@@ -63,7 +65,7 @@ export const LockRequest: MessageFns<LockRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -120,7 +122,7 @@ export const LockResponse: MessageFns<LockResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -174,7 +176,7 @@ export const UnlockRequest: MessageFns<UnlockRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -220,7 +222,7 @@ export const UnlockResponse: MessageFns<UnlockResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -253,25 +255,21 @@ export const UnlockResponse: MessageFns<UnlockResponse> = {
 export type LockService = typeof LockService;
 export const LockService = {
   lock: {
-    path: '/v3lockpb.Lock/Lock' as const,
+    path: "/v3lockpb.Lock/Lock" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: LockRequest): Buffer =>
-      Buffer.from(LockRequest.encode(value).finish()),
+    requestSerialize: (value: LockRequest): Buffer => Buffer.from(LockRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): LockRequest => LockRequest.decode(value),
-    responseSerialize: (value: LockResponse): Buffer =>
-      Buffer.from(LockResponse.encode(value).finish()),
+    responseSerialize: (value: LockResponse): Buffer => Buffer.from(LockResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): LockResponse => LockResponse.decode(value),
   },
   unlock: {
-    path: '/v3lockpb.Lock/Unlock' as const,
+    path: "/v3lockpb.Lock/Unlock" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: UnlockRequest): Buffer =>
-      Buffer.from(UnlockRequest.encode(value).finish()),
+    requestSerialize: (value: UnlockRequest): Buffer => Buffer.from(UnlockRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): UnlockRequest => UnlockRequest.decode(value),
-    responseSerialize: (value: UnlockResponse): Buffer =>
-      Buffer.from(UnlockResponse.encode(value).finish()),
+    responseSerialize: (value: UnlockResponse): Buffer => Buffer.from(UnlockResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UnlockResponse => UnlockResponse.decode(value),
   },
 } as const;
@@ -282,10 +280,7 @@ export interface LockServer extends UntypedServiceImplementation {
 }
 
 export interface LockClient extends Client {
-  lock(
-    request: LockRequest,
-    callback: (error: ServiceError | null, response: LockResponse) => void,
-  ): ClientUnaryCall;
+  lock(request: LockRequest, callback: (error: ServiceError | null, response: LockResponse) => void): ClientUnaryCall;
   lock(
     request: LockRequest,
     metadata: Metadata,
@@ -314,12 +309,8 @@ export interface LockClient extends Client {
   ): ClientUnaryCall;
 }
 
-export const LockClient = makeGenericClientConstructor(LockService, 'v3lockpb.Lock') as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): LockClient;
+export const LockClient = makeGenericClientConstructor(LockService, "v3lockpb.Lock") as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): LockClient;
   service: typeof LockService;
   serviceName: string;
 };

@@ -5,11 +5,11 @@
 // source: etcd/kv.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'mvccpb';
+export const protobufPackage = "mvccpb";
 
-export const protobufFileName = 'etcd/kv.proto';
+export const protobufFileName = "etcd/kv.proto";
 
 export interface KeyValue {
   key: Uint8Array;
@@ -25,7 +25,9 @@ export interface KeyValue {
 export interface Event {
   type: Event_EventType;
   /** After a deletion: only the key and the revision of the deletion. */
-  kv?: KeyValue | undefined;
+  kv?:
+    | KeyValue
+    | undefined;
   /** The pair before the event, if the watcher wants it. */
   prevKv?: KeyValue | undefined;
 }
@@ -43,7 +45,7 @@ function createBaseKeyValue(): KeyValue {
     modRevision: 0,
     version: 0,
     value: new Uint8Array(0),
-    lease: '0',
+    lease: "0",
   };
 }
 
@@ -64,7 +66,7 @@ export const KeyValue: MessageFns<KeyValue> = {
     if (message.value.length !== 0) {
       writer.uint32(42).bytes(message.value);
     }
-    if (message.lease !== '0') {
+    if (message.lease !== "0") {
       writer.uint32(48).int64(message.lease);
     }
     return writer;
@@ -74,7 +76,7 @@ export const KeyValue: MessageFns<KeyValue> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -166,7 +168,7 @@ export const Event: MessageFns<Event> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -215,10 +217,10 @@ export const Event: MessageFns<Event> = {
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is larger than Number.MAX_SAFE_INTEGER');
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
   }
   if (num < globalThis.Number.MIN_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is smaller than Number.MIN_SAFE_INTEGER');
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
   }
   return num;
 }

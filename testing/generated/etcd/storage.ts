@@ -5,12 +5,12 @@
 // source: etcd/storage.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { Permission, UserAddOptions } from './auth.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { Permission, UserAddOptions } from "./auth.js";
 
-export const protobufPackage = 'storagepb';
+export const protobufPackage = "storagepb";
 
-export const protobufFileName = 'etcd/storage.proto';
+export const protobufFileName = "etcd/storage.proto";
 
 export interface StoredLease {
   ID: string;
@@ -32,12 +32,12 @@ export interface StoredRole {
 }
 
 function createBaseStoredLease(): StoredLease {
-  return { ID: '0', TTL: 0 };
+  return { ID: "0", TTL: 0 };
 }
 
 export const StoredLease: MessageFns<StoredLease> = {
   encode(message: StoredLease, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).int64(message.ID);
     }
     if (message.TTL !== 0) {
@@ -50,7 +50,7 @@ export const StoredLease: MessageFns<StoredLease> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -113,7 +113,7 @@ export const StoredUser: MessageFns<StoredUser> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -186,7 +186,7 @@ export const StoredRole: MessageFns<StoredRole> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -227,10 +227,10 @@ export const StoredRole: MessageFns<StoredRole> = {
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is larger than Number.MAX_SAFE_INTEGER');
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
   }
   if (num < globalThis.Number.MIN_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is smaller than Number.MIN_SAFE_INTEGER');
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
   }
   return num;
 }

@@ -5,7 +5,7 @@
 // source: etcd/rpc.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import {
   type CallOptions,
   type ChannelCredentials,
@@ -21,13 +21,13 @@ import {
   type Metadata,
   type ServiceError,
   type UntypedServiceImplementation,
-} from '@grpc/grpc-js';
-import { Permission, UserAddOptions } from './auth.js';
-import { Event, KeyValue } from './kv.js';
+} from "@grpc/grpc-js";
+import { Permission, UserAddOptions } from "./auth.js";
+import { Event, KeyValue } from "./kv.js";
 
-export const protobufPackage = 'etcdserverpb';
+export const protobufPackage = "etcdserverpb";
 
-export const protobufFileName = 'etcd/rpc.proto';
+export const protobufFileName = "etcd/rpc.proto";
 
 export enum AlarmType {
   NONE = 0,
@@ -120,19 +120,19 @@ export interface DeleteRangeResponse {
 
 export interface RequestOp {
   request?:
-    | { $case: 'requestRange'; value: RangeRequest }
-    | { $case: 'requestPut'; value: PutRequest }
-    | { $case: 'requestDeleteRange'; value: DeleteRangeRequest }
-    | { $case: 'requestTxn'; value: TxnRequest }
+    | { $case: "requestRange"; value: RangeRequest }
+    | { $case: "requestPut"; value: PutRequest }
+    | { $case: "requestDeleteRange"; value: DeleteRangeRequest }
+    | { $case: "requestTxn"; value: TxnRequest }
     | undefined;
 }
 
 export interface ResponseOp {
   response?:
-    | { $case: 'responseRange'; value: RangeResponse }
-    | { $case: 'responsePut'; value: PutResponse }
-    | { $case: 'responseDeleteRange'; value: DeleteRangeResponse }
-    | { $case: 'responseTxn'; value: TxnResponse }
+    | { $case: "responseRange"; value: RangeResponse }
+    | { $case: "responsePut"; value: PutResponse }
+    | { $case: "responseDeleteRange"; value: DeleteRangeResponse }
+    | { $case: "responseTxn"; value: TxnResponse }
     | undefined;
 }
 
@@ -141,11 +141,11 @@ export interface Compare {
   target: Compare_CompareTarget;
   key: Uint8Array;
   targetUnion?:
-    | { $case: 'version'; value: number }
-    | { $case: 'createRevision'; value: number }
-    | { $case: 'modRevision'; value: number }
-    | { $case: 'value'; value: Uint8Array }
-    | { $case: 'lease'; value: string }
+    | { $case: "version"; value: number }
+    | { $case: "createRevision"; value: number }
+    | { $case: "modRevision"; value: number }
+    | { $case: "value"; value: Uint8Array }
+    | { $case: "lease"; value: string }
     | undefined;
   rangeEnd: Uint8Array;
 }
@@ -189,7 +189,8 @@ export interface CompactionResponse {
   header?: ResponseHeader | undefined;
 }
 
-export interface HashRequest {}
+export interface HashRequest {
+}
 
 export interface HashResponse {
   header?: ResponseHeader | undefined;
@@ -207,7 +208,8 @@ export interface HashKVResponse {
   hashRevision: number;
 }
 
-export interface SnapshotRequest {}
+export interface SnapshotRequest {
+}
 
 export interface SnapshotResponse {
   header?: ResponseHeader | undefined;
@@ -218,9 +220,9 @@ export interface SnapshotResponse {
 
 export interface WatchRequest {
   requestUnion?:
-    | { $case: 'createRequest'; value: WatchCreateRequest }
-    | { $case: 'cancelRequest'; value: WatchCancelRequest }
-    | { $case: 'progressRequest'; value: WatchProgressRequest }
+    | { $case: "createRequest"; value: WatchCreateRequest }
+    | { $case: "cancelRequest"; value: WatchCancelRequest }
+    | { $case: "progressRequest"; value: WatchProgressRequest }
     | undefined;
 }
 
@@ -248,7 +250,8 @@ export interface WatchCancelRequest {
   watchId: string;
 }
 
-export interface WatchProgressRequest {}
+export interface WatchProgressRequest {
+}
 
 export interface WatchResponse {
   header?: ResponseHeader | undefined;
@@ -308,7 +311,8 @@ export interface LeaseTimeToLiveResponse {
   keys: Uint8Array[];
 }
 
-export interface LeaseLeasesRequest {}
+export interface LeaseLeasesRequest {
+}
 
 export interface LeaseStatus {
   ID: string;
@@ -376,7 +380,8 @@ export interface MemberPromoteResponse {
   members: Member[];
 }
 
-export interface DefragmentRequest {}
+export interface DefragmentRequest {
+}
 
 export interface DefragmentResponse {
   header?: ResponseHeader | undefined;
@@ -430,10 +435,13 @@ export interface DowngradeResponse {
   version: string;
 }
 
-export interface StatusRequest {}
+export interface StatusRequest {
+}
 
 export interface StatusResponse {
-  header?: ResponseHeader | undefined;
+  header?:
+    | ResponseHeader
+    | undefined;
   /** The version of etcd whose API this is. */
   version: string;
   /** The memory that the data takes, with its history. Never 0. */
@@ -455,19 +463,22 @@ export interface DowngradeInfo {
   targetVersion: string;
 }
 
-export interface AuthEnableRequest {}
+export interface AuthEnableRequest {
+}
 
 export interface AuthEnableResponse {
   header?: ResponseHeader | undefined;
 }
 
-export interface AuthDisableRequest {}
+export interface AuthDisableRequest {
+}
 
 export interface AuthDisableResponse {
   header?: ResponseHeader | undefined;
 }
 
-export interface AuthStatusRequest {}
+export interface AuthStatusRequest {
+}
 
 export interface AuthStatusResponse {
   header?: ResponseHeader | undefined;
@@ -505,7 +516,8 @@ export interface AuthUserGetResponse {
   roles: string[];
 }
 
-export interface AuthUserListRequest {}
+export interface AuthUserListRequest {
+}
 
 export interface AuthUserListResponse {
   header?: ResponseHeader | undefined;
@@ -565,7 +577,8 @@ export interface AuthRoleGetResponse {
   perm: Permission[];
 }
 
-export interface AuthRoleListRequest {}
+export interface AuthRoleListRequest {
+}
 
 export interface AuthRoleListResponse {
   header?: ResponseHeader | undefined;
@@ -600,15 +613,15 @@ export interface AuthRoleRevokePermissionResponse {
 }
 
 function createBaseResponseHeader(): ResponseHeader {
-  return { clusterId: '0', memberId: '0', revision: 0, raftTerm: 0 };
+  return { clusterId: "0", memberId: "0", revision: 0, raftTerm: 0 };
 }
 
 export const ResponseHeader: MessageFns<ResponseHeader> = {
   encode(message: ResponseHeader, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.clusterId !== '0') {
+    if (message.clusterId !== "0") {
       writer.uint32(8).uint64(message.clusterId);
     }
-    if (message.memberId !== '0') {
+    if (message.memberId !== "0") {
       writer.uint32(16).uint64(message.memberId);
     }
     if (message.revision !== 0) {
@@ -624,7 +637,7 @@ export const ResponseHeader: MessageFns<ResponseHeader> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -744,7 +757,7 @@ export const RangeRequest: MessageFns<RangeRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -895,7 +908,7 @@ export const RangeResponse: MessageFns<RangeResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -965,7 +978,7 @@ export const RangeStreamResponse: MessageFns<RangeStreamResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -999,7 +1012,7 @@ function createBasePutRequest(): PutRequest {
   return {
     key: new Uint8Array(0),
     value: new Uint8Array(0),
-    lease: '0',
+    lease: "0",
     prevKv: false,
     ignoreValue: false,
     ignoreLease: false,
@@ -1014,7 +1027,7 @@ export const PutRequest: MessageFns<PutRequest> = {
     if (message.value.length !== 0) {
       writer.uint32(18).bytes(message.value);
     }
-    if (message.lease !== '0') {
+    if (message.lease !== "0") {
       writer.uint32(24).int64(message.lease);
     }
     if (message.prevKv !== false) {
@@ -1033,7 +1046,7 @@ export const PutRequest: MessageFns<PutRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1122,7 +1135,7 @@ export const PutResponse: MessageFns<PutResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1182,7 +1195,7 @@ export const DeleteRangeRequest: MessageFns<DeleteRangeRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1250,7 +1263,7 @@ export const DeleteRangeResponse: MessageFns<DeleteRangeResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1303,16 +1316,16 @@ function createBaseRequestOp(): RequestOp {
 export const RequestOp: MessageFns<RequestOp> = {
   encode(message: RequestOp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     switch (message.request?.$case) {
-      case 'requestRange':
+      case "requestRange":
         RangeRequest.encode(message.request.value, writer.uint32(10).fork()).join();
         break;
-      case 'requestPut':
+      case "requestPut":
         PutRequest.encode(message.request.value, writer.uint32(18).fork()).join();
         break;
-      case 'requestDeleteRange':
+      case "requestDeleteRange":
         DeleteRangeRequest.encode(message.request.value, writer.uint32(26).fork()).join();
         break;
-      case 'requestTxn':
+      case "requestTxn":
         TxnRequest.encode(message.request.value, writer.uint32(34).fork()).join();
         break;
     }
@@ -1323,7 +1336,7 @@ export const RequestOp: MessageFns<RequestOp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1337,10 +1350,7 @@ export const RequestOp: MessageFns<RequestOp> = {
               break;
             }
 
-            message.request = {
-              $case: 'requestRange',
-              value: RangeRequest.decode(reader, reader.uint32()),
-            };
+            message.request = { $case: "requestRange", value: RangeRequest.decode(reader, reader.uint32()) };
             continue;
           }
           case 2: {
@@ -1348,10 +1358,7 @@ export const RequestOp: MessageFns<RequestOp> = {
               break;
             }
 
-            message.request = {
-              $case: 'requestPut',
-              value: PutRequest.decode(reader, reader.uint32()),
-            };
+            message.request = { $case: "requestPut", value: PutRequest.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -1360,7 +1367,7 @@ export const RequestOp: MessageFns<RequestOp> = {
             }
 
             message.request = {
-              $case: 'requestDeleteRange',
+              $case: "requestDeleteRange",
               value: DeleteRangeRequest.decode(reader, reader.uint32()),
             };
             continue;
@@ -1370,10 +1377,7 @@ export const RequestOp: MessageFns<RequestOp> = {
               break;
             }
 
-            message.request = {
-              $case: 'requestTxn',
-              value: TxnRequest.decode(reader, reader.uint32()),
-            };
+            message.request = { $case: "requestTxn", value: TxnRequest.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1396,16 +1400,16 @@ function createBaseResponseOp(): ResponseOp {
 export const ResponseOp: MessageFns<ResponseOp> = {
   encode(message: ResponseOp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     switch (message.response?.$case) {
-      case 'responseRange':
+      case "responseRange":
         RangeResponse.encode(message.response.value, writer.uint32(10).fork()).join();
         break;
-      case 'responsePut':
+      case "responsePut":
         PutResponse.encode(message.response.value, writer.uint32(18).fork()).join();
         break;
-      case 'responseDeleteRange':
+      case "responseDeleteRange":
         DeleteRangeResponse.encode(message.response.value, writer.uint32(26).fork()).join();
         break;
-      case 'responseTxn':
+      case "responseTxn":
         TxnResponse.encode(message.response.value, writer.uint32(34).fork()).join();
         break;
     }
@@ -1416,7 +1420,7 @@ export const ResponseOp: MessageFns<ResponseOp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1430,10 +1434,7 @@ export const ResponseOp: MessageFns<ResponseOp> = {
               break;
             }
 
-            message.response = {
-              $case: 'responseRange',
-              value: RangeResponse.decode(reader, reader.uint32()),
-            };
+            message.response = { $case: "responseRange", value: RangeResponse.decode(reader, reader.uint32()) };
             continue;
           }
           case 2: {
@@ -1441,10 +1442,7 @@ export const ResponseOp: MessageFns<ResponseOp> = {
               break;
             }
 
-            message.response = {
-              $case: 'responsePut',
-              value: PutResponse.decode(reader, reader.uint32()),
-            };
+            message.response = { $case: "responsePut", value: PutResponse.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -1453,7 +1451,7 @@ export const ResponseOp: MessageFns<ResponseOp> = {
             }
 
             message.response = {
-              $case: 'responseDeleteRange',
+              $case: "responseDeleteRange",
               value: DeleteRangeResponse.decode(reader, reader.uint32()),
             };
             continue;
@@ -1463,10 +1461,7 @@ export const ResponseOp: MessageFns<ResponseOp> = {
               break;
             }
 
-            message.response = {
-              $case: 'responseTxn',
-              value: TxnResponse.decode(reader, reader.uint32()),
-            };
+            message.response = { $case: "responseTxn", value: TxnResponse.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1483,13 +1478,7 @@ export const ResponseOp: MessageFns<ResponseOp> = {
 };
 
 function createBaseCompare(): Compare {
-  return {
-    result: 0,
-    target: 0,
-    key: new Uint8Array(0),
-    targetUnion: undefined,
-    rangeEnd: new Uint8Array(0),
-  };
+  return { result: 0, target: 0, key: new Uint8Array(0), targetUnion: undefined, rangeEnd: new Uint8Array(0) };
 }
 
 export const Compare: MessageFns<Compare> = {
@@ -1504,19 +1493,19 @@ export const Compare: MessageFns<Compare> = {
       writer.uint32(26).bytes(message.key);
     }
     switch (message.targetUnion?.$case) {
-      case 'version':
+      case "version":
         writer.uint32(32).int64(message.targetUnion.value);
         break;
-      case 'createRevision':
+      case "createRevision":
         writer.uint32(40).int64(message.targetUnion.value);
         break;
-      case 'modRevision':
+      case "modRevision":
         writer.uint32(48).int64(message.targetUnion.value);
         break;
-      case 'value':
+      case "value":
         writer.uint32(58).bytes(message.targetUnion.value);
         break;
-      case 'lease':
+      case "lease":
         writer.uint32(64).int64(message.targetUnion.value);
         break;
     }
@@ -1530,7 +1519,7 @@ export const Compare: MessageFns<Compare> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1568,7 +1557,7 @@ export const Compare: MessageFns<Compare> = {
               break;
             }
 
-            message.targetUnion = { $case: 'version', value: longToNumber(reader.int64()) };
+            message.targetUnion = { $case: "version", value: longToNumber(reader.int64()) };
             continue;
           }
           case 5: {
@@ -1576,7 +1565,7 @@ export const Compare: MessageFns<Compare> = {
               break;
             }
 
-            message.targetUnion = { $case: 'createRevision', value: longToNumber(reader.int64()) };
+            message.targetUnion = { $case: "createRevision", value: longToNumber(reader.int64()) };
             continue;
           }
           case 6: {
@@ -1584,7 +1573,7 @@ export const Compare: MessageFns<Compare> = {
               break;
             }
 
-            message.targetUnion = { $case: 'modRevision', value: longToNumber(reader.int64()) };
+            message.targetUnion = { $case: "modRevision", value: longToNumber(reader.int64()) };
             continue;
           }
           case 7: {
@@ -1592,7 +1581,7 @@ export const Compare: MessageFns<Compare> = {
               break;
             }
 
-            message.targetUnion = { $case: 'value', value: reader.bytes() };
+            message.targetUnion = { $case: "value", value: reader.bytes() };
             continue;
           }
           case 8: {
@@ -1600,7 +1589,7 @@ export const Compare: MessageFns<Compare> = {
               break;
             }
 
-            message.targetUnion = { $case: 'lease', value: reader.int64().toString() };
+            message.targetUnion = { $case: "lease", value: reader.int64().toString() };
             continue;
           }
           case 64: {
@@ -1646,7 +1635,7 @@ export const TxnRequest: MessageFns<TxnRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1714,7 +1703,7 @@ export const TxnResponse: MessageFns<TxnResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1779,7 +1768,7 @@ export const CompactionRequest: MessageFns<CompactionRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1833,7 +1822,7 @@ export const CompactionResponse: MessageFns<CompactionResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1876,7 +1865,7 @@ export const HashRequest: MessageFns<HashRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1917,7 +1906,7 @@ export const HashResponse: MessageFns<HashResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1971,7 +1960,7 @@ export const HashKVRequest: MessageFns<HashKVRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2026,7 +2015,7 @@ export const HashKVResponse: MessageFns<HashKVResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2093,7 +2082,7 @@ export const SnapshotRequest: MessageFns<SnapshotRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2116,7 +2105,7 @@ export const SnapshotRequest: MessageFns<SnapshotRequest> = {
 };
 
 function createBaseSnapshotResponse(): SnapshotResponse {
-  return { header: undefined, remainingBytes: 0, blob: new Uint8Array(0), version: '' };
+  return { header: undefined, remainingBytes: 0, blob: new Uint8Array(0), version: "" };
 }
 
 export const SnapshotResponse: MessageFns<SnapshotResponse> = {
@@ -2130,7 +2119,7 @@ export const SnapshotResponse: MessageFns<SnapshotResponse> = {
     if (message.blob.length !== 0) {
       writer.uint32(26).bytes(message.blob);
     }
-    if (message.version !== '') {
+    if (message.version !== "") {
       writer.uint32(34).string(message.version);
     }
     return writer;
@@ -2140,7 +2129,7 @@ export const SnapshotResponse: MessageFns<SnapshotResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2201,13 +2190,13 @@ function createBaseWatchRequest(): WatchRequest {
 export const WatchRequest: MessageFns<WatchRequest> = {
   encode(message: WatchRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     switch (message.requestUnion?.$case) {
-      case 'createRequest':
+      case "createRequest":
         WatchCreateRequest.encode(message.requestUnion.value, writer.uint32(10).fork()).join();
         break;
-      case 'cancelRequest':
+      case "cancelRequest":
         WatchCancelRequest.encode(message.requestUnion.value, writer.uint32(18).fork()).join();
         break;
-      case 'progressRequest':
+      case "progressRequest":
         WatchProgressRequest.encode(message.requestUnion.value, writer.uint32(26).fork()).join();
         break;
     }
@@ -2218,7 +2207,7 @@ export const WatchRequest: MessageFns<WatchRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2233,7 +2222,7 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             }
 
             message.requestUnion = {
-              $case: 'createRequest',
+              $case: "createRequest",
               value: WatchCreateRequest.decode(reader, reader.uint32()),
             };
             continue;
@@ -2244,7 +2233,7 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             }
 
             message.requestUnion = {
-              $case: 'cancelRequest',
+              $case: "cancelRequest",
               value: WatchCancelRequest.decode(reader, reader.uint32()),
             };
             continue;
@@ -2255,7 +2244,7 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             }
 
             message.requestUnion = {
-              $case: 'progressRequest',
+              $case: "progressRequest",
               value: WatchProgressRequest.decode(reader, reader.uint32()),
             };
             continue;
@@ -2281,7 +2270,7 @@ function createBaseWatchCreateRequest(): WatchCreateRequest {
     progressNotify: false,
     filters: [],
     prevKv: false,
-    watchId: '0',
+    watchId: "0",
     fragment: false,
   };
 }
@@ -2310,7 +2299,7 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
     if (message.prevKv !== false) {
       writer.uint32(48).bool(message.prevKv);
     }
-    if (message.watchId !== '0') {
+    if (message.watchId !== "0") {
       writer.uint32(56).int64(message.watchId);
     }
     if (message.fragment !== false) {
@@ -2323,7 +2312,7 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2420,12 +2409,12 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
 };
 
 function createBaseWatchCancelRequest(): WatchCancelRequest {
-  return { watchId: '0' };
+  return { watchId: "0" };
 }
 
 export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
   encode(message: WatchCancelRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.watchId !== '0') {
+    if (message.watchId !== "0") {
       writer.uint32(8).int64(message.watchId);
     }
     return writer;
@@ -2435,7 +2424,7 @@ export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2478,7 +2467,7 @@ export const WatchProgressRequest: MessageFns<WatchProgressRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2503,11 +2492,11 @@ export const WatchProgressRequest: MessageFns<WatchProgressRequest> = {
 function createBaseWatchResponse(): WatchResponse {
   return {
     header: undefined,
-    watchId: '0',
+    watchId: "0",
     created: false,
     canceled: false,
     compactRevision: 0,
-    cancelReason: '',
+    cancelReason: "",
     fragment: false,
     events: [],
   };
@@ -2518,7 +2507,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.watchId !== '0') {
+    if (message.watchId !== "0") {
       writer.uint32(16).int64(message.watchId);
     }
     if (message.created !== false) {
@@ -2530,7 +2519,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     if (message.compactRevision !== 0) {
       writer.uint32(40).int64(message.compactRevision);
     }
-    if (message.cancelReason !== '') {
+    if (message.cancelReason !== "") {
       writer.uint32(50).string(message.cancelReason);
     }
     if (message.fragment !== false) {
@@ -2546,7 +2535,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2633,7 +2622,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
 };
 
 function createBaseLeaseGrantRequest(): LeaseGrantRequest {
-  return { TTL: 0, ID: '0' };
+  return { TTL: 0, ID: "0" };
 }
 
 export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
@@ -2641,7 +2630,7 @@ export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
     if (message.TTL !== 0) {
       writer.uint32(8).int64(message.TTL);
     }
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(16).int64(message.ID);
     }
     return writer;
@@ -2651,7 +2640,7 @@ export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2690,7 +2679,7 @@ export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
 };
 
 function createBaseLeaseGrantResponse(): LeaseGrantResponse {
-  return { header: undefined, ID: '0', TTL: 0, error: '' };
+  return { header: undefined, ID: "0", TTL: 0, error: "" };
 }
 
 export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
@@ -2698,13 +2687,13 @@ export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(16).int64(message.ID);
     }
     if (message.TTL !== 0) {
       writer.uint32(24).int64(message.TTL);
     }
-    if (message.error !== '') {
+    if (message.error !== "") {
       writer.uint32(34).string(message.error);
     }
     return writer;
@@ -2714,7 +2703,7 @@ export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2769,12 +2758,12 @@ export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
 };
 
 function createBaseLeaseRevokeRequest(): LeaseRevokeRequest {
-  return { ID: '0' };
+  return { ID: "0" };
 }
 
 export const LeaseRevokeRequest: MessageFns<LeaseRevokeRequest> = {
   encode(message: LeaseRevokeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).int64(message.ID);
     }
     return writer;
@@ -2784,7 +2773,7 @@ export const LeaseRevokeRequest: MessageFns<LeaseRevokeRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2830,7 +2819,7 @@ export const LeaseRevokeResponse: MessageFns<LeaseRevokeResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2861,12 +2850,12 @@ export const LeaseRevokeResponse: MessageFns<LeaseRevokeResponse> = {
 };
 
 function createBaseLeaseKeepAliveRequest(): LeaseKeepAliveRequest {
-  return { ID: '0' };
+  return { ID: "0" };
 }
 
 export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
   encode(message: LeaseKeepAliveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).int64(message.ID);
     }
     return writer;
@@ -2876,7 +2865,7 @@ export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2907,7 +2896,7 @@ export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
 };
 
 function createBaseLeaseKeepAliveResponse(): LeaseKeepAliveResponse {
-  return { header: undefined, ID: '0', TTL: 0 };
+  return { header: undefined, ID: "0", TTL: 0 };
 }
 
 export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
@@ -2915,7 +2904,7 @@ export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(16).int64(message.ID);
     }
     if (message.TTL !== 0) {
@@ -2928,7 +2917,7 @@ export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2975,12 +2964,12 @@ export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
 };
 
 function createBaseLeaseTimeToLiveRequest(): LeaseTimeToLiveRequest {
-  return { ID: '0', keys: false };
+  return { ID: "0", keys: false };
 }
 
 export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
   encode(message: LeaseTimeToLiveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).int64(message.ID);
     }
     if (message.keys !== false) {
@@ -2993,7 +2982,7 @@ export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3032,18 +3021,15 @@ export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
 };
 
 function createBaseLeaseTimeToLiveResponse(): LeaseTimeToLiveResponse {
-  return { header: undefined, ID: '0', TTL: 0, grantedTTL: 0, keys: [] };
+  return { header: undefined, ID: "0", TTL: 0, grantedTTL: 0, keys: [] };
 }
 
 export const LeaseTimeToLiveResponse: MessageFns<LeaseTimeToLiveResponse> = {
-  encode(
-    message: LeaseTimeToLiveResponse,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
+  encode(message: LeaseTimeToLiveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(16).int64(message.ID);
     }
     if (message.TTL !== 0) {
@@ -3062,7 +3048,7 @@ export const LeaseTimeToLiveResponse: MessageFns<LeaseTimeToLiveResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3137,7 +3123,7 @@ export const LeaseLeasesRequest: MessageFns<LeaseLeasesRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3160,12 +3146,12 @@ export const LeaseLeasesRequest: MessageFns<LeaseLeasesRequest> = {
 };
 
 function createBaseLeaseStatus(): LeaseStatus {
-  return { ID: '0' };
+  return { ID: "0" };
 }
 
 export const LeaseStatus: MessageFns<LeaseStatus> = {
   encode(message: LeaseStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).int64(message.ID);
     }
     return writer;
@@ -3175,7 +3161,7 @@ export const LeaseStatus: MessageFns<LeaseStatus> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3224,7 +3210,7 @@ export const LeaseLeasesResponse: MessageFns<LeaseLeasesResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3263,15 +3249,15 @@ export const LeaseLeasesResponse: MessageFns<LeaseLeasesResponse> = {
 };
 
 function createBaseMember(): Member {
-  return { ID: '0', name: '', peerURLs: [], clientURLs: [], isLearner: false };
+  return { ID: "0", name: "", peerURLs: [], clientURLs: [], isLearner: false };
 }
 
 export const Member: MessageFns<Member> = {
   encode(message: Member, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).uint64(message.ID);
     }
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(18).string(message.name);
     }
     for (const v of message.peerURLs) {
@@ -3290,7 +3276,7 @@ export const Member: MessageFns<Member> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3371,7 +3357,7 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3431,7 +3417,7 @@ export const MemberAddResponse: MessageFns<MemberAddResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3478,12 +3464,12 @@ export const MemberAddResponse: MessageFns<MemberAddResponse> = {
 };
 
 function createBaseMemberRemoveRequest(): MemberRemoveRequest {
-  return { ID: '0' };
+  return { ID: "0" };
 }
 
 export const MemberRemoveRequest: MessageFns<MemberRemoveRequest> = {
   encode(message: MemberRemoveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).uint64(message.ID);
     }
     return writer;
@@ -3493,7 +3479,7 @@ export const MemberRemoveRequest: MessageFns<MemberRemoveRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3542,7 +3528,7 @@ export const MemberRemoveResponse: MessageFns<MemberRemoveResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3581,12 +3567,12 @@ export const MemberRemoveResponse: MessageFns<MemberRemoveResponse> = {
 };
 
 function createBaseMemberUpdateRequest(): MemberUpdateRequest {
-  return { ID: '0', peerURLs: [] };
+  return { ID: "0", peerURLs: [] };
 }
 
 export const MemberUpdateRequest: MessageFns<MemberUpdateRequest> = {
   encode(message: MemberUpdateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).uint64(message.ID);
     }
     for (const v of message.peerURLs) {
@@ -3599,7 +3585,7 @@ export const MemberUpdateRequest: MessageFns<MemberUpdateRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3656,7 +3642,7 @@ export const MemberUpdateResponse: MessageFns<MemberUpdateResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3710,7 +3696,7 @@ export const MemberListRequest: MessageFns<MemberListRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3759,7 +3745,7 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3798,12 +3784,12 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
 };
 
 function createBaseMemberPromoteRequest(): MemberPromoteRequest {
-  return { ID: '0' };
+  return { ID: "0" };
 }
 
 export const MemberPromoteRequest: MessageFns<MemberPromoteRequest> = {
   encode(message: MemberPromoteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== '0') {
+    if (message.ID !== "0") {
       writer.uint32(8).uint64(message.ID);
     }
     return writer;
@@ -3813,7 +3799,7 @@ export const MemberPromoteRequest: MessageFns<MemberPromoteRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3862,7 +3848,7 @@ export const MemberPromoteResponse: MessageFns<MemberPromoteResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3913,7 +3899,7 @@ export const DefragmentRequest: MessageFns<DefragmentRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3951,7 +3937,7 @@ export const DefragmentResponse: MessageFns<DefragmentResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3982,12 +3968,12 @@ export const DefragmentResponse: MessageFns<DefragmentResponse> = {
 };
 
 function createBaseMoveLeaderRequest(): MoveLeaderRequest {
-  return { targetID: '0' };
+  return { targetID: "0" };
 }
 
 export const MoveLeaderRequest: MessageFns<MoveLeaderRequest> = {
   encode(message: MoveLeaderRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.targetID !== '0') {
+    if (message.targetID !== "0") {
       writer.uint32(8).uint64(message.targetID);
     }
     return writer;
@@ -3997,7 +3983,7 @@ export const MoveLeaderRequest: MessageFns<MoveLeaderRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4043,7 +4029,7 @@ export const MoveLeaderResponse: MessageFns<MoveLeaderResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4074,7 +4060,7 @@ export const MoveLeaderResponse: MessageFns<MoveLeaderResponse> = {
 };
 
 function createBaseAlarmRequest(): AlarmRequest {
-  return { action: 0, memberID: '0', alarm: 0 };
+  return { action: 0, memberID: "0", alarm: 0 };
 }
 
 export const AlarmRequest: MessageFns<AlarmRequest> = {
@@ -4082,7 +4068,7 @@ export const AlarmRequest: MessageFns<AlarmRequest> = {
     if (message.action !== 0) {
       writer.uint32(8).int32(message.action);
     }
-    if (message.memberID !== '0') {
+    if (message.memberID !== "0") {
       writer.uint32(16).uint64(message.memberID);
     }
     if (message.alarm !== 0) {
@@ -4095,7 +4081,7 @@ export const AlarmRequest: MessageFns<AlarmRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4142,12 +4128,12 @@ export const AlarmRequest: MessageFns<AlarmRequest> = {
 };
 
 function createBaseAlarmMember(): AlarmMember {
-  return { memberID: '0', alarm: 0 };
+  return { memberID: "0", alarm: 0 };
 }
 
 export const AlarmMember: MessageFns<AlarmMember> = {
   encode(message: AlarmMember, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memberID !== '0') {
+    if (message.memberID !== "0") {
       writer.uint32(8).uint64(message.memberID);
     }
     if (message.alarm !== 0) {
@@ -4160,7 +4146,7 @@ export const AlarmMember: MessageFns<AlarmMember> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4217,7 +4203,7 @@ export const AlarmResponse: MessageFns<AlarmResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4256,7 +4242,7 @@ export const AlarmResponse: MessageFns<AlarmResponse> = {
 };
 
 function createBaseDowngradeRequest(): DowngradeRequest {
-  return { action: 0, version: '' };
+  return { action: 0, version: "" };
 }
 
 export const DowngradeRequest: MessageFns<DowngradeRequest> = {
@@ -4264,7 +4250,7 @@ export const DowngradeRequest: MessageFns<DowngradeRequest> = {
     if (message.action !== 0) {
       writer.uint32(8).int32(message.action);
     }
-    if (message.version !== '') {
+    if (message.version !== "") {
       writer.uint32(18).string(message.version);
     }
     return writer;
@@ -4274,7 +4260,7 @@ export const DowngradeRequest: MessageFns<DowngradeRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4313,7 +4299,7 @@ export const DowngradeRequest: MessageFns<DowngradeRequest> = {
 };
 
 function createBaseDowngradeResponse(): DowngradeResponse {
-  return { header: undefined, version: '' };
+  return { header: undefined, version: "" };
 }
 
 export const DowngradeResponse: MessageFns<DowngradeResponse> = {
@@ -4321,7 +4307,7 @@ export const DowngradeResponse: MessageFns<DowngradeResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.version !== '') {
+    if (message.version !== "") {
       writer.uint32(18).string(message.version);
     }
     return writer;
@@ -4331,7 +4317,7 @@ export const DowngradeResponse: MessageFns<DowngradeResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4382,7 +4368,7 @@ export const StatusRequest: MessageFns<StatusRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4407,16 +4393,16 @@ export const StatusRequest: MessageFns<StatusRequest> = {
 function createBaseStatusResponse(): StatusResponse {
   return {
     header: undefined,
-    version: '',
+    version: "",
     dbSize: 0,
-    leader: '0',
+    leader: "0",
     raftIndex: 0,
     raftTerm: 0,
     raftAppliedIndex: 0,
     errors: [],
     dbSizeInUse: 0,
     isLearner: false,
-    storageVersion: '',
+    storageVersion: "",
     dbSizeQuota: 0,
     downgradeInfo: undefined,
   };
@@ -4427,13 +4413,13 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.version !== '') {
+    if (message.version !== "") {
       writer.uint32(18).string(message.version);
     }
     if (message.dbSize !== 0) {
       writer.uint32(24).int64(message.dbSize);
     }
-    if (message.leader !== '0') {
+    if (message.leader !== "0") {
       writer.uint32(32).uint64(message.leader);
     }
     if (message.raftIndex !== 0) {
@@ -4454,7 +4440,7 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     if (message.isLearner !== false) {
       writer.uint32(80).bool(message.isLearner);
     }
-    if (message.storageVersion !== '') {
+    if (message.storageVersion !== "") {
       writer.uint32(90).string(message.storageVersion);
     }
     if (message.dbSizeQuota !== 0) {
@@ -4470,7 +4456,7 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4597,7 +4583,7 @@ export const StatusResponse: MessageFns<StatusResponse> = {
 };
 
 function createBaseDowngradeInfo(): DowngradeInfo {
-  return { enabled: false, targetVersion: '' };
+  return { enabled: false, targetVersion: "" };
 }
 
 export const DowngradeInfo: MessageFns<DowngradeInfo> = {
@@ -4605,7 +4591,7 @@ export const DowngradeInfo: MessageFns<DowngradeInfo> = {
     if (message.enabled !== false) {
       writer.uint32(8).bool(message.enabled);
     }
-    if (message.targetVersion !== '') {
+    if (message.targetVersion !== "") {
       writer.uint32(18).string(message.targetVersion);
     }
     return writer;
@@ -4615,7 +4601,7 @@ export const DowngradeInfo: MessageFns<DowngradeInfo> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4666,7 +4652,7 @@ export const AuthEnableRequest: MessageFns<AuthEnableRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4704,7 +4690,7 @@ export const AuthEnableResponse: MessageFns<AuthEnableResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4747,7 +4733,7 @@ export const AuthDisableRequest: MessageFns<AuthDisableRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4785,7 +4771,7 @@ export const AuthDisableResponse: MessageFns<AuthDisableResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4828,7 +4814,7 @@ export const AuthStatusRequest: MessageFns<AuthStatusRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4872,7 +4858,7 @@ export const AuthStatusResponse: MessageFns<AuthStatusResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4919,15 +4905,15 @@ export const AuthStatusResponse: MessageFns<AuthStatusResponse> = {
 };
 
 function createBaseAuthenticateRequest(): AuthenticateRequest {
-  return { name: '', password: '' };
+  return { name: "", password: "" };
 }
 
 export const AuthenticateRequest: MessageFns<AuthenticateRequest> = {
   encode(message: AuthenticateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.password !== '') {
+    if (message.password !== "") {
       writer.uint32(18).string(message.password);
     }
     return writer;
@@ -4937,7 +4923,7 @@ export const AuthenticateRequest: MessageFns<AuthenticateRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4976,7 +4962,7 @@ export const AuthenticateRequest: MessageFns<AuthenticateRequest> = {
 };
 
 function createBaseAuthenticateResponse(): AuthenticateResponse {
-  return { header: undefined, token: '' };
+  return { header: undefined, token: "" };
 }
 
 export const AuthenticateResponse: MessageFns<AuthenticateResponse> = {
@@ -4984,7 +4970,7 @@ export const AuthenticateResponse: MessageFns<AuthenticateResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.token !== '') {
+    if (message.token !== "") {
       writer.uint32(18).string(message.token);
     }
     return writer;
@@ -4994,7 +4980,7 @@ export const AuthenticateResponse: MessageFns<AuthenticateResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5033,21 +5019,21 @@ export const AuthenticateResponse: MessageFns<AuthenticateResponse> = {
 };
 
 function createBaseAuthUserAddRequest(): AuthUserAddRequest {
-  return { name: '', password: '', options: undefined, hashedPassword: '' };
+  return { name: "", password: "", options: undefined, hashedPassword: "" };
 }
 
 export const AuthUserAddRequest: MessageFns<AuthUserAddRequest> = {
   encode(message: AuthUserAddRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.password !== '') {
+    if (message.password !== "") {
       writer.uint32(18).string(message.password);
     }
     if (message.options !== undefined) {
       UserAddOptions.encode(message.options, writer.uint32(26).fork()).join();
     }
-    if (message.hashedPassword !== '') {
+    if (message.hashedPassword !== "") {
       writer.uint32(34).string(message.hashedPassword);
     }
     return writer;
@@ -5057,7 +5043,7 @@ export const AuthUserAddRequest: MessageFns<AuthUserAddRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5127,7 +5113,7 @@ export const AuthUserAddResponse: MessageFns<AuthUserAddResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5158,12 +5144,12 @@ export const AuthUserAddResponse: MessageFns<AuthUserAddResponse> = {
 };
 
 function createBaseAuthUserGetRequest(): AuthUserGetRequest {
-  return { name: '' };
+  return { name: "" };
 }
 
 export const AuthUserGetRequest: MessageFns<AuthUserGetRequest> = {
   encode(message: AuthUserGetRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     return writer;
@@ -5173,7 +5159,7 @@ export const AuthUserGetRequest: MessageFns<AuthUserGetRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5222,7 +5208,7 @@ export const AuthUserGetResponse: MessageFns<AuthUserGetResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5273,7 +5259,7 @@ export const AuthUserListRequest: MessageFns<AuthUserListRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5314,7 +5300,7 @@ export const AuthUserListResponse: MessageFns<AuthUserListResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5353,12 +5339,12 @@ export const AuthUserListResponse: MessageFns<AuthUserListResponse> = {
 };
 
 function createBaseAuthUserDeleteRequest(): AuthUserDeleteRequest {
-  return { name: '' };
+  return { name: "" };
 }
 
 export const AuthUserDeleteRequest: MessageFns<AuthUserDeleteRequest> = {
   encode(message: AuthUserDeleteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     return writer;
@@ -5368,7 +5354,7 @@ export const AuthUserDeleteRequest: MessageFns<AuthUserDeleteRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5414,7 +5400,7 @@ export const AuthUserDeleteResponse: MessageFns<AuthUserDeleteResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5445,21 +5431,18 @@ export const AuthUserDeleteResponse: MessageFns<AuthUserDeleteResponse> = {
 };
 
 function createBaseAuthUserChangePasswordRequest(): AuthUserChangePasswordRequest {
-  return { name: '', password: '', hashedPassword: '' };
+  return { name: "", password: "", hashedPassword: "" };
 }
 
 export const AuthUserChangePasswordRequest: MessageFns<AuthUserChangePasswordRequest> = {
-  encode(
-    message: AuthUserChangePasswordRequest,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
-    if (message.name !== '') {
+  encode(message: AuthUserChangePasswordRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.password !== '') {
+    if (message.password !== "") {
       writer.uint32(18).string(message.password);
     }
-    if (message.hashedPassword !== '') {
+    if (message.hashedPassword !== "") {
       writer.uint32(26).string(message.hashedPassword);
     }
     return writer;
@@ -5469,7 +5452,7 @@ export const AuthUserChangePasswordRequest: MessageFns<AuthUserChangePasswordReq
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5520,10 +5503,7 @@ function createBaseAuthUserChangePasswordResponse(): AuthUserChangePasswordRespo
 }
 
 export const AuthUserChangePasswordResponse: MessageFns<AuthUserChangePasswordResponse> = {
-  encode(
-    message: AuthUserChangePasswordResponse,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
+  encode(message: AuthUserChangePasswordResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -5534,7 +5514,7 @@ export const AuthUserChangePasswordResponse: MessageFns<AuthUserChangePasswordRe
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5565,18 +5545,15 @@ export const AuthUserChangePasswordResponse: MessageFns<AuthUserChangePasswordRe
 };
 
 function createBaseAuthUserGrantRoleRequest(): AuthUserGrantRoleRequest {
-  return { user: '', role: '' };
+  return { user: "", role: "" };
 }
 
 export const AuthUserGrantRoleRequest: MessageFns<AuthUserGrantRoleRequest> = {
-  encode(
-    message: AuthUserGrantRoleRequest,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
-    if (message.user !== '') {
+  encode(message: AuthUserGrantRoleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user !== "") {
       writer.uint32(10).string(message.user);
     }
-    if (message.role !== '') {
+    if (message.role !== "") {
       writer.uint32(18).string(message.role);
     }
     return writer;
@@ -5586,7 +5563,7 @@ export const AuthUserGrantRoleRequest: MessageFns<AuthUserGrantRoleRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5629,10 +5606,7 @@ function createBaseAuthUserGrantRoleResponse(): AuthUserGrantRoleResponse {
 }
 
 export const AuthUserGrantRoleResponse: MessageFns<AuthUserGrantRoleResponse> = {
-  encode(
-    message: AuthUserGrantRoleResponse,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
+  encode(message: AuthUserGrantRoleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -5643,7 +5617,7 @@ export const AuthUserGrantRoleResponse: MessageFns<AuthUserGrantRoleResponse> = 
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5674,18 +5648,15 @@ export const AuthUserGrantRoleResponse: MessageFns<AuthUserGrantRoleResponse> = 
 };
 
 function createBaseAuthUserRevokeRoleRequest(): AuthUserRevokeRoleRequest {
-  return { name: '', role: '' };
+  return { name: "", role: "" };
 }
 
 export const AuthUserRevokeRoleRequest: MessageFns<AuthUserRevokeRoleRequest> = {
-  encode(
-    message: AuthUserRevokeRoleRequest,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
-    if (message.name !== '') {
+  encode(message: AuthUserRevokeRoleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.role !== '') {
+    if (message.role !== "") {
       writer.uint32(18).string(message.role);
     }
     return writer;
@@ -5695,7 +5666,7 @@ export const AuthUserRevokeRoleRequest: MessageFns<AuthUserRevokeRoleRequest> = 
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5738,10 +5709,7 @@ function createBaseAuthUserRevokeRoleResponse(): AuthUserRevokeRoleResponse {
 }
 
 export const AuthUserRevokeRoleResponse: MessageFns<AuthUserRevokeRoleResponse> = {
-  encode(
-    message: AuthUserRevokeRoleResponse,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
+  encode(message: AuthUserRevokeRoleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -5752,7 +5720,7 @@ export const AuthUserRevokeRoleResponse: MessageFns<AuthUserRevokeRoleResponse> 
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5783,12 +5751,12 @@ export const AuthUserRevokeRoleResponse: MessageFns<AuthUserRevokeRoleResponse> 
 };
 
 function createBaseAuthRoleAddRequest(): AuthRoleAddRequest {
-  return { name: '' };
+  return { name: "" };
 }
 
 export const AuthRoleAddRequest: MessageFns<AuthRoleAddRequest> = {
   encode(message: AuthRoleAddRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     return writer;
@@ -5798,7 +5766,7 @@ export const AuthRoleAddRequest: MessageFns<AuthRoleAddRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5844,7 +5812,7 @@ export const AuthRoleAddResponse: MessageFns<AuthRoleAddResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5875,12 +5843,12 @@ export const AuthRoleAddResponse: MessageFns<AuthRoleAddResponse> = {
 };
 
 function createBaseAuthRoleGetRequest(): AuthRoleGetRequest {
-  return { role: '' };
+  return { role: "" };
 }
 
 export const AuthRoleGetRequest: MessageFns<AuthRoleGetRequest> = {
   encode(message: AuthRoleGetRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.role !== '') {
+    if (message.role !== "") {
       writer.uint32(10).string(message.role);
     }
     return writer;
@@ -5890,7 +5858,7 @@ export const AuthRoleGetRequest: MessageFns<AuthRoleGetRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5939,7 +5907,7 @@ export const AuthRoleGetResponse: MessageFns<AuthRoleGetResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5990,7 +5958,7 @@ export const AuthRoleListRequest: MessageFns<AuthRoleListRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6031,7 +5999,7 @@ export const AuthRoleListResponse: MessageFns<AuthRoleListResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6070,12 +6038,12 @@ export const AuthRoleListResponse: MessageFns<AuthRoleListResponse> = {
 };
 
 function createBaseAuthRoleDeleteRequest(): AuthRoleDeleteRequest {
-  return { role: '' };
+  return { role: "" };
 }
 
 export const AuthRoleDeleteRequest: MessageFns<AuthRoleDeleteRequest> = {
   encode(message: AuthRoleDeleteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.role !== '') {
+    if (message.role !== "") {
       writer.uint32(10).string(message.role);
     }
     return writer;
@@ -6085,7 +6053,7 @@ export const AuthRoleDeleteRequest: MessageFns<AuthRoleDeleteRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6131,7 +6099,7 @@ export const AuthRoleDeleteResponse: MessageFns<AuthRoleDeleteResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6162,15 +6130,12 @@ export const AuthRoleDeleteResponse: MessageFns<AuthRoleDeleteResponse> = {
 };
 
 function createBaseAuthRoleGrantPermissionRequest(): AuthRoleGrantPermissionRequest {
-  return { name: '', perm: undefined };
+  return { name: "", perm: undefined };
 }
 
 export const AuthRoleGrantPermissionRequest: MessageFns<AuthRoleGrantPermissionRequest> = {
-  encode(
-    message: AuthRoleGrantPermissionRequest,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
-    if (message.name !== '') {
+  encode(message: AuthRoleGrantPermissionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     if (message.perm !== undefined) {
@@ -6183,7 +6148,7 @@ export const AuthRoleGrantPermissionRequest: MessageFns<AuthRoleGrantPermissionR
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6226,10 +6191,7 @@ function createBaseAuthRoleGrantPermissionResponse(): AuthRoleGrantPermissionRes
 }
 
 export const AuthRoleGrantPermissionResponse: MessageFns<AuthRoleGrantPermissionResponse> = {
-  encode(
-    message: AuthRoleGrantPermissionResponse,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
+  encode(message: AuthRoleGrantPermissionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6240,7 +6202,7 @@ export const AuthRoleGrantPermissionResponse: MessageFns<AuthRoleGrantPermission
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6271,15 +6233,12 @@ export const AuthRoleGrantPermissionResponse: MessageFns<AuthRoleGrantPermission
 };
 
 function createBaseAuthRoleRevokePermissionRequest(): AuthRoleRevokePermissionRequest {
-  return { role: '', key: new Uint8Array(0), rangeEnd: new Uint8Array(0) };
+  return { role: "", key: new Uint8Array(0), rangeEnd: new Uint8Array(0) };
 }
 
 export const AuthRoleRevokePermissionRequest: MessageFns<AuthRoleRevokePermissionRequest> = {
-  encode(
-    message: AuthRoleRevokePermissionRequest,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
-    if (message.role !== '') {
+  encode(message: AuthRoleRevokePermissionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.role !== "") {
       writer.uint32(10).string(message.role);
     }
     if (message.key.length !== 0) {
@@ -6295,7 +6254,7 @@ export const AuthRoleRevokePermissionRequest: MessageFns<AuthRoleRevokePermissio
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6346,10 +6305,7 @@ function createBaseAuthRoleRevokePermissionResponse(): AuthRoleRevokePermissionR
 }
 
 export const AuthRoleRevokePermissionResponse: MessageFns<AuthRoleRevokePermissionResponse> = {
-  encode(
-    message: AuthRoleRevokePermissionResponse,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
+  encode(message: AuthRoleRevokePermissionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6360,7 +6316,7 @@ export const AuthRoleRevokePermissionResponse: MessageFns<AuthRoleRevokePermissi
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6393,67 +6349,57 @@ export const AuthRoleRevokePermissionResponse: MessageFns<AuthRoleRevokePermissi
 export type KVService = typeof KVService;
 export const KVService = {
   range: {
-    path: '/etcdserverpb.KV/Range' as const,
+    path: "/etcdserverpb.KV/Range" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: RangeRequest): Buffer =>
-      Buffer.from(RangeRequest.encode(value).finish()),
+    requestSerialize: (value: RangeRequest): Buffer => Buffer.from(RangeRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): RangeRequest => RangeRequest.decode(value),
-    responseSerialize: (value: RangeResponse): Buffer =>
-      Buffer.from(RangeResponse.encode(value).finish()),
+    responseSerialize: (value: RangeResponse): Buffer => Buffer.from(RangeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RangeResponse => RangeResponse.decode(value),
   },
   rangeStream: {
-    path: '/etcdserverpb.KV/RangeStream' as const,
+    path: "/etcdserverpb.KV/RangeStream" as const,
     requestStream: false as const,
     responseStream: true as const,
-    requestSerialize: (value: RangeRequest): Buffer =>
-      Buffer.from(RangeRequest.encode(value).finish()),
+    requestSerialize: (value: RangeRequest): Buffer => Buffer.from(RangeRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): RangeRequest => RangeRequest.decode(value),
-    responseSerialize: (value: RangeStreamResponse): Buffer =>
-      Buffer.from(RangeStreamResponse.encode(value).finish()),
+    responseSerialize: (value: RangeStreamResponse): Buffer => Buffer.from(RangeStreamResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RangeStreamResponse => RangeStreamResponse.decode(value),
   },
   put: {
-    path: '/etcdserverpb.KV/Put' as const,
+    path: "/etcdserverpb.KV/Put" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PutRequest): Buffer => Buffer.from(PutRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): PutRequest => PutRequest.decode(value),
-    responseSerialize: (value: PutResponse): Buffer =>
-      Buffer.from(PutResponse.encode(value).finish()),
+    responseSerialize: (value: PutResponse): Buffer => Buffer.from(PutResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): PutResponse => PutResponse.decode(value),
   },
   deleteRange: {
-    path: '/etcdserverpb.KV/DeleteRange' as const,
+    path: "/etcdserverpb.KV/DeleteRange" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: DeleteRangeRequest): Buffer =>
-      Buffer.from(DeleteRangeRequest.encode(value).finish()),
+    requestSerialize: (value: DeleteRangeRequest): Buffer => Buffer.from(DeleteRangeRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): DeleteRangeRequest => DeleteRangeRequest.decode(value),
-    responseSerialize: (value: DeleteRangeResponse): Buffer =>
-      Buffer.from(DeleteRangeResponse.encode(value).finish()),
+    responseSerialize: (value: DeleteRangeResponse): Buffer => Buffer.from(DeleteRangeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteRangeResponse => DeleteRangeResponse.decode(value),
   },
   txn: {
-    path: '/etcdserverpb.KV/Txn' as const,
+    path: "/etcdserverpb.KV/Txn" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: TxnRequest): Buffer => Buffer.from(TxnRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): TxnRequest => TxnRequest.decode(value),
-    responseSerialize: (value: TxnResponse): Buffer =>
-      Buffer.from(TxnResponse.encode(value).finish()),
+    responseSerialize: (value: TxnResponse): Buffer => Buffer.from(TxnResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): TxnResponse => TxnResponse.decode(value),
   },
   compact: {
-    path: '/etcdserverpb.KV/Compact' as const,
+    path: "/etcdserverpb.KV/Compact" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: CompactionRequest): Buffer =>
-      Buffer.from(CompactionRequest.encode(value).finish()),
+    requestSerialize: (value: CompactionRequest): Buffer => Buffer.from(CompactionRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): CompactionRequest => CompactionRequest.decode(value),
-    responseSerialize: (value: CompactionResponse): Buffer =>
-      Buffer.from(CompactionResponse.encode(value).finish()),
+    responseSerialize: (value: CompactionResponse): Buffer => Buffer.from(CompactionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CompactionResponse => CompactionResponse.decode(value),
   },
 } as const;
@@ -6483,19 +6429,13 @@ export interface KVClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RangeResponse) => void,
   ): ClientUnaryCall;
-  rangeStream(
-    request: RangeRequest,
-    options?: Partial<CallOptions>,
-  ): ClientReadableStream<RangeStreamResponse>;
+  rangeStream(request: RangeRequest, options?: Partial<CallOptions>): ClientReadableStream<RangeStreamResponse>;
   rangeStream(
     request: RangeRequest,
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<RangeStreamResponse>;
-  put(
-    request: PutRequest,
-    callback: (error: ServiceError | null, response: PutResponse) => void,
-  ): ClientUnaryCall;
+  put(request: PutRequest, callback: (error: ServiceError | null, response: PutResponse) => void): ClientUnaryCall;
   put(
     request: PutRequest,
     metadata: Metadata,
@@ -6522,10 +6462,7 @@ export interface KVClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteRangeResponse) => void,
   ): ClientUnaryCall;
-  txn(
-    request: TxnRequest,
-    callback: (error: ServiceError | null, response: TxnResponse) => void,
-  ): ClientUnaryCall;
+  txn(request: TxnRequest, callback: (error: ServiceError | null, response: TxnResponse) => void): ClientUnaryCall;
   txn(
     request: TxnRequest,
     metadata: Metadata,
@@ -6554,12 +6491,8 @@ export interface KVClient extends Client {
   ): ClientUnaryCall;
 }
 
-export const KVClient = makeGenericClientConstructor(KVService, 'etcdserverpb.KV') as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): KVClient;
+export const KVClient = makeGenericClientConstructor(KVService, "etcdserverpb.KV") as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): KVClient;
   service: typeof KVService;
   serviceName: string;
 };
@@ -6567,14 +6500,12 @@ export const KVClient = makeGenericClientConstructor(KVService, 'etcdserverpb.KV
 export type WatchService = typeof WatchService;
 export const WatchService = {
   watch: {
-    path: '/etcdserverpb.Watch/Watch' as const,
+    path: "/etcdserverpb.Watch/Watch" as const,
     requestStream: true as const,
     responseStream: true as const,
-    requestSerialize: (value: WatchRequest): Buffer =>
-      Buffer.from(WatchRequest.encode(value).finish()),
+    requestSerialize: (value: WatchRequest): Buffer => Buffer.from(WatchRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): WatchRequest => WatchRequest.decode(value),
-    responseSerialize: (value: WatchResponse): Buffer =>
-      Buffer.from(WatchResponse.encode(value).finish()),
+    responseSerialize: (value: WatchResponse): Buffer => Buffer.from(WatchResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchResponse => WatchResponse.decode(value),
   },
 } as const;
@@ -6586,21 +6517,11 @@ export interface WatchServer extends UntypedServiceImplementation {
 export interface WatchClient extends Client {
   watch(): ClientDuplexStream<WatchRequest, WatchResponse>;
   watch(options: Partial<CallOptions>): ClientDuplexStream<WatchRequest, WatchResponse>;
-  watch(
-    metadata: Metadata,
-    options?: Partial<CallOptions>,
-  ): ClientDuplexStream<WatchRequest, WatchResponse>;
+  watch(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<WatchRequest, WatchResponse>;
 }
 
-export const WatchClient = makeGenericClientConstructor(
-  WatchService,
-  'etcdserverpb.Watch',
-) as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): WatchClient;
+export const WatchClient = makeGenericClientConstructor(WatchService, "etcdserverpb.Watch") as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): WatchClient;
   service: typeof WatchService;
   serviceName: string;
 };
@@ -6608,62 +6529,52 @@ export const WatchClient = makeGenericClientConstructor(
 export type LeaseService = typeof LeaseService;
 export const LeaseService = {
   leaseGrant: {
-    path: '/etcdserverpb.Lease/LeaseGrant' as const,
+    path: "/etcdserverpb.Lease/LeaseGrant" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: LeaseGrantRequest): Buffer =>
-      Buffer.from(LeaseGrantRequest.encode(value).finish()),
+    requestSerialize: (value: LeaseGrantRequest): Buffer => Buffer.from(LeaseGrantRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): LeaseGrantRequest => LeaseGrantRequest.decode(value),
-    responseSerialize: (value: LeaseGrantResponse): Buffer =>
-      Buffer.from(LeaseGrantResponse.encode(value).finish()),
+    responseSerialize: (value: LeaseGrantResponse): Buffer => Buffer.from(LeaseGrantResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): LeaseGrantResponse => LeaseGrantResponse.decode(value),
   },
   leaseRevoke: {
-    path: '/etcdserverpb.Lease/LeaseRevoke' as const,
+    path: "/etcdserverpb.Lease/LeaseRevoke" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: LeaseRevokeRequest): Buffer =>
-      Buffer.from(LeaseRevokeRequest.encode(value).finish()),
+    requestSerialize: (value: LeaseRevokeRequest): Buffer => Buffer.from(LeaseRevokeRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): LeaseRevokeRequest => LeaseRevokeRequest.decode(value),
-    responseSerialize: (value: LeaseRevokeResponse): Buffer =>
-      Buffer.from(LeaseRevokeResponse.encode(value).finish()),
+    responseSerialize: (value: LeaseRevokeResponse): Buffer => Buffer.from(LeaseRevokeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): LeaseRevokeResponse => LeaseRevokeResponse.decode(value),
   },
   leaseKeepAlive: {
-    path: '/etcdserverpb.Lease/LeaseKeepAlive' as const,
+    path: "/etcdserverpb.Lease/LeaseKeepAlive" as const,
     requestStream: true as const,
     responseStream: true as const,
     requestSerialize: (value: LeaseKeepAliveRequest): Buffer =>
       Buffer.from(LeaseKeepAliveRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): LeaseKeepAliveRequest =>
-      LeaseKeepAliveRequest.decode(value),
+    requestDeserialize: (value: Buffer): LeaseKeepAliveRequest => LeaseKeepAliveRequest.decode(value),
     responseSerialize: (value: LeaseKeepAliveResponse): Buffer =>
       Buffer.from(LeaseKeepAliveResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): LeaseKeepAliveResponse =>
-      LeaseKeepAliveResponse.decode(value),
+    responseDeserialize: (value: Buffer): LeaseKeepAliveResponse => LeaseKeepAliveResponse.decode(value),
   },
   leaseTimeToLive: {
-    path: '/etcdserverpb.Lease/LeaseTimeToLive' as const,
+    path: "/etcdserverpb.Lease/LeaseTimeToLive" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: LeaseTimeToLiveRequest): Buffer =>
       Buffer.from(LeaseTimeToLiveRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): LeaseTimeToLiveRequest =>
-      LeaseTimeToLiveRequest.decode(value),
+    requestDeserialize: (value: Buffer): LeaseTimeToLiveRequest => LeaseTimeToLiveRequest.decode(value),
     responseSerialize: (value: LeaseTimeToLiveResponse): Buffer =>
       Buffer.from(LeaseTimeToLiveResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): LeaseTimeToLiveResponse =>
-      LeaseTimeToLiveResponse.decode(value),
+    responseDeserialize: (value: Buffer): LeaseTimeToLiveResponse => LeaseTimeToLiveResponse.decode(value),
   },
   leaseLeases: {
-    path: '/etcdserverpb.Lease/LeaseLeases' as const,
+    path: "/etcdserverpb.Lease/LeaseLeases" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: LeaseLeasesRequest): Buffer =>
-      Buffer.from(LeaseLeasesRequest.encode(value).finish()),
+    requestSerialize: (value: LeaseLeasesRequest): Buffer => Buffer.from(LeaseLeasesRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): LeaseLeasesRequest => LeaseLeasesRequest.decode(value),
-    responseSerialize: (value: LeaseLeasesResponse): Buffer =>
-      Buffer.from(LeaseLeasesResponse.encode(value).finish()),
+    responseSerialize: (value: LeaseLeasesResponse): Buffer => Buffer.from(LeaseLeasesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): LeaseLeasesResponse => LeaseLeasesResponse.decode(value),
   },
 } as const;
@@ -6708,9 +6619,7 @@ export interface LeaseClient extends Client {
     callback: (error: ServiceError | null, response: LeaseRevokeResponse) => void,
   ): ClientUnaryCall;
   leaseKeepAlive(): ClientDuplexStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
-  leaseKeepAlive(
-    options: Partial<CallOptions>,
-  ): ClientDuplexStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
+  leaseKeepAlive(options: Partial<CallOptions>): ClientDuplexStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
   leaseKeepAlive(
     metadata: Metadata,
     options?: Partial<CallOptions>,
@@ -6747,15 +6656,8 @@ export interface LeaseClient extends Client {
   ): ClientUnaryCall;
 }
 
-export const LeaseClient = makeGenericClientConstructor(
-  LeaseService,
-  'etcdserverpb.Lease',
-) as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): LeaseClient;
+export const LeaseClient = makeGenericClientConstructor(LeaseService, "etcdserverpb.Lease") as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): LeaseClient;
   service: typeof LeaseService;
   serviceName: string;
 };
@@ -6763,62 +6665,52 @@ export const LeaseClient = makeGenericClientConstructor(
 export type ClusterService = typeof ClusterService;
 export const ClusterService = {
   memberAdd: {
-    path: '/etcdserverpb.Cluster/MemberAdd' as const,
+    path: "/etcdserverpb.Cluster/MemberAdd" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: MemberAddRequest): Buffer =>
-      Buffer.from(MemberAddRequest.encode(value).finish()),
+    requestSerialize: (value: MemberAddRequest): Buffer => Buffer.from(MemberAddRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): MemberAddRequest => MemberAddRequest.decode(value),
-    responseSerialize: (value: MemberAddResponse): Buffer =>
-      Buffer.from(MemberAddResponse.encode(value).finish()),
+    responseSerialize: (value: MemberAddResponse): Buffer => Buffer.from(MemberAddResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): MemberAddResponse => MemberAddResponse.decode(value),
   },
   memberRemove: {
-    path: '/etcdserverpb.Cluster/MemberRemove' as const,
+    path: "/etcdserverpb.Cluster/MemberRemove" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: MemberRemoveRequest): Buffer =>
-      Buffer.from(MemberRemoveRequest.encode(value).finish()),
+    requestSerialize: (value: MemberRemoveRequest): Buffer => Buffer.from(MemberRemoveRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): MemberRemoveRequest => MemberRemoveRequest.decode(value),
     responseSerialize: (value: MemberRemoveResponse): Buffer =>
       Buffer.from(MemberRemoveResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): MemberRemoveResponse =>
-      MemberRemoveResponse.decode(value),
+    responseDeserialize: (value: Buffer): MemberRemoveResponse => MemberRemoveResponse.decode(value),
   },
   memberUpdate: {
-    path: '/etcdserverpb.Cluster/MemberUpdate' as const,
+    path: "/etcdserverpb.Cluster/MemberUpdate" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: MemberUpdateRequest): Buffer =>
-      Buffer.from(MemberUpdateRequest.encode(value).finish()),
+    requestSerialize: (value: MemberUpdateRequest): Buffer => Buffer.from(MemberUpdateRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): MemberUpdateRequest => MemberUpdateRequest.decode(value),
     responseSerialize: (value: MemberUpdateResponse): Buffer =>
       Buffer.from(MemberUpdateResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): MemberUpdateResponse =>
-      MemberUpdateResponse.decode(value),
+    responseDeserialize: (value: Buffer): MemberUpdateResponse => MemberUpdateResponse.decode(value),
   },
   memberList: {
-    path: '/etcdserverpb.Cluster/MemberList' as const,
+    path: "/etcdserverpb.Cluster/MemberList" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: MemberListRequest): Buffer =>
-      Buffer.from(MemberListRequest.encode(value).finish()),
+    requestSerialize: (value: MemberListRequest): Buffer => Buffer.from(MemberListRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): MemberListRequest => MemberListRequest.decode(value),
-    responseSerialize: (value: MemberListResponse): Buffer =>
-      Buffer.from(MemberListResponse.encode(value).finish()),
+    responseSerialize: (value: MemberListResponse): Buffer => Buffer.from(MemberListResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): MemberListResponse => MemberListResponse.decode(value),
   },
   memberPromote: {
-    path: '/etcdserverpb.Cluster/MemberPromote' as const,
+    path: "/etcdserverpb.Cluster/MemberPromote" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: MemberPromoteRequest): Buffer =>
-      Buffer.from(MemberPromoteRequest.encode(value).finish()),
+    requestSerialize: (value: MemberPromoteRequest): Buffer => Buffer.from(MemberPromoteRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): MemberPromoteRequest => MemberPromoteRequest.decode(value),
     responseSerialize: (value: MemberPromoteResponse): Buffer =>
       Buffer.from(MemberPromoteResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): MemberPromoteResponse =>
-      MemberPromoteResponse.decode(value),
+    responseDeserialize: (value: Buffer): MemberPromoteResponse => MemberPromoteResponse.decode(value),
   },
 } as const;
 
@@ -6908,15 +6800,8 @@ export interface ClusterClient extends Client {
   ): ClientUnaryCall;
 }
 
-export const ClusterClient = makeGenericClientConstructor(
-  ClusterService,
-  'etcdserverpb.Cluster',
-) as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): ClusterClient;
+export const ClusterClient = makeGenericClientConstructor(ClusterService, "etcdserverpb.Cluster") as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): ClusterClient;
   service: typeof ClusterService;
   serviceName: string;
 };
@@ -6924,91 +6809,75 @@ export const ClusterClient = makeGenericClientConstructor(
 export type MaintenanceService = typeof MaintenanceService;
 export const MaintenanceService = {
   alarm: {
-    path: '/etcdserverpb.Maintenance/Alarm' as const,
+    path: "/etcdserverpb.Maintenance/Alarm" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AlarmRequest): Buffer =>
-      Buffer.from(AlarmRequest.encode(value).finish()),
+    requestSerialize: (value: AlarmRequest): Buffer => Buffer.from(AlarmRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AlarmRequest => AlarmRequest.decode(value),
-    responseSerialize: (value: AlarmResponse): Buffer =>
-      Buffer.from(AlarmResponse.encode(value).finish()),
+    responseSerialize: (value: AlarmResponse): Buffer => Buffer.from(AlarmResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AlarmResponse => AlarmResponse.decode(value),
   },
   status: {
-    path: '/etcdserverpb.Maintenance/Status' as const,
+    path: "/etcdserverpb.Maintenance/Status" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: StatusRequest): Buffer =>
-      Buffer.from(StatusRequest.encode(value).finish()),
+    requestSerialize: (value: StatusRequest): Buffer => Buffer.from(StatusRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): StatusRequest => StatusRequest.decode(value),
-    responseSerialize: (value: StatusResponse): Buffer =>
-      Buffer.from(StatusResponse.encode(value).finish()),
+    responseSerialize: (value: StatusResponse): Buffer => Buffer.from(StatusResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StatusResponse => StatusResponse.decode(value),
   },
   defragment: {
-    path: '/etcdserverpb.Maintenance/Defragment' as const,
+    path: "/etcdserverpb.Maintenance/Defragment" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: DefragmentRequest): Buffer =>
-      Buffer.from(DefragmentRequest.encode(value).finish()),
+    requestSerialize: (value: DefragmentRequest): Buffer => Buffer.from(DefragmentRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): DefragmentRequest => DefragmentRequest.decode(value),
-    responseSerialize: (value: DefragmentResponse): Buffer =>
-      Buffer.from(DefragmentResponse.encode(value).finish()),
+    responseSerialize: (value: DefragmentResponse): Buffer => Buffer.from(DefragmentResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DefragmentResponse => DefragmentResponse.decode(value),
   },
   hash: {
-    path: '/etcdserverpb.Maintenance/Hash' as const,
+    path: "/etcdserverpb.Maintenance/Hash" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: HashRequest): Buffer =>
-      Buffer.from(HashRequest.encode(value).finish()),
+    requestSerialize: (value: HashRequest): Buffer => Buffer.from(HashRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): HashRequest => HashRequest.decode(value),
-    responseSerialize: (value: HashResponse): Buffer =>
-      Buffer.from(HashResponse.encode(value).finish()),
+    responseSerialize: (value: HashResponse): Buffer => Buffer.from(HashResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): HashResponse => HashResponse.decode(value),
   },
   hashKv: {
-    path: '/etcdserverpb.Maintenance/HashKV' as const,
+    path: "/etcdserverpb.Maintenance/HashKV" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: HashKVRequest): Buffer =>
-      Buffer.from(HashKVRequest.encode(value).finish()),
+    requestSerialize: (value: HashKVRequest): Buffer => Buffer.from(HashKVRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): HashKVRequest => HashKVRequest.decode(value),
-    responseSerialize: (value: HashKVResponse): Buffer =>
-      Buffer.from(HashKVResponse.encode(value).finish()),
+    responseSerialize: (value: HashKVResponse): Buffer => Buffer.from(HashKVResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): HashKVResponse => HashKVResponse.decode(value),
   },
   snapshot: {
-    path: '/etcdserverpb.Maintenance/Snapshot' as const,
+    path: "/etcdserverpb.Maintenance/Snapshot" as const,
     requestStream: false as const,
     responseStream: true as const,
-    requestSerialize: (value: SnapshotRequest): Buffer =>
-      Buffer.from(SnapshotRequest.encode(value).finish()),
+    requestSerialize: (value: SnapshotRequest): Buffer => Buffer.from(SnapshotRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): SnapshotRequest => SnapshotRequest.decode(value),
-    responseSerialize: (value: SnapshotResponse): Buffer =>
-      Buffer.from(SnapshotResponse.encode(value).finish()),
+    responseSerialize: (value: SnapshotResponse): Buffer => Buffer.from(SnapshotResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SnapshotResponse => SnapshotResponse.decode(value),
   },
   moveLeader: {
-    path: '/etcdserverpb.Maintenance/MoveLeader' as const,
+    path: "/etcdserverpb.Maintenance/MoveLeader" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: MoveLeaderRequest): Buffer =>
-      Buffer.from(MoveLeaderRequest.encode(value).finish()),
+    requestSerialize: (value: MoveLeaderRequest): Buffer => Buffer.from(MoveLeaderRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): MoveLeaderRequest => MoveLeaderRequest.decode(value),
-    responseSerialize: (value: MoveLeaderResponse): Buffer =>
-      Buffer.from(MoveLeaderResponse.encode(value).finish()),
+    responseSerialize: (value: MoveLeaderResponse): Buffer => Buffer.from(MoveLeaderResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): MoveLeaderResponse => MoveLeaderResponse.decode(value),
   },
   downgrade: {
-    path: '/etcdserverpb.Maintenance/Downgrade' as const,
+    path: "/etcdserverpb.Maintenance/Downgrade" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: DowngradeRequest): Buffer =>
-      Buffer.from(DowngradeRequest.encode(value).finish()),
+    requestSerialize: (value: DowngradeRequest): Buffer => Buffer.from(DowngradeRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): DowngradeRequest => DowngradeRequest.decode(value),
-    responseSerialize: (value: DowngradeResponse): Buffer =>
-      Buffer.from(DowngradeResponse.encode(value).finish()),
+    responseSerialize: (value: DowngradeResponse): Buffer => Buffer.from(DowngradeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DowngradeResponse => DowngradeResponse.decode(value),
   },
 } as const;
@@ -7070,10 +6939,7 @@ export interface MaintenanceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DefragmentResponse) => void,
   ): ClientUnaryCall;
-  hash(
-    request: HashRequest,
-    callback: (error: ServiceError | null, response: HashResponse) => void,
-  ): ClientUnaryCall;
+  hash(request: HashRequest, callback: (error: ServiceError | null, response: HashResponse) => void): ClientUnaryCall;
   hash(
     request: HashRequest,
     metadata: Metadata,
@@ -7100,10 +6966,7 @@ export interface MaintenanceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: HashKVResponse) => void,
   ): ClientUnaryCall;
-  snapshot(
-    request: SnapshotRequest,
-    options?: Partial<CallOptions>,
-  ): ClientReadableStream<SnapshotResponse>;
+  snapshot(request: SnapshotRequest, options?: Partial<CallOptions>): ClientReadableStream<SnapshotResponse>;
   snapshot(
     request: SnapshotRequest,
     metadata?: Metadata,
@@ -7143,13 +7006,9 @@ export interface MaintenanceClient extends Client {
 
 export const MaintenanceClient = makeGenericClientConstructor(
   MaintenanceService,
-  'etcdserverpb.Maintenance',
+  "etcdserverpb.Maintenance",
 ) as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): MaintenanceClient;
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): MaintenanceClient;
   service: typeof MaintenanceService;
   serviceName: string;
 };
@@ -7157,198 +7016,168 @@ export const MaintenanceClient = makeGenericClientConstructor(
 export type AuthService = typeof AuthService;
 export const AuthService = {
   authEnable: {
-    path: '/etcdserverpb.Auth/AuthEnable' as const,
+    path: "/etcdserverpb.Auth/AuthEnable" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthEnableRequest): Buffer =>
-      Buffer.from(AuthEnableRequest.encode(value).finish()),
+    requestSerialize: (value: AuthEnableRequest): Buffer => Buffer.from(AuthEnableRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthEnableRequest => AuthEnableRequest.decode(value),
-    responseSerialize: (value: AuthEnableResponse): Buffer =>
-      Buffer.from(AuthEnableResponse.encode(value).finish()),
+    responseSerialize: (value: AuthEnableResponse): Buffer => Buffer.from(AuthEnableResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthEnableResponse => AuthEnableResponse.decode(value),
   },
   authDisable: {
-    path: '/etcdserverpb.Auth/AuthDisable' as const,
+    path: "/etcdserverpb.Auth/AuthDisable" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthDisableRequest): Buffer =>
-      Buffer.from(AuthDisableRequest.encode(value).finish()),
+    requestSerialize: (value: AuthDisableRequest): Buffer => Buffer.from(AuthDisableRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthDisableRequest => AuthDisableRequest.decode(value),
-    responseSerialize: (value: AuthDisableResponse): Buffer =>
-      Buffer.from(AuthDisableResponse.encode(value).finish()),
+    responseSerialize: (value: AuthDisableResponse): Buffer => Buffer.from(AuthDisableResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthDisableResponse => AuthDisableResponse.decode(value),
   },
   authStatus: {
-    path: '/etcdserverpb.Auth/AuthStatus' as const,
+    path: "/etcdserverpb.Auth/AuthStatus" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthStatusRequest): Buffer =>
-      Buffer.from(AuthStatusRequest.encode(value).finish()),
+    requestSerialize: (value: AuthStatusRequest): Buffer => Buffer.from(AuthStatusRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthStatusRequest => AuthStatusRequest.decode(value),
-    responseSerialize: (value: AuthStatusResponse): Buffer =>
-      Buffer.from(AuthStatusResponse.encode(value).finish()),
+    responseSerialize: (value: AuthStatusResponse): Buffer => Buffer.from(AuthStatusResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthStatusResponse => AuthStatusResponse.decode(value),
   },
   authenticate: {
-    path: '/etcdserverpb.Auth/Authenticate' as const,
+    path: "/etcdserverpb.Auth/Authenticate" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthenticateRequest): Buffer =>
-      Buffer.from(AuthenticateRequest.encode(value).finish()),
+    requestSerialize: (value: AuthenticateRequest): Buffer => Buffer.from(AuthenticateRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthenticateRequest => AuthenticateRequest.decode(value),
     responseSerialize: (value: AuthenticateResponse): Buffer =>
       Buffer.from(AuthenticateResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): AuthenticateResponse =>
-      AuthenticateResponse.decode(value),
+    responseDeserialize: (value: Buffer): AuthenticateResponse => AuthenticateResponse.decode(value),
   },
   userAdd: {
-    path: '/etcdserverpb.Auth/UserAdd' as const,
+    path: "/etcdserverpb.Auth/UserAdd" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthUserAddRequest): Buffer =>
-      Buffer.from(AuthUserAddRequest.encode(value).finish()),
+    requestSerialize: (value: AuthUserAddRequest): Buffer => Buffer.from(AuthUserAddRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthUserAddRequest => AuthUserAddRequest.decode(value),
-    responseSerialize: (value: AuthUserAddResponse): Buffer =>
-      Buffer.from(AuthUserAddResponse.encode(value).finish()),
+    responseSerialize: (value: AuthUserAddResponse): Buffer => Buffer.from(AuthUserAddResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthUserAddResponse => AuthUserAddResponse.decode(value),
   },
   userGet: {
-    path: '/etcdserverpb.Auth/UserGet' as const,
+    path: "/etcdserverpb.Auth/UserGet" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthUserGetRequest): Buffer =>
-      Buffer.from(AuthUserGetRequest.encode(value).finish()),
+    requestSerialize: (value: AuthUserGetRequest): Buffer => Buffer.from(AuthUserGetRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthUserGetRequest => AuthUserGetRequest.decode(value),
-    responseSerialize: (value: AuthUserGetResponse): Buffer =>
-      Buffer.from(AuthUserGetResponse.encode(value).finish()),
+    responseSerialize: (value: AuthUserGetResponse): Buffer => Buffer.from(AuthUserGetResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthUserGetResponse => AuthUserGetResponse.decode(value),
   },
   userList: {
-    path: '/etcdserverpb.Auth/UserList' as const,
+    path: "/etcdserverpb.Auth/UserList" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthUserListRequest): Buffer =>
-      Buffer.from(AuthUserListRequest.encode(value).finish()),
+    requestSerialize: (value: AuthUserListRequest): Buffer => Buffer.from(AuthUserListRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthUserListRequest => AuthUserListRequest.decode(value),
     responseSerialize: (value: AuthUserListResponse): Buffer =>
       Buffer.from(AuthUserListResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): AuthUserListResponse =>
-      AuthUserListResponse.decode(value),
+    responseDeserialize: (value: Buffer): AuthUserListResponse => AuthUserListResponse.decode(value),
   },
   userDelete: {
-    path: '/etcdserverpb.Auth/UserDelete' as const,
+    path: "/etcdserverpb.Auth/UserDelete" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: AuthUserDeleteRequest): Buffer =>
       Buffer.from(AuthUserDeleteRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): AuthUserDeleteRequest =>
-      AuthUserDeleteRequest.decode(value),
+    requestDeserialize: (value: Buffer): AuthUserDeleteRequest => AuthUserDeleteRequest.decode(value),
     responseSerialize: (value: AuthUserDeleteResponse): Buffer =>
       Buffer.from(AuthUserDeleteResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): AuthUserDeleteResponse =>
-      AuthUserDeleteResponse.decode(value),
+    responseDeserialize: (value: Buffer): AuthUserDeleteResponse => AuthUserDeleteResponse.decode(value),
   },
   userChangePassword: {
-    path: '/etcdserverpb.Auth/UserChangePassword' as const,
+    path: "/etcdserverpb.Auth/UserChangePassword" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: AuthUserChangePasswordRequest): Buffer =>
       Buffer.from(AuthUserChangePasswordRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): AuthUserChangePasswordRequest =>
-      AuthUserChangePasswordRequest.decode(value),
+    requestDeserialize: (value: Buffer): AuthUserChangePasswordRequest => AuthUserChangePasswordRequest.decode(value),
     responseSerialize: (value: AuthUserChangePasswordResponse): Buffer =>
       Buffer.from(AuthUserChangePasswordResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthUserChangePasswordResponse =>
       AuthUserChangePasswordResponse.decode(value),
   },
   userGrantRole: {
-    path: '/etcdserverpb.Auth/UserGrantRole' as const,
+    path: "/etcdserverpb.Auth/UserGrantRole" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: AuthUserGrantRoleRequest): Buffer =>
       Buffer.from(AuthUserGrantRoleRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): AuthUserGrantRoleRequest =>
-      AuthUserGrantRoleRequest.decode(value),
+    requestDeserialize: (value: Buffer): AuthUserGrantRoleRequest => AuthUserGrantRoleRequest.decode(value),
     responseSerialize: (value: AuthUserGrantRoleResponse): Buffer =>
       Buffer.from(AuthUserGrantRoleResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): AuthUserGrantRoleResponse =>
-      AuthUserGrantRoleResponse.decode(value),
+    responseDeserialize: (value: Buffer): AuthUserGrantRoleResponse => AuthUserGrantRoleResponse.decode(value),
   },
   userRevokeRole: {
-    path: '/etcdserverpb.Auth/UserRevokeRole' as const,
+    path: "/etcdserverpb.Auth/UserRevokeRole" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: AuthUserRevokeRoleRequest): Buffer =>
       Buffer.from(AuthUserRevokeRoleRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): AuthUserRevokeRoleRequest =>
-      AuthUserRevokeRoleRequest.decode(value),
+    requestDeserialize: (value: Buffer): AuthUserRevokeRoleRequest => AuthUserRevokeRoleRequest.decode(value),
     responseSerialize: (value: AuthUserRevokeRoleResponse): Buffer =>
       Buffer.from(AuthUserRevokeRoleResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): AuthUserRevokeRoleResponse =>
-      AuthUserRevokeRoleResponse.decode(value),
+    responseDeserialize: (value: Buffer): AuthUserRevokeRoleResponse => AuthUserRevokeRoleResponse.decode(value),
   },
   roleAdd: {
-    path: '/etcdserverpb.Auth/RoleAdd' as const,
+    path: "/etcdserverpb.Auth/RoleAdd" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthRoleAddRequest): Buffer =>
-      Buffer.from(AuthRoleAddRequest.encode(value).finish()),
+    requestSerialize: (value: AuthRoleAddRequest): Buffer => Buffer.from(AuthRoleAddRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthRoleAddRequest => AuthRoleAddRequest.decode(value),
-    responseSerialize: (value: AuthRoleAddResponse): Buffer =>
-      Buffer.from(AuthRoleAddResponse.encode(value).finish()),
+    responseSerialize: (value: AuthRoleAddResponse): Buffer => Buffer.from(AuthRoleAddResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthRoleAddResponse => AuthRoleAddResponse.decode(value),
   },
   roleGet: {
-    path: '/etcdserverpb.Auth/RoleGet' as const,
+    path: "/etcdserverpb.Auth/RoleGet" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthRoleGetRequest): Buffer =>
-      Buffer.from(AuthRoleGetRequest.encode(value).finish()),
+    requestSerialize: (value: AuthRoleGetRequest): Buffer => Buffer.from(AuthRoleGetRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthRoleGetRequest => AuthRoleGetRequest.decode(value),
-    responseSerialize: (value: AuthRoleGetResponse): Buffer =>
-      Buffer.from(AuthRoleGetResponse.encode(value).finish()),
+    responseSerialize: (value: AuthRoleGetResponse): Buffer => Buffer.from(AuthRoleGetResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthRoleGetResponse => AuthRoleGetResponse.decode(value),
   },
   roleList: {
-    path: '/etcdserverpb.Auth/RoleList' as const,
+    path: "/etcdserverpb.Auth/RoleList" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: AuthRoleListRequest): Buffer =>
-      Buffer.from(AuthRoleListRequest.encode(value).finish()),
+    requestSerialize: (value: AuthRoleListRequest): Buffer => Buffer.from(AuthRoleListRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): AuthRoleListRequest => AuthRoleListRequest.decode(value),
     responseSerialize: (value: AuthRoleListResponse): Buffer =>
       Buffer.from(AuthRoleListResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): AuthRoleListResponse =>
-      AuthRoleListResponse.decode(value),
+    responseDeserialize: (value: Buffer): AuthRoleListResponse => AuthRoleListResponse.decode(value),
   },
   roleDelete: {
-    path: '/etcdserverpb.Auth/RoleDelete' as const,
+    path: "/etcdserverpb.Auth/RoleDelete" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: AuthRoleDeleteRequest): Buffer =>
       Buffer.from(AuthRoleDeleteRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): AuthRoleDeleteRequest =>
-      AuthRoleDeleteRequest.decode(value),
+    requestDeserialize: (value: Buffer): AuthRoleDeleteRequest => AuthRoleDeleteRequest.decode(value),
     responseSerialize: (value: AuthRoleDeleteResponse): Buffer =>
       Buffer.from(AuthRoleDeleteResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): AuthRoleDeleteResponse =>
-      AuthRoleDeleteResponse.decode(value),
+    responseDeserialize: (value: Buffer): AuthRoleDeleteResponse => AuthRoleDeleteResponse.decode(value),
   },
   roleGrantPermission: {
-    path: '/etcdserverpb.Auth/RoleGrantPermission' as const,
+    path: "/etcdserverpb.Auth/RoleGrantPermission" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: AuthRoleGrantPermissionRequest): Buffer =>
       Buffer.from(AuthRoleGrantPermissionRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): AuthRoleGrantPermissionRequest =>
-      AuthRoleGrantPermissionRequest.decode(value),
+    requestDeserialize: (value: Buffer): AuthRoleGrantPermissionRequest => AuthRoleGrantPermissionRequest.decode(value),
     responseSerialize: (value: AuthRoleGrantPermissionResponse): Buffer =>
       Buffer.from(AuthRoleGrantPermissionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthRoleGrantPermissionResponse =>
       AuthRoleGrantPermissionResponse.decode(value),
   },
   roleRevokePermission: {
-    path: '/etcdserverpb.Auth/RoleRevokePermission' as const,
+    path: "/etcdserverpb.Auth/RoleRevokePermission" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: AuthRoleRevokePermissionRequest): Buffer =>
@@ -7371,24 +7200,15 @@ export interface AuthServer extends UntypedServiceImplementation {
   userGet: handleUnaryCall<AuthUserGetRequest, AuthUserGetResponse>;
   userList: handleUnaryCall<AuthUserListRequest, AuthUserListResponse>;
   userDelete: handleUnaryCall<AuthUserDeleteRequest, AuthUserDeleteResponse>;
-  userChangePassword: handleUnaryCall<
-    AuthUserChangePasswordRequest,
-    AuthUserChangePasswordResponse
-  >;
+  userChangePassword: handleUnaryCall<AuthUserChangePasswordRequest, AuthUserChangePasswordResponse>;
   userGrantRole: handleUnaryCall<AuthUserGrantRoleRequest, AuthUserGrantRoleResponse>;
   userRevokeRole: handleUnaryCall<AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse>;
   roleAdd: handleUnaryCall<AuthRoleAddRequest, AuthRoleAddResponse>;
   roleGet: handleUnaryCall<AuthRoleGetRequest, AuthRoleGetResponse>;
   roleList: handleUnaryCall<AuthRoleListRequest, AuthRoleListResponse>;
   roleDelete: handleUnaryCall<AuthRoleDeleteRequest, AuthRoleDeleteResponse>;
-  roleGrantPermission: handleUnaryCall<
-    AuthRoleGrantPermissionRequest,
-    AuthRoleGrantPermissionResponse
-  >;
-  roleRevokePermission: handleUnaryCall<
-    AuthRoleRevokePermissionRequest,
-    AuthRoleRevokePermissionResponse
-  >;
+  roleGrantPermission: handleUnaryCall<AuthRoleGrantPermissionRequest, AuthRoleGrantPermissionResponse>;
+  roleRevokePermission: handleUnaryCall<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse>;
 }
 
 export interface AuthClient extends Client {
@@ -7649,15 +7469,8 @@ export interface AuthClient extends Client {
   ): ClientUnaryCall;
 }
 
-export const AuthClient = makeGenericClientConstructor(
-  AuthService,
-  'etcdserverpb.Auth',
-) as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): AuthClient;
+export const AuthClient = makeGenericClientConstructor(AuthService, "etcdserverpb.Auth") as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): AuthClient;
   service: typeof AuthService;
   serviceName: string;
 };
@@ -7665,10 +7478,10 @@ export const AuthClient = makeGenericClientConstructor(
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is larger than Number.MAX_SAFE_INTEGER');
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
   }
   if (num < globalThis.Number.MIN_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is smaller than Number.MIN_SAFE_INTEGER');
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
   }
   return num;
 }

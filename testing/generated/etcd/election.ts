@@ -5,7 +5,7 @@
 // source: etcd/election.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import {
   type CallOptions,
   type ChannelCredentials,
@@ -19,13 +19,13 @@ import {
   type Metadata,
   type ServiceError,
   type UntypedServiceImplementation,
-} from '@grpc/grpc-js';
-import { KeyValue } from './kv.js';
-import { ResponseHeader } from './rpc.js';
+} from "@grpc/grpc-js";
+import { KeyValue } from "./kv.js";
+import { ResponseHeader } from "./rpc.js";
 
-export const protobufPackage = 'v3electionpb';
+export const protobufPackage = "v3electionpb";
 
-export const protobufFileName = 'etcd/election.proto';
+export const protobufFileName = "etcd/election.proto";
 
 export interface CampaignRequest {
   name: Uint8Array;
@@ -75,7 +75,7 @@ export interface ProclaimResponse {
 }
 
 function createBaseCampaignRequest(): CampaignRequest {
-  return { name: new Uint8Array(0), lease: '0', value: new Uint8Array(0) };
+  return { name: new Uint8Array(0), lease: "0", value: new Uint8Array(0) };
 }
 
 export const CampaignRequest: MessageFns<CampaignRequest> = {
@@ -83,7 +83,7 @@ export const CampaignRequest: MessageFns<CampaignRequest> = {
     if (message.name.length !== 0) {
       writer.uint32(10).bytes(message.name);
     }
-    if (message.lease !== '0') {
+    if (message.lease !== "0") {
       writer.uint32(16).int64(message.lease);
     }
     if (message.value.length !== 0) {
@@ -96,7 +96,7 @@ export const CampaignRequest: MessageFns<CampaignRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -161,7 +161,7 @@ export const CampaignResponse: MessageFns<CampaignResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -200,7 +200,7 @@ export const CampaignResponse: MessageFns<CampaignResponse> = {
 };
 
 function createBaseLeaderKey(): LeaderKey {
-  return { name: new Uint8Array(0), key: new Uint8Array(0), rev: 0, lease: '0' };
+  return { name: new Uint8Array(0), key: new Uint8Array(0), rev: 0, lease: "0" };
 }
 
 export const LeaderKey: MessageFns<LeaderKey> = {
@@ -214,7 +214,7 @@ export const LeaderKey: MessageFns<LeaderKey> = {
     if (message.rev !== 0) {
       writer.uint32(24).int64(message.rev);
     }
-    if (message.lease !== '0') {
+    if (message.lease !== "0") {
       writer.uint32(32).int64(message.lease);
     }
     return writer;
@@ -224,7 +224,7 @@ export const LeaderKey: MessageFns<LeaderKey> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -294,7 +294,7 @@ export const LeaderRequest: MessageFns<LeaderRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -343,7 +343,7 @@ export const LeaderResponse: MessageFns<LeaderResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -397,7 +397,7 @@ export const ResignRequest: MessageFns<ResignRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -443,7 +443,7 @@ export const ResignResponse: MessageFns<ResignResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -492,7 +492,7 @@ export const ProclaimRequest: MessageFns<ProclaimRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -546,7 +546,7 @@ export const ProclaimResponse: MessageFns<ProclaimResponse> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -579,58 +579,48 @@ export const ProclaimResponse: MessageFns<ProclaimResponse> = {
 export type ElectionService = typeof ElectionService;
 export const ElectionService = {
   campaign: {
-    path: '/v3electionpb.Election/Campaign' as const,
+    path: "/v3electionpb.Election/Campaign" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: CampaignRequest): Buffer =>
-      Buffer.from(CampaignRequest.encode(value).finish()),
+    requestSerialize: (value: CampaignRequest): Buffer => Buffer.from(CampaignRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): CampaignRequest => CampaignRequest.decode(value),
-    responseSerialize: (value: CampaignResponse): Buffer =>
-      Buffer.from(CampaignResponse.encode(value).finish()),
+    responseSerialize: (value: CampaignResponse): Buffer => Buffer.from(CampaignResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CampaignResponse => CampaignResponse.decode(value),
   },
   proclaim: {
-    path: '/v3electionpb.Election/Proclaim' as const,
+    path: "/v3electionpb.Election/Proclaim" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: ProclaimRequest): Buffer =>
-      Buffer.from(ProclaimRequest.encode(value).finish()),
+    requestSerialize: (value: ProclaimRequest): Buffer => Buffer.from(ProclaimRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): ProclaimRequest => ProclaimRequest.decode(value),
-    responseSerialize: (value: ProclaimResponse): Buffer =>
-      Buffer.from(ProclaimResponse.encode(value).finish()),
+    responseSerialize: (value: ProclaimResponse): Buffer => Buffer.from(ProclaimResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ProclaimResponse => ProclaimResponse.decode(value),
   },
   leader: {
-    path: '/v3electionpb.Election/Leader' as const,
+    path: "/v3electionpb.Election/Leader" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: LeaderRequest): Buffer =>
-      Buffer.from(LeaderRequest.encode(value).finish()),
+    requestSerialize: (value: LeaderRequest): Buffer => Buffer.from(LeaderRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): LeaderRequest => LeaderRequest.decode(value),
-    responseSerialize: (value: LeaderResponse): Buffer =>
-      Buffer.from(LeaderResponse.encode(value).finish()),
+    responseSerialize: (value: LeaderResponse): Buffer => Buffer.from(LeaderResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): LeaderResponse => LeaderResponse.decode(value),
   },
   observe: {
-    path: '/v3electionpb.Election/Observe' as const,
+    path: "/v3electionpb.Election/Observe" as const,
     requestStream: false as const,
     responseStream: true as const,
-    requestSerialize: (value: LeaderRequest): Buffer =>
-      Buffer.from(LeaderRequest.encode(value).finish()),
+    requestSerialize: (value: LeaderRequest): Buffer => Buffer.from(LeaderRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): LeaderRequest => LeaderRequest.decode(value),
-    responseSerialize: (value: LeaderResponse): Buffer =>
-      Buffer.from(LeaderResponse.encode(value).finish()),
+    responseSerialize: (value: LeaderResponse): Buffer => Buffer.from(LeaderResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): LeaderResponse => LeaderResponse.decode(value),
   },
   resign: {
-    path: '/v3electionpb.Election/Resign' as const,
+    path: "/v3electionpb.Election/Resign" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: ResignRequest): Buffer =>
-      Buffer.from(ResignRequest.encode(value).finish()),
+    requestSerialize: (value: ResignRequest): Buffer => Buffer.from(ResignRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): ResignRequest => ResignRequest.decode(value),
-    responseSerialize: (value: ResignResponse): Buffer =>
-      Buffer.from(ResignResponse.encode(value).finish()),
+    responseSerialize: (value: ResignResponse): Buffer => Buffer.from(ResignResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResignResponse => ResignResponse.decode(value),
   },
 } as const;
@@ -689,10 +679,7 @@ export interface ElectionClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: LeaderResponse) => void,
   ): ClientUnaryCall;
-  observe(
-    request: LeaderRequest,
-    options?: Partial<CallOptions>,
-  ): ClientReadableStream<LeaderResponse>;
+  observe(request: LeaderRequest, options?: Partial<CallOptions>): ClientReadableStream<LeaderResponse>;
   observe(
     request: LeaderRequest,
     metadata?: Metadata,
@@ -715,15 +702,8 @@ export interface ElectionClient extends Client {
   ): ClientUnaryCall;
 }
 
-export const ElectionClient = makeGenericClientConstructor(
-  ElectionService,
-  'v3electionpb.Election',
-) as unknown as {
-  new (
-    address: string,
-    credentials: ChannelCredentials,
-    options?: Partial<ClientOptions>,
-  ): ElectionClient;
+export const ElectionClient = makeGenericClientConstructor(ElectionService, "v3electionpb.Election") as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): ElectionClient;
   service: typeof ElectionService;
   serviceName: string;
 };
@@ -731,10 +711,10 @@ export const ElectionClient = makeGenericClientConstructor(
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is larger than Number.MAX_SAFE_INTEGER');
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
   }
   if (num < globalThis.Number.MIN_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is smaller than Number.MIN_SAFE_INTEGER');
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
   }
   return num;
 }

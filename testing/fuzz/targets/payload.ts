@@ -14,7 +14,7 @@ import {
 import { decode, type MessageType } from '../../../core/protobuf/index.js';
 import { admit } from '../../../services/node/core/requests/admission.js';
 import { splice } from '../mutations/bytes.js';
-import { mutateWire } from '../mutations/wire.js';
+import { mutateWire } from '../../hostile-client/inputs/mutations.js';
 import { someEncodedRequest } from '../sources/payloads.js';
 import { checkSame, checkMessage, holds, type Target } from '../target.js';
 

@@ -8,7 +8,7 @@ import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { messageFlaw } from '../../../core/raft/message-flaw.js';
 import { greetingMismatch } from '../../../runtime/rpc/peer/greeting.js';
 import { splice } from '../mutations/bytes.js';
-import { mutateWire } from '../mutations/wire.js';
+import { mutateWire } from '../../hostile-client/inputs/mutations.js';
 import { somePeerMessage, wireOf } from '../sources/messages.js';
 import { pooled } from '../sources/pool.js';
 import { checkSame, checkText, checkMessage, type Target } from '../target.js';

@@ -12,7 +12,7 @@ import { sendable } from '../../../runtime/rpc/session/sendable.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { joined, splice } from '../mutations/bytes.js';
-import { mutateWire } from '../mutations/wire.js';
+import { mutateWire } from '../../hostile-client/inputs/mutations.js';
 import { pooled } from '../sources/pool.js';
 import { someGreeting, someReply, someRequest, someState, someWelcome } from '../sources/frames.js';
 import {

@@ -18,6 +18,8 @@ export interface Field {
   readonly value: Value;
   /** How often the field is written; default 1. */
   readonly times?: number;
+  /** A length to write instead of the real one. With null, the bytes follow the tag directly. */
+  readonly length?: bigint | null;
 }
 
 export interface Message {
@@ -27,6 +29,8 @@ export interface Message {
 
 /** Repetitions end at this size, which is a little below the limit of a gRPC message. */
 const REPEATED_BYTES_MAX = 4_000_000;
+const UNTYPED = new protobuf.Type('Untyped');
+const UNTYPED_DEPTH_MAX = 6;
 const SHOWN_BYTES_MAX = 48;
 
 export function isMessage(value: Value | undefined): value is Message {
@@ -68,7 +72,7 @@ export function encode({ fields }: Message, token: string): Buffer {
   );
 }
 
-function encodeField({ number, wireType, value }: Field, token: string): Buffer {
+function encodeField({ number, wireType, value, length }: Field, token: string): Buffer {
   const tag = varint(BigInt(number * 8 + wireType));
   if (value === null) return tag;
   if (typeof value === 'bigint') return Buffer.concat([tag, varint(value)]);
@@ -76,7 +80,8 @@ function encodeField({ number, wireType, value }: Field, token: string): Buffer 
   let bytes: Buffer;
   if (value === 'own-token') bytes = Buffer.from(token);
   else bytes = isMessage(value) ? encode(value, token) : value;
-  return Buffer.concat([tag, varint(BigInt(bytes.length)), bytes]);
+  if (length === null) return Buffer.concat([tag, bytes]);
+  return Buffer.concat([tag, varint(length ?? BigInt(bytes.length)), bytes]);
 }
 
 function varint(value: bigint): Buffer {
@@ -111,6 +116,19 @@ export function decode(type: protobuf.Type, bytes: Buffer): Message | null {
     return null;
   }
   return { type, fields };
+}
+
+/** Decodes without a schema. Bytes count as a nested message if they are exactly the encoding of one. */
+export function decodeUntyped(bytes: Buffer, depth = 0): Message | null {
+  const message = decode(UNTYPED, bytes);
+  if (message === null || !encode(message, '').equals(bytes)) return null;
+  if (depth === UNTYPED_DEPTH_MAX) return message;
+  const fields = message.fields.map((field) => {
+    const { value } = field;
+    if (!Buffer.isBuffer(value) || value.length < 2) return field;
+    return { ...field, value: decodeUntyped(value, depth + 1) ?? value };
+  });
+  return { type: UNTYPED, fields };
 }
 
 /** One line for people, such as `{key(1): "a", limit(3): 7}`. Long strings are shortened. */

@@ -1,16 +1,29 @@
-/** General rules that make a plausible message hostile. No rule knows a particular message or field. */
+/**
+ * General rules that make a plausible protobuf message hostile. No rule knows a particular message or field. The hostile client
+ * applies them to messages with a schema (`mutate`), and the fuzzer to encoded messages without one (`mutateWire`).
+ */
 import type protobuf from 'protobufjs';
 import type { Random } from '../../../simulator/cluster/random.js';
+import { mutateBytes, noise, shuffleSome } from '../../fuzz/mutations/bytes.js';
+import { hostileText, hostileWide } from '../../fuzz/mutations/hostile.js';
 import { FILLERS, LARGE_SIZES, LIMITS, ODD_STRINGS } from './dictionary.js';
 import type { Generator } from './generator.js';
-import { encode, fieldWith, isMessage, valueOf, WireType, withValues } from './message.js';
+import {
+  decodeUntyped,
+  encode,
+  fieldWith,
+  isMessage,
+  valueOf,
+  WireType,
+  withValues,
+} from './message.js';
 import type { Field, Message, Value } from './message.js';
 import { cycleOf, isChoice, isNumber, isString, messageTypeOf } from './schema.js';
 
 /** The message that a rule changes. */
 interface Site {
   readonly random: Random;
-  readonly generator: Generator;
+  readonly generator: Pick<Generator, 'field' | 'extreme' | 'string'>;
   readonly message: Message;
   /** The types of the messages around it, the nearest first. */
   readonly outer: readonly protobuf.Type[];
@@ -70,6 +83,47 @@ const repeatedField = changing(({ random }, field) => [
 
 const wrongWireType = changing(({ random }, field) => [{ ...field, wireType: random.below(8) }]);
 
+/** Unlike `wrongWireType`, it adds a value that fits the new wire type. */
+const retypedField = changing(({ random }, field) => [fieldOfAnyType(random, field.number)]);
+
+const renumberedField = changing(({ random }, field) => [
+  { ...field, number: random.pick([0, 1, 2, 3, 15, 16, 2_047, 2 ** 29 - 1, field.number + 1]) },
+]);
+
+/** Changes the value of a number, or the length that bytes claim to have. */
+const extremeVarint = changing(({ generator }, field) => [
+  { ...field, [typeof field.value === 'bigint' ? 'value' : 'length']: generator.extreme() },
+]);
+
+/** Replaces the value with a hostile one of the same wire type. */
+const damagedValue = changing(({ random, generator }, field) => {
+  const bytes = isMessage(field.value) ? encode(field.value, '') : field.value;
+  if (!Buffer.isBuffer(bytes)) return [{ ...field, value: generator.extreme() }];
+  if (random.chance(0.5)) return [{ ...field, value: Buffer.from(hostileText(random)) }];
+  return [{ ...field, value: Buffer.from(mutateBytes(random, new Uint8Array(bytes))) }];
+});
+
+const shuffledFields: Rule = ({ random, message }) => shuffleSome(random, message.fields);
+
+const insertedField: Rule = ({ random, message: { fields } }) => {
+  const field = fieldOfAnyType(random, random.pick([0, 1, 2, 3, 4, 5, 7, 100]));
+  return fields.toSpliced(random.below(fields.length + 1), 0, field);
+};
+
+function fieldOfAnyType(random: Random, number: number): Field {
+  const wireType = random.pick([WireType.varint, WireType.len, random.below(8), random.below(6)]);
+  const field = { name: '', number, wireType, value: Buffer.from(noise(random)) };
+  if (wireType === WireType.len) return field;
+  if (wireType === WireType.varint) return { ...field, value: hostileWide(random) };
+  if (wireType !== WireType.i64 && wireType !== WireType.i32) return { ...field, length: null };
+  const fixed = BigUint64Array.of(hostileWide(random)).buffer;
+  return {
+    ...field,
+    value: Buffer.from(fixed, 0, wireType === WireType.i64 ? 8 : 4),
+    length: null,
+  };
+}
+
 /** Also a second member of a `oneof`, and a second value of a field that has only one. */
 const furtherField: Rule = ({ random, generator, message: { type, fields } }) => {
   if (type.fieldsArray.length === 0) return null;
@@ -125,25 +179,57 @@ const deepNesting: Rule = ({ random, message }) => {
   return [fieldWith(first, content), ...login];
 };
 
-/** With their weights. Large inputs are rare, because they take long. */
-const RULES: readonly Rule[] = (
-  [
-    [plausibleValue, 60],
-    [extremeNumber, 90],
-    [oddString, 30],
-    [largeString, 1],
-    [removedField, 18],
-    [repeatedField, 12],
-    [wrongWireType, 6],
-    [furtherField, 18],
-    [unknownField, 15],
-    [misplacedFields, 42],
-    [deepNesting, 6],
-  ] as const
-).flatMap(([rule, weight]) => Array.from({ length: weight }, () => rule));
+const weighted = (weights: readonly (readonly [Rule, number])[]): Rule[] =>
+  weights.flatMap(([rule, weight]) => Array<Rule>(weight).fill(rule));
+
+/** Large inputs are rare, because they take long. */
+const TYPED_RULES = weighted([
+  [plausibleValue, 60],
+  [extremeNumber, 90],
+  [oddString, 30],
+  [largeString, 1],
+  [removedField, 18],
+  [repeatedField, 12],
+  [wrongWireType, 6],
+  [furtherField, 18],
+  [unknownField, 15],
+  [misplacedFields, 42],
+  [deepNesting, 6],
+]);
+
+/** The rules that need no schema, and keep the input small. */
+const UNTYPED_RULES = weighted([
+  [shuffledFields, 6],
+  [damagedValue, 6],
+  [extremeVarint, 3],
+  [renumberedField, 2],
+  [retypedField, 2],
+  [insertedField, 2],
+  [wrongWireType, 1],
+  [unknownField, 1],
+]);
+
+/** Applies one to three rules to an encoded message. Sometimes it changes single bytes instead, as it does if they are no message. */
+export function mutateWire(random: Random, bytes: Uint8Array): Uint8Array {
+  let message = random.chance(0.15) ? null : decodeUntyped(Buffer.from(bytes));
+  if (message === null) return mutateBytes(random, bytes);
+  const generator: Site['generator'] = {
+    field: ({ id }) => fieldOfAnyType(random, id),
+    extreme: () => hostileWide(random),
+    string: () => hostileText(random),
+  };
+  for (let left = random.integer(1, 3); left > 0; left -= 1)
+    message = mutate(random, generator, message, UNTYPED_RULES);
+  return new Uint8Array(encode(message, ''));
+}
 
 /** Applies one rule to the message, or to a message in it. */
-export function mutate(random: Random, generator: Generator, message: Message): Message {
+export function mutate(
+  random: Random,
+  generator: Site['generator'],
+  message: Message,
+  rules = TYPED_RULES,
+): Message {
   const sites = messagesIn(message, []);
   // An error in an envelope ends the whole stream, so the messages in its bytes are chosen more often.
   const enveloped = message.fields.flatMap(({ name, value }) =>
@@ -153,7 +239,7 @@ export function mutate(random: Random, generator: Generator, message: Message): 
   );
   for (;;) {
     const site = random.pick(enveloped.length > 0 && random.chance(0.85) ? enveloped : sites);
-    const fields = random.pick(RULES)({
+    const fields = random.pick(rules)({
       random,
       generator,
       message: site.message,

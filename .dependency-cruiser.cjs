@@ -165,6 +165,13 @@ module.exports = {
       to: { path: '^(runtime|services|dashboard)/', pathNot: isPure },
     },
     {
+      name: 'library-uses-grpc-js',
+      comment: 'Our own HTTP/2 is only for nodes and proxies (docs/decisions/fast-http2.md).',
+      severity: 'error',
+      from: { path: '^services/client/library/', pathNot: TEST },
+      to: { path: '^runtime/rpc/http2/', reachable: true },
+    },
+    {
       name: 'nothing-imports-main',
       comment:
         'A main.ts starts a process as soon as it is loaded; move shared code to another file.',

@@ -16,6 +16,11 @@ const PLANTS: readonly Plant[] = [
     text: "import type {} from '../power-cuts/index.js';",
     rule: 'core-kv-imports',
   },
+  {
+    file: 'services/client/library/fast.ts',
+    text: "import '../../../runtime/rpc/http2/frames.js';",
+    rule: 'library-uses-grpc-js',
+  },
   { file: 'core/session/a.ts', text: "import '../kv/index.js';", rule: 'core-session-imports' },
   { file: 'core/storage/a.ts', text: "import '../kv/index.js';", rule: 'core-storage-imports' },
   {
@@ -109,6 +114,7 @@ const RESPECTABLE: Readonly<Record<string, string>> = {
   'core/raft/inside.test.ts':
     "import './testing/double.js';\nimport 'fast-check';\nimport '../kv/index.js';",
   'core/kv/index.ts': 'export {};',
+  'runtime/rpc/http2/frames.ts': 'export {};',
   'core/kv/c.ts': "import './b.js';",
   'core/session/frames.ts': 'export {};',
   'core/storage/index.ts': "import '../raft/index.js';",

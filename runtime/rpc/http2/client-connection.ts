@@ -5,7 +5,8 @@ import { experimental, status } from '@grpc/grpc-js';
 import { CLIENT_LIMITS } from '../transport/channel.js';
 import { PREFACE } from '../server/first-bytes.js';
 import { HOST_NAMES, unresolved, type HostNames } from '../transport/host-names.js';
-import { Connection, LENT_DATA, statusOf } from './connection.js';
+import { goAwayReason } from '../transport/stream-end.js';
+import { Connection, LENT_DATA } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
 import {
   ErrorCode,
@@ -19,7 +20,6 @@ import {
 import { encodeRequest, OK, readStatus } from './headers.js';
 import { encodeFields, HeaderDecoder, type Field } from './hpack.js';
 import { Stream, type CallStatus, type StreamListener } from './stream.js';
-import { escapeControl } from '../../../core/text/safe-text.js';
 
 export interface ClientOptions {
   /** Default: a plaintext connection. */
@@ -187,13 +187,7 @@ export class ClientConnection extends Connection {
     if (type === FrameType.settings) this.removed();
     if (type !== FrameType.goAway) return;
     const code = content.readUInt32BE(4);
-    const text = escapeControl(content.toString('utf8', 8));
-    const details = `the server closes the connection${text === '' ? '' : `: ${text}`}`;
-    const known = statusOf(code);
-    const why =
-      code === ErrorCode.inadequateSecurity
-        ? { ...known, details: `${known.details}: ${text}` }
-        : { code: status.UNAVAILABLE, details };
+    const why = goAwayReason(code, content.subarray(8));
     const lastStream = code === ErrorCode.none ? content.readInt32BE(0) & INT31_MAX : 0;
     this.#refuse(why);
     for (const stream of this.streams.values())

@@ -284,7 +284,7 @@ export class StreamingCall extends Duplex {
    * For a handler that has its own codec and queue. It gets the messages as bytes, and writes to the returned stream. This object
    * then only ends the call, and reports its end. The headers are sent at once, and the handler must limit the size of its messages.
    */
-  takeStream(reader: Pick<StreamListener, 'received' | 'receiving' | 'halfClosed'>): Stream {
+  takeStream(reader: Pick<StreamListener, 'received' | 'halfClosed'>): Stream {
     const call = this.#call;
     call.sendHeaders();
     this.#stream.allowsCompression = false;

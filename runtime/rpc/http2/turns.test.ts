@@ -1,6 +1,6 @@
-import { SERVER_OPTIONS, PEER_PORT_LIMITS } from '../transport/channel.js';
+import { SERVER_OPTIONS, PEER_PORT_LIMITS } from '../server/port-options.js';
 import { GrpcServer } from '../server/grpc-server.js';
-import { streamService, type IncomingCall } from '../transport/message-stream.js';
+import { streamService, type IncomingCall } from '../server/answer-stream.js';
 import { ClientConnection } from './client-connection.js';
 
 const PATH = '/test.Slow/Connect';

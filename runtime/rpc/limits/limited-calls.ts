@@ -23,6 +23,11 @@ const FRAME_BYTES = 1_024;
 /** A frame is a view of a whole read of the socket. A smaller one is copied, so that the rest can be freed. */
 const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
 
+/** Calls `listener` for each DATA frame of a streaming call, which must be the object that grpc-js gave to the handler. */
+export function onDataFrame(handlerCall: object, listener: () => void): void {
+  (handlerCall as { call: BaseCall }).call.stream.on('data', listener);
+}
+
 /** It must be the first interceptor, which gets the call of grpc-js itself. */
 export function limitedCalls(limits: RequestLimits, messageBytesMax: number): ServerInterceptor {
   return interceptorOf((method, call) => {

@@ -3,9 +3,10 @@ import { status } from '@grpc/grpc-js';
 import type { DialFailure } from '../../../core/diagnostics/outage.js';
 import type { TlsIdentity } from '../../tls/index.js';
 import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
-import { streamEnd, type StreamEnd } from '../transport/channel.js';
+import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
-import { dialStream, type MessageStream } from '../transport/message-stream.js';
+import type { MessageStream } from '../transport/message-stream.js';
+import { dialStream } from '../transport/dial-stream.js';
 import { peerSecurity } from '../transport/security.js';
 import { encodeEnvelopes, encodePeerGreeting } from './codec.js';
 import { envelopeBytes, type Envelope } from './codec.js';
@@ -47,8 +48,6 @@ export interface PeerLinkOptions {
   readonly identity?: TlsIdentity | null;
   /** Default: the resolver that this process shares. */
   readonly names?: HostNames;
-  /** False: the stream goes through grpc-js. */
-  readonly fastHttp2?: boolean;
 }
 
 const DEFAULTS: Required<PeerLinkOptions> = {
@@ -59,7 +58,6 @@ const DEFAULTS: Required<PeerLinkOptions> = {
   pendingBytesMax: 64 * 1024 * 1024,
   identity: null,
   names: HOST_NAMES,
-  fastHttp2: true,
 };
 
 /** How many reconnects, and with what wait between them, may pass before a loss of unknown cause is reported. */
@@ -153,7 +151,7 @@ export class PeerLink {
 
   #redial(): void {
     const ours = this.#greeting();
-    const { identity, names, greetingTimeoutMs, fastHttp2 } = this.#options;
+    const { identity, names, greetingTimeoutMs } = this.#options;
     const known = this.#addresses();
     const last = known.indexOf(this.#lastAddress);
     // After a loss, the address that worked shows best what has happened to the peer.
@@ -167,7 +165,7 @@ export class PeerLink {
     const route = { address, path: PEER_PATH, names };
     const security = peerSecurity(identity, ours.toNodeId);
     const stream = dialStream<Envelope>(
-      { ...route, security, greetingTimeoutMs, fastHttp2 },
+      { ...route, security, greetingTimeoutMs },
       {
         encode: (messages, push) => {
           this.#queuedBytes = 0;

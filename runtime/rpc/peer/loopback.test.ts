@@ -3,13 +3,7 @@ import { constants } from 'node:http2';
 import { createServer, type AddressInfo } from 'node:net';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { goAwayBytes } from '../server/first-bytes.js';
-import {
-  GrpcServer,
-  PEER_PORT_LIMITS,
-  type PeerGreeting,
-  servePeers,
-  PEER_SERVER_OPTIONS,
-} from './index.js';
+import { PEER_PORT_LIMITS, type PeerGreeting, servePeers, createPeerServer } from './index.js';
 import {
   cleanUp,
   cleanups,
@@ -82,7 +76,7 @@ describe('a lost stream', () => {
 
   test('whose redial meets a new process: the one we knew is gone', async () => {
     let incarnation = 'first';
-    const server = new GrpcServer(PEER_SERVER_OPTIONS, { limits: PEER_PORT_LIMITS });
+    const server = createPeerServer({ limits: PEER_PORT_LIMITS });
     servePeers(server, {
       greeting: () => greetingOf(2, 0, { incarnation }),
       refusal: () => null,
@@ -260,4 +254,13 @@ describe('bad input', () => {
     await journal.until((all) => messagesIn(all).length === 1);
     expect(link.connected).toBe(true);
   });
+});
+
+test('a long message that arrives slowly is reported while it arrives', async () => {
+  const { port, journal, receiving } = await listen();
+  const { link, first } = linkTo((await relayTo(port, 25)).address);
+  await first('connected');
+  link.send(message(1, 1_000_000));
+  await journal.until((all) => messagesIn(all).length === 1);
+  expect(await receiving.until(() => true)).toContain(1);
 });

@@ -1,13 +1,11 @@
 /** The receiving side of the streams between nodes: each peer sends its messages on the stream that it opened. */
 import { type Server, status } from '@grpc/grpc-js';
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
+import { GrpcServer, type GrpcServerOptions } from '../server/grpc-server.js';
+import { PEER_SERVER_OPTIONS } from '../server/port-options.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
-import {
-  answerStream,
-  type IncomingCall,
-  type MessageStream,
-  streamService,
-} from '../transport/message-stream.js';
+import type { MessageStream } from '../transport/message-stream.js';
+import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';
 import { decodeBatch, encodePeerAnswer, type PeerBatch } from './codec.js';
 import type { Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
@@ -51,6 +49,13 @@ interface PeerPort {
   readonly certifiedNode: PeerServerOptions['certifiedNode'];
   /** The newest stream of each peer, by id. */
   readonly streams: Map<number, PeerStream>;
+}
+
+/** Creates the server of a node's peer port. grpc-js serves it, whatever FAST_HTTP2 says. */
+export function createPeerServer(
+  options: Pick<GrpcServerOptions, 'limits' | 'identity' | 'connectionRejected'>,
+): GrpcServer {
+  return new GrpcServer(PEER_SERVER_OPTIONS, { ...options, fastHttp2: false });
 }
 
 /** Registers the Peer service. Returns a function that ends the stream of a peer, so that the peer connects again. */

@@ -8,7 +8,7 @@ import { serveEcho, UNWRITABLE, type Echo } from '../http2/testing/echo.js';
 import { prefixed } from '../http2/testing/memory-socket.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import type { Handler } from './call-boundary.js';
-import { answerStream, streamService, type IncomingCall } from '../transport/message-stream.js';
+import { answerStream, streamService, type IncomingCall } from './answer-stream.js';
 import type { Shape } from '../limits/message-cost.js';
 import { RequestMemory } from '../limits/request-memory.js';
 

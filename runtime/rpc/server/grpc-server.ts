@@ -75,6 +75,7 @@ export class GrpcServer extends Server {
   readonly #certified: Map<string, CertificateNames>;
   readonly #bridge: HttpBridge | null;
   readonly #methods = new Map<string, Method>();
+  readonly #grpcJsSockets = new Set<Socket>();
   readonly #fastConnections = new Set<ServerConnection>();
   /** Called when the last of them has closed. */
   #onDrained: (() => void) | null = null;
@@ -191,6 +192,8 @@ export class GrpcServer extends Server {
       server.on('session', guard);
       injector.injectConnection(socket);
       server.off('session', guard);
+      this.#grpcJsSockets.add(socket);
+      socket.once('close', () => this.#grpcJsSockets.delete(socket));
     };
   }
 
@@ -242,6 +245,8 @@ export class GrpcServer extends Server {
     this.#gate.close();
     for (const connection of this.#fastConnections) connection.destroy('the server stops');
     super.forceShutdown();
+    // grpc-js closes only its own half of each connection, and a frozen client never closes the other.
+    for (const socket of this.#grpcJsSockets) setImmediate(() => socket.destroy());
   }
 }
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { connect, constants, type ClientHttp2Stream, type OutgoingHttpHeaders } from 'node:http2';
 import { buffer, text } from 'node:stream/consumers';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../transport/channel.js';
+import { SERVER_OPTIONS, SESSION_LIMITS } from './port-options.js';
 import { GrpcServer } from './grpc-server.js';
 
 const cleanups: (() => void)[] = [];

@@ -1,6 +1,6 @@
 import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
 import type { Request } from '../../../core/session/frames.js';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../transport/channel.js';
+import { SERVER_OPTIONS, SESSION_LIMITS } from '../server/port-options.js';
 import { GrpcServer } from '../server/grpc-server.js';
 import { ClientStreams } from './client-streams.js';
 import type { Sender } from './envelope.js';

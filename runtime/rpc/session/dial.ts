@@ -4,14 +4,11 @@ import type { TlsIdentity } from '../../tls/index.js';
 import type { Greeting, Welcome } from '../../../proto/generated/relevo/v1/session.js';
 import { REQUEST_BYTES_DEFAULT } from '../../../core/api/sizes.js';
 import { protocolProblem } from '../../../core/session/versions.js';
-import {
-  GREETING_TIMEOUT_MS,
-  messageBytesMaxFor,
-  streamEnd,
-  type StreamEnd,
-} from '../transport/channel.js';
+import { GREETING_TIMEOUT_MS, messageBytesMaxFor } from '../transport/channel.js';
+import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import type { HostNames } from '../transport/host-names.js';
-import { dialStream, type MessageStream } from '../transport/message-stream.js';
+import type { MessageStream } from '../transport/message-stream.js';
+import { dialStream } from '../transport/dial-stream.js';
 import { dialSecurity } from '../transport/security.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
@@ -29,7 +26,8 @@ import {
   failure,
   sizeOf,
 } from '../../../core/session/frames.js';
-import { SESSION_PATH } from './server.js';
+
+export const SESSION_PATH = '/relevo.v1.Session/Connect';
 
 /** More than the fields of a request that `sizeOf` does not count. */
 const ENVELOPE_BYTES_MAX = 4 * 1024;
@@ -50,8 +48,8 @@ export interface SessionEvents {
 export interface DialOptions {
   /** How long the other side's greeting may take; default 5,000. */
   readonly greetingTimeoutMs?: number;
-  /** False: the stream goes through grpc-js. Default: true. */
-  readonly fastHttp2?: boolean;
+  /** Opens the stream. The default uses grpc-js, and a proxy may pass `dialFastStream` instead. */
+  readonly dial?: typeof dialStream | undefined;
   /** Default: a plaintext connection. */
   readonly identity?: TlsIdentity | null;
   /** Default: the resolver that this process shares. */
@@ -71,7 +69,7 @@ export function dialSession(
   const {
     greetingTimeoutMs = GREETING_TIMEOUT_MS,
     identity = null,
-    fastHttp2 = true,
+    dial = dialStream,
     names,
   } = options;
   const security = dialSecurity(identity, address);
@@ -91,8 +89,8 @@ export function dialSession(
     });
     return requests.filter(fits);
   };
-  const stream: DialedSession = dialStream(
-    { address, path: SESSION_PATH, security, names, greetingTimeoutMs, fastHttp2 },
+  const stream: DialedSession = dial(
+    { address, path: SESSION_PATH, security, names, greetingTimeoutMs },
     {
       encode: (requests, push) => encodeRequests(withoutTooLarge(requests), push),
       received: (message) => receive(stream, message, greeting, events, connected),

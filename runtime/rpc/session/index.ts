@@ -1,13 +1,12 @@
 /** The session streams between clients, proxies and nodes. Their frames are in `core/session/frames.ts`. */
 export { CallError, ClientConnection } from '../http2/client-connection.js';
+export { CHANNEL_OPTIONS, MESSAGE_BYTES_MAX } from '../transport/channel.js';
 export {
-  CHANNEL_OPTIONS,
   clientPortOptions,
-  MESSAGE_BYTES_MAX,
   PATIENT_KEEPALIVE,
   SERVER_OPTIONS,
   SESSION_LIMITS,
-} from '../transport/channel.js';
+} from '../server/port-options.js';
 export { ConnectionLimit } from '../limits/connection-limit.js';
 export {
   GrpcServer,

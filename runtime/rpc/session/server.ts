@@ -13,13 +13,13 @@ import {
 } from '../../../core/session/versions.js';
 import { callerOf, certificateIn, type KnownCaller } from '../login.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
+import type { MessageStream } from '../transport/message-stream.js';
 import {
   answerStream,
   type IncomingCall,
-  type MessageStream,
   streamService,
   whenBroken,
-} from '../transport/message-stream.js';
+} from '../server/answer-stream.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
   decodeRequests,
@@ -30,8 +30,7 @@ import {
 } from './codec.js';
 import { isOfCluster } from '../../../core/session/cluster-id.js';
 import { isLimited, type Reply, type Request } from '../../../core/session/frames.js';
-
-export const SESSION_PATH = '/relevo.v1.Session/Connect';
+import { SESSION_PATH } from './dial.js';
 
 /** `end()` is followed by `closed` of the handler. */
 export type SessionConnection = MessageStream<Reply>;

@@ -1,37 +1,34 @@
 /**
- * A stream of messages to another process. Sessions and the streams between nodes use it, on both sides. All items that
- * are sent in one turn of the event loop are encoded together, because that is much faster than one message for each.
+ * A stream of messages to another process, on top of one bidirectional gRPC call. Sessions and the streams between nodes use it,
+ * on both sides. It collects items and encodes them as one batch, which is much faster than one gRPC message for each item.
+ * Each side begins with a greeting, a handshake message that the owner of the stream checks.
  */
 import { performance } from 'node:perf_hooks';
-import {
-  Client,
-  Metadata,
-  status,
-  type ServerDuplexStream,
-  type ServiceError,
-} from '@grpc/grpc-js';
-import { ClientConnection } from '../http2/client-connection.js';
-import { StreamingCall } from '../http2/server-call.js';
-import { internalError } from '../server/call-boundary.js';
-import { asBuffer, type EncodedMessage } from '../server/long-message.js';
-import { passThrough } from './raw-messages.js';
-import type { HostNames } from './host-names.js';
-import type { Security } from './security.js';
-import { openClient, rememberPeer } from './target.js';
-
-export type IncomingCall = ServerDuplexStream<Buffer, EncodedMessage>;
+import process from 'node:process';
+import { status } from '@grpc/grpc-js';
+import type { EncodedMessage } from '../server/long-message.js';
 
 /** The gRPC call under a stream. */
 interface UnderlyingCall {
-  /** `sent` may be called at once. It is not called if the call breaks. */
+  /** `sent` may be called at once. It may never be called if the call breaks. */
   write(message: EncodedMessage, sent: () => void): void;
   pause(): void;
   resume(): void;
 }
 
-/** The calling side closes the connection. The answering side sends a status, and leaves the connection to the caller. */
-type Ending =
-  { readonly hangUp: () => void } | { readonly finish: (reason: EndReason | null) => void };
+/** What differs between the two sides of a stream. */
+type Side =
+  | {
+      readonly role: 'client';
+      /** True if written messages reach the socket only after the I/O events of this turn, as with `node:http2`. */
+      readonly defersWrites: boolean;
+      disconnect(): void;
+    }
+  | {
+      readonly role: 'server';
+      /** Ends the call with this status, or with OK for null. The client then closes the connection. */
+      sendStatus(reason: EndReason | null): void;
+    };
 
 /** Why a stream is ended: a gRPC status, and a sentence with the cause and the remedy. */
 export interface EndReason {
@@ -46,7 +43,7 @@ export interface StreamOwner<Item> {
   /** Encodes the items of one turn, in order. Calls `push` with each message. */
   encode(items: readonly Item[], push: (message: EncodedMessage) => void): void;
   received(message: Buffer): void;
-  /** A long message is arriving slowly, so the other side is alive. Not called if the stream goes through grpc-js. */
+  /** A long message is arriving slowly, so the other side is alive. */
   receiving?(): void;
   /** Called once, as the last event. Not called after `close()`. Null: the other side ended the stream. */
   ended(reason: EndReason | null): void;
@@ -72,11 +69,11 @@ export class MessageStream<Item> {
   isOver = false;
   readonly #call: UnderlyingCall;
   readonly #owner: StreamOwner<Item>;
-  readonly #ending: Ending;
+  readonly #side: Side;
   readonly #greetingTimer: NodeJS.Timeout;
   #items: Item[] = [];
   #first: Buffer | null = null;
-  #isFlushing = false;
+  #isFlushScheduled = false;
   #waiting: EncodedMessage[] = [];
   #waitingBytes = 0;
   #inFlightBytes = 0;
@@ -90,14 +87,15 @@ export class MessageStream<Item> {
     address: string,
     greetingTimeoutMs: number,
     owner: StreamOwner<Item>,
-    ending: Ending,
+    side: Side,
   ) {
     this.#call = call;
     this.address = address;
     this.#owner = owner;
-    this.#ending = ending;
+    this.#side = side;
     this.#greetingTimer = setTimeout(() => {
-      const remedy = 'finish' in ending ? '; the first message of a stream has to carry one' : '';
+      const remedy =
+        side.role === 'server' ? '; the first message of a stream has to carry one' : '';
       const details = `no greeting came within ${greetingTimeoutMs} ms${remedy}`;
       this.end({ code: status.DEADLINE_EXCEEDED, details });
     }, greetingTimeoutMs);
@@ -187,8 +185,8 @@ export class MessageStream<Item> {
    * calling side closes the connection at once.
    */
   end(reason: EndReason | null = null): void {
-    const ending = this.#ending;
-    if ('hangUp' in ending) {
+    const side = this.#side;
+    if (side.role === 'client') {
       this.lose(reason);
       return;
     }
@@ -198,7 +196,7 @@ export class MessageStream<Item> {
     this.isOver = true;
     clearTimeout(this.#greetingTimer);
     this.#owner.ended(reason);
-    this.#onDrained = () => ending.finish(reason);
+    this.#onDrained = () => side.sendStatus(reason);
     this.#endIfDrained();
   }
 
@@ -216,7 +214,7 @@ export class MessageStream<Item> {
     clearTimeout(this.#greetingTimer);
     this.#onDrained = null;
     this.drop();
-    if (!wasOver && 'hangUp' in this.#ending) this.#ending.hangUp();
+    if (!wasOver && this.#side.role === 'client') this.#side.disconnect();
   }
 
   /** Drops everything that was not passed to the transport yet. */
@@ -227,14 +225,23 @@ export class MessageStream<Item> {
     this.#waitingBytes = 0;
   }
 
+  /**
+   * Schedules the next batch so that it leaves after the I/O events of this turn. `node:http2` writes just before the callbacks
+   * of `setImmediate`. A batch from such a callback would wait for a whole turn, and behind any long step of a state machine.
+   * So an idle call of that kind gets its batch earlier. A busy one accepts no further message in this turn anyway.
+   */
   #flushSoon(): void {
-    if (this.#isFlushing) return;
-    this.#isFlushing = true;
-    setImmediate(() => {
-      this.#isFlushing = false;
-      this.flush();
-    });
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    const defersWrites = this.#side.role === 'client' && this.#side.defersWrites;
+    if (defersWrites && this.#inFlightBytes === 0) process.nextTick(this.#runScheduledFlush);
+    else setImmediate(this.#runScheduledFlush);
   }
+
+  readonly #runScheduledFlush = (): void => {
+    this.#isFlushScheduled = false;
+    this.flush();
+  };
 
   #write(message: EncodedMessage): void {
     this.#inFlightBytes += message.length;
@@ -263,116 +270,4 @@ export class MessageStream<Item> {
     this.#onDrained = null;
     drained?.();
   }
-}
-
-export interface Dialling {
-  /** `host:port`. */
-  readonly address: string;
-  readonly path: string;
-  /** False: the call goes through grpc-js. */
-  readonly fastHttp2: boolean;
-  readonly security: Security;
-  /** Default: the resolver that this process shares. */
-  readonly names: HostNames | undefined;
-  readonly greetingTimeoutMs: number;
-}
-
-/** Makes one attempt to connect. Never throws: `ended` reports errors, in a later turn. */
-export function dialStream<Item>(
-  dialling: Dialling,
-  owner: StreamOwner<Item>,
-): MessageStream<Item> {
-  if (!dialling.fastHttp2) return dialWithGrpcJs(dialling, owner);
-  const { address, path, security, names, greetingTimeoutMs } = dialling;
-  const connection = new ClientConnection(address, { tls: security, names });
-  const call = connection.open(path, {
-    received: (message) => {
-      if (!stream.isGreeted) rememberPeer(address, connection.remoteAddress, names);
-      stream.receive(message);
-    },
-    receiving: () => stream.receivePart(),
-    ended: (end) => stream.lose(end),
-  });
-  const hangUp = (): void => connection.destroy('this side has closed the connection');
-  const stream: MessageStream<Item> = new MessageStream(call, address, greetingTimeoutMs, owner, {
-    hangUp,
-  });
-  return stream;
-}
-
-function dialWithGrpcJs<Item>(
-  { address, path, security, names, greetingTimeoutMs }: Dialling,
-  owner: StreamOwner<Item>,
-): MessageStream<Item> {
-  const client = openClient(Client, address, security, names);
-  const metadata = new Metadata({ waitForReady: false });
-  const call = client.makeBidiStreamRequest(path, asBuffer, passThrough, metadata);
-  const stream = new MessageStream(call, address, greetingTimeoutMs, owner, {
-    hangUp: () => {
-      call.cancel();
-      client.close();
-    },
-  });
-  call.on('data', (message: Buffer) => stream.receive(message));
-  call.once('data', () => rememberPeer(address, call.getPeer(), names));
-  call.on('error', (error: ServiceError) => stream.lose(error));
-  // grpc-js emits `end` before the `error` event with the status.
-  call.on('end', () => setImmediate(() => stream.lose(null)));
-  return stream;
-}
-
-/** An error that the owner throws ends this stream, and nothing else. */
-export function answerStream<Item>(
-  call: IncomingCall,
-  greetingTimeoutMs: number,
-  owner: StreamOwner<Item>,
-): MessageStream<Item> {
-  const guard =
-    <Values extends unknown[]>(step: (...values: Values) => void) =>
-    (...values: Values): void => {
-      try {
-        step(...values);
-      } catch (error) {
-        stream.drop();
-        stream.end(internalError('a stream of messages', error));
-      }
-    };
-  const received = guard((message: Buffer) => stream.receive(message));
-  const halfClosed = (): void => stream.end();
-  const carrier =
-    call instanceof StreamingCall
-      ? call.takeStream({ received, receiving: () => stream.receivePart(), halfClosed })
-      : call.on('data', received).on('end', halfClosed);
-  const stream: MessageStream<Item> = new MessageStream(
-    carrier,
-    call.getPeer(),
-    greetingTimeoutMs,
-    {
-      encode: guard((items, push) => owner.encode(items, push)),
-      received: (message) => owner.received(message),
-      receiving: guard(() => owner.receiving?.()),
-      ended: guard((reason) => owner.ended(reason)),
-    },
-    {
-      finish: (reason) => (reason === null ? call.end() : call.emit('error', reason)),
-    },
-  );
-  whenBroken(call, () => stream.lose(null));
-  return stream;
-}
-
-/** Calls back when the other side can't be reached any more; perhaps several times. */
-export function whenBroken(call: IncomingCall, broken: () => void): void {
-  for (const event of ['cancelled', 'error', 'close']) call.on(event, broken);
-}
-
-/** The definition of a service with one method, `connect`. gRPC passes raw bytes, so that our own codecs read them. */
-export function streamService(path: string) {
-  const raw = {
-    requestSerialize: passThrough,
-    requestDeserialize: passThrough,
-    responseSerialize: asBuffer,
-    responseDeserialize: passThrough,
-  };
-  return { connect: { path, requestStream: true, responseStream: true, ...raw } } as const;
 }

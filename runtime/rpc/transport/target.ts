@@ -14,26 +14,41 @@ import { HOST_NAMES, HostNames, unresolved } from './host-names.js';
 import type { Security } from './security.js';
 
 const SCHEME = 'relevo';
+/** This channel option passes the `HostNames` to the resolver. */
 const NAMES_OPTION = 'relevo.host_names';
+/** This channel option takes an `AbortSignal` that destroys the sockets of the channel, also those that are still connecting. */
+export const SIGNAL_OPTION = 'relevo.abort_signal';
 
-/** The constructor of gRPC's `Client` or of a generated client. */
-type ClientClass<Kind> = new (
-  target: string,
-  credentials: ChannelCredentials,
-  options: ChannelOptions,
-) => Kind;
+type ChannelParameters = [target: string, credentials: ChannelCredentials, options: ChannelOptions];
 
-/** Opens a client for `address` (`host:port`), with a connection of its own. The caller must close it. */
-export function openClient<Kind>(
-  ClientOf: ClientClass<Kind>,
+/**
+ * Opens a client for `address` (`host:port`), with a connection of its own. The caller must close it. `ClientClass` is the
+ * `Client` of grpc-js, or a generated client.
+ */
+export function openClient<Client>(
+  ClientClass: new (...parameters: ChannelParameters) => Client,
   address: string,
   security: Security,
-  names: HostNames = HOST_NAMES,
-  channel: ChannelOptions = CHANNEL_OPTIONS,
-): Kind {
-  const options = security === null ? {} : { 'grpc.ssl_target_name_override': security.servername };
-  const all = { ...channel, [NAMES_OPTION]: names, ...options };
-  return new ClientOf(`${SCHEME}:${address}`, credentialsOf(security), all);
+  names?: HostNames,
+  options: ChannelOptions = CHANNEL_OPTIONS,
+): Client {
+  return new ClientClass(...channelParameters(address, security, names, options));
+}
+
+/** Returns the arguments for the constructor of a client. Without `names`, it uses the resolver that this process shares. */
+export function channelParameters(
+  address: string,
+  security: Security,
+  names: HostNames | undefined,
+  options: ChannelOptions,
+): ChannelParameters {
+  const tlsOptions =
+    security === null ? {} : { 'grpc.ssl_target_name_override': security.servername };
+  return [
+    `${SCHEME}:${address}`,
+    credentialsOf(security),
+    { ...options, ...tlsOptions, [NAMES_OPTION]: names },
+  ];
 }
 
 function credentialsOf(security: Security): ChannelCredentials {
@@ -53,6 +68,7 @@ export function rememberPeer(address: string, peer: string, names: HostNames = H
 class NameResolver implements experimental.Resolver {
   readonly #path: string;
   readonly #names: HostNames;
+  readonly #signal: unknown;
   readonly #listener: experimental.ResolverListener;
   /** Incremented by each `destroy`, so that answers to earlier lookups are ignored. */
   #life = 0;
@@ -66,6 +82,7 @@ class NameResolver implements experimental.Resolver {
     const names: unknown = options[NAMES_OPTION];
     this.#path = path;
     this.#names = names instanceof HostNames ? names : HOST_NAMES;
+    this.#signal = options[SIGNAL_OPTION];
     this.#listener = listener;
   }
 
@@ -101,7 +118,10 @@ class NameResolver implements experimental.Resolver {
     if (at?.port === undefined) throw new Error(`'${this.#path}' is not host:port`);
     const { host, port } = at;
     const addresses = await this.#names.addressesOf(host);
-    return addresses.map((address) => ({ addresses: [{ host: address, port }] }));
+    // grpc-js passes each of these objects to `net.connect`, which also takes the signal from it.
+    return addresses.map((address) => ({
+      addresses: [{ host: address, port, signal: this.#signal }],
+    }));
   }
 }
 

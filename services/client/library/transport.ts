@@ -1,7 +1,8 @@
 /** How the library connects to a proxy or node: over the network, or over another transport in a test or a proxy. */
 import { METHODS } from '../../../core/api/methods.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import { dialSession, PeerKind, type SessionEvents } from '../../../runtime/rpc/session/index.js';
+import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
+import { dialSession, type SessionEvents } from '../../../runtime/rpc/session/dial.js';
 import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
 import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
 

@@ -1,11 +1,7 @@
 /** The two gRPC servers of a node: one for clients and proxies, one for other nodes. Each has its own limits. */
 import type { NodeConfig } from '../../../runtime/config/index.js';
 import { shareOpenFiles, type SharedFiles } from '../../../runtime/lifecycle/index.js';
-import {
-  GrpcServer as PeerGrpcServer,
-  PEER_PORT_LIMITS,
-  PEER_SERVER_OPTIONS,
-} from '../../../runtime/rpc/peer/index.js';
+import { createPeerServer, PEER_PORT_LIMITS } from '../../../runtime/rpc/peer/index.js';
 import {
   clientPortOptions,
   GrpcServer,
@@ -20,7 +16,7 @@ export interface GrpcServers {
   /** For clients and proxies. */
   readonly clients: GrpcServer;
   /** For the other nodes. */
-  readonly peers: PeerGrpcServer;
+  readonly peers: GrpcServer;
 }
 
 /** The TLS identities of this node. Null: connections without TLS. */
@@ -45,10 +41,9 @@ export function grpcServers(config: NodeConfig, identities: Identities, log: Log
     shapeOf: requestShape,
     connectionRejected: connectionRejected(config.port),
   });
-  const peers = new PeerGrpcServer(PEER_SERVER_OPTIONS, {
+  const peers = createPeerServer({
     limits: { ...PEER_PORT_LIMITS, ...limits.peers },
     identity: identities.peer,
-    fastHttp2: config.fastHttp2,
     connectionRejected: connectionRejected(config.peerPort),
   });
   return { clients, peers };

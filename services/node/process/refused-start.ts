@@ -3,12 +3,12 @@ import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import type { NodeConfig } from '../../../runtime/config/index.js';
-import { SESSION_PATH } from '../../../runtime/rpc/session/server.js';
+import { SESSION_PATH } from '../../../runtime/rpc/session/dial.js';
 import {
   answerStream,
   streamService,
   type IncomingCall,
-} from '../../../runtime/rpc/transport/message-stream.js';
+} from '../../../runtime/rpc/server/answer-stream.js';
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 import type { Refusal } from '../../../core/storage/index.js';

@@ -9,12 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
-import {
-  GrpcServer as PeerFace,
-  PEER_PORT_LIMITS,
-  PEER_SERVER_OPTIONS,
-  servePeers,
-} from '../../../runtime/rpc/peer/index.js';
+import { PEER_PORT_LIMITS, createPeerServer, servePeers } from '../../../runtime/rpc/peer/index.js';
 import {
   GrpcServer,
   PeerKind,
@@ -108,7 +103,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
 async function peerPort(): Promise<Port> {
   const identity = identityIn(ours('nodes/bob'), 'peer');
   const [opened, refused]: [string[], string[]] = [[], []];
-  const server = new PeerFace(PEER_SERVER_OPTIONS, {
+  const server = createPeerServer({
     limits: PEER_PORT_LIMITS,
     identity,
     connectionRejected: ({ why }) => refused.push(why),

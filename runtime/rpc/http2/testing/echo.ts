@@ -8,7 +8,7 @@ import {
   type ServerDuplexStream,
   type ServerUnaryCall,
 } from '@grpc/grpc-js';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../../transport/channel.js';
+import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
 import { GrpcServer, type GrpcServerOptions } from '../../server/grpc-server.js';
 import { StreamingCall } from '../server-call.js';
 

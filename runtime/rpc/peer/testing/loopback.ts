@@ -2,14 +2,13 @@
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import {
   type Envelope,
-  GrpcServer,
+  createPeerServer,
   PEER_PORT_LIMITS,
   type PeerGreeting,
   PeerLink,
   type PeerLinkOptions,
   type PeerLoss,
   servePeers,
-  PEER_SERVER_OPTIONS,
 } from '../index.js';
 import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
 import { Journal } from '../../transport/testing/journal.js';
@@ -74,8 +73,9 @@ export async function listen(
   refusal: (greeting: PeerGreeting) => string | null = () => null,
   exclusion: (greeting: PeerGreeting) => string | null = () => null,
 ) {
-  const server = new GrpcServer(PEER_SERVER_OPTIONS, { limits: PEER_PORT_LIMITS });
+  const server = createPeerServer({ limits: PEER_PORT_LIMITS });
   const journal = new Journal<ServerEntry>();
+  const receiving = new Journal<number>();
   servePeers(
     server,
     {
@@ -84,6 +84,7 @@ export async function listen(
       exclusion,
       opened: (greeting) => journal.add({ type: 'opened', greeting }),
       messages: (from, messages) => journal.add({ type: 'messages', from, messages }),
+      receiving: (from) => receiving.add(from),
       closed: (from) => journal.add({ type: 'closed', from }),
       refused: (_address, message) => journal.add({ type: 'refused', message }),
     },
@@ -92,7 +93,7 @@ export async function listen(
   const bound = await server.listen('127.0.0.1', port);
 
   cleanups.push(() => server.forceShutdown());
-  return { server, journal, port: bound, address: `127.0.0.1:${bound}` };
+  return { server, journal, receiving, port: bound, address: `127.0.0.1:${bound}` };
 }
 
 /** Node 1's link to node 2, which may answer at any of the addresses. */
@@ -123,13 +124,21 @@ export function linkTo(
 export const messagesIn = (entries: ServerEntry[]): Envelope[] =>
   entries.flatMap((entry) => (entry.type === 'messages' ? entry.messages : []));
 
-/** A TCP relay whose connections can be cut. */
-export async function relayTo(port: number) {
+/** A TCP relay whose connections can be cut. It waits `pauseMs` after each read from the client. */
+export async function relayTo(port: number, pauseMs = 0) {
   const near = new Set<Socket>();
   const server = createServer((socket) => {
     const far = connect(port, '127.0.0.1');
     near.add(socket);
-    socket.pipe(far).pipe(socket);
+    far.pipe(socket);
+    if (pauseMs === 0) socket.pipe(far);
+    else {
+      socket.on('data', (bytes) => {
+        far.write(bytes);
+        socket.pause();
+        setTimeout(() => socket.resume(), pauseMs);
+      });
+    }
     socket.on('error', () => undefined);
     far.on('error', () => undefined);
     socket.on('close', () => far.destroy());

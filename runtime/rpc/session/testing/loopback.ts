@@ -1,6 +1,7 @@
 /** A session server and its callers in one process, over real sockets. The tests in this folder use it. */
 import { Journal } from '../../transport/testing/journal.js';
-import { SERVER_OPTIONS, SESSION_LIMITS, type StreamEnd } from '../../transport/channel.js';
+import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
+import type { StreamEnd } from '../../transport/stream-end.js';
 import { GrpcServer } from '../../server/grpc-server.js';
 import { PeerKind } from '../../../../proto/generated/relevo/v1/session.js';
 import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';

@@ -11,7 +11,7 @@ import {
   isCutOff,
   mayComeBack,
 } from '../../../../runtime/rpc/admin/connection-causes.js';
-import { streamEnd } from '../../../../runtime/rpc/transport/channel.js';
+import { streamEnd } from '../../../../runtime/rpc/transport/stream-end.js';
 import { probeCause } from '../../../../runtime/rpc/transport/port-probe.js';
 import { RelevoError } from '../../index.js';
 import type { CliEnvironment } from '../environment.js';

@@ -3,7 +3,7 @@ import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/inde
 import {
   GrpcServer,
   PEER_PORT_LIMITS,
-  PEER_SERVER_OPTIONS,
+  createPeerServer,
 } from '../../../../runtime/rpc/peer/index.js';
 import { AdminService, type MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
 import { findCluster } from './find-cluster.js';
@@ -15,7 +15,7 @@ afterEach(() => {
 
 /** A node that only answers which cluster it belongs to. `lastIndex` 0: it has no data either. */
 async function answering(clusterId: string, lastIndex: number, port = 0): Promise<number> {
-  const server = new GrpcServer(PEER_SERVER_OPTIONS, { limits: PEER_PORT_LIMITS });
+  const server = createPeerServer({ limits: PEER_PORT_LIMITS });
   servers.push(server);
   const list = { clusterId, members: [], lastIndex, firstVoters: [1, 2, 5], nextId: 6 };
   server.addService(AdminService, {

@@ -38,7 +38,7 @@ import type { Log } from '../../../../runtime/telemetry/index.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,
-  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes' | 'fastHttp2'
+  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes'
 > {
   readonly storeId: string;
   readonly capacity: number;
@@ -261,7 +261,7 @@ export class Peers {
       () => this.#addressesOf(peer).map(({ host, peerPort }) => endpointText(host, peerPort)),
       () => this.#greeting(peer),
       events,
-      { identity, names, fastHttp2: this.#config.fastHttp2 },
+      { identity, names },
     );
   }
 

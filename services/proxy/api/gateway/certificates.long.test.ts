@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { METHODS } from '../../../../core/api/methods.js';
 import { encode } from '../../../../core/protobuf/index.js';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../../../../runtime/rpc/transport/channel.js';
+import { SERVER_OPTIONS, SESSION_LIMITS } from '../../../../runtime/rpc/server/port-options.js';
 import { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
 import { proxyProfiles } from '../../../../runtime/tls/index.js';
 import { NO_TLS } from '../../../../runtime/tls/testing/certificates.js';

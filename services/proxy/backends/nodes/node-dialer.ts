@@ -6,6 +6,7 @@ import {
   type DialedSession,
   type SessionEvents,
 } from '../../../../runtime/rpc/session/index.js';
+import { dialFastStream } from '../../../../runtime/rpc/http2/dial-fast-stream.js';
 import type { NodeState, Welcome } from '../../../../core/session/frames.js';
 import type { DialFailure } from '../../../../core/diagnostics/outage.js';
 import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
@@ -80,12 +81,13 @@ export class NodeDialer {
       replies: this.#events.replies,
       receiving: () => this.#events.receiving?.(),
     };
-    const { name, addresses, ...options } = this.#options;
+    const { name, addresses, fastHttp2, ...options } = this.#options;
     const known = addresses();
     this.#address = known[this.#failures % known.length] ?? '';
     const kind = PeerKind.PEER_KIND_PROXY;
     const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: options.clusterId() };
-    this.stream = dialSession(this.#address, greeting, events, options);
+    const dial = fastHttp2 ? dialFastStream : undefined;
+    this.stream = dialSession(this.#address, greeting, events, { ...options, dial });
   }
 
   close(): void {

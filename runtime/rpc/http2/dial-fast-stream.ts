@@ -1,0 +1,27 @@
+/** The client's side of a `MessageStream` on our own HTTP/2. Only a proxy uses it, for its sessions with the nodes. */
+import type { StreamTarget } from '../transport/dial-stream.js';
+import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
+import { rememberPeer } from '../transport/target.js';
+import { ClientConnection } from './client-connection.js';
+
+/** Has the same contract as `dialStream`, which uses grpc-js. */
+export function dialFastStream<Item>(
+  { address, path, security, names, greetingTimeoutMs }: StreamTarget,
+  owner: StreamOwner<Item>,
+): MessageStream<Item> {
+  const connection = new ClientConnection(address, { tls: security, names });
+  const call = connection.open(path, {
+    received: (message) => {
+      if (!stream.isGreeted) rememberPeer(address, connection.remoteAddress, names);
+      stream.receive(message);
+    },
+    receiving: () => stream.receivePart(),
+    ended: (end) => stream.lose(end),
+  });
+  const stream: MessageStream<Item> = new MessageStream(call, address, greetingTimeoutMs, owner, {
+    role: 'client',
+    defersWrites: false,
+    disconnect: () => connection.destroy('this side has closed the connection'),
+  });
+  return stream;
+}

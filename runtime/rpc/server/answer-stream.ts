@@ -1,0 +1,74 @@
+/** The server's side of a `MessageStream`. The Session service and the Peer service make one for each incoming call. */
+import type { ServerDuplexStream } from '@grpc/grpc-js';
+import { StreamingCall } from '../http2/server-call.js';
+import { onDataFrame } from '../limits/limited-calls.js';
+import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
+import { passThrough } from '../transport/raw-messages.js';
+import { internalError } from './call-boundary.js';
+import { asBuffer, type EncodedMessage } from './long-message.js';
+
+export type IncomingCall = ServerDuplexStream<Buffer, EncodedMessage>;
+
+/**
+ * Wraps an incoming call in a stream. An error that the owner throws ends only this stream. `owner.receiving` is called only
+ * at a port that grpc-js serves, such as the peer port.
+ */
+export function answerStream<Item>(
+  call: IncomingCall,
+  greetingTimeoutMs: number,
+  owner: StreamOwner<Item>,
+): MessageStream<Item> {
+  const guard =
+    <Values extends unknown[]>(step: (...values: Values) => void) =>
+    (...values: Values): void => {
+      try {
+        step(...values);
+      } catch (error) {
+        stream.drop();
+        stream.end(internalError('a stream of messages', error));
+      }
+    };
+  const received = guard((message: Buffer) => stream.receive(message));
+  const halfClosed = (): void => stream.end();
+  const isFastPath = call instanceof StreamingCall;
+  const underlyingCall = isFastPath
+    ? call.takeStream({ received, halfClosed })
+    : call.on('data', received).on('end', halfClosed);
+  if (!isFastPath) onDataFrame(call, () => stream.receivePart());
+  const stream: MessageStream<Item> = new MessageStream(
+    underlyingCall,
+    call.getPeer(),
+    greetingTimeoutMs,
+    {
+      encode: guard((items, push) => owner.encode(items, push)),
+      received: (message) => owner.received(message),
+      receiving: guard(() => owner.receiving?.()),
+      ended: guard((reason) => owner.ended(reason)),
+    },
+    {
+      role: 'server',
+      sendStatus: (reason) => (reason === null ? call.end() : call.emit('error', reason)),
+    },
+  );
+  whenBroken(call, () => stream.lose(null));
+  return stream;
+}
+
+/** Calls `listener`, perhaps several times, when the client can no longer be reached. */
+export function whenBroken(call: IncomingCall, listener: () => void): void {
+  for (const event of ['cancelled', 'error', 'close']) call.on(event, listener);
+}
+
+/**
+ * Returns the definition of a service with one bidirectional method, `connect`. Its messages stay bytes, because the owner of
+ * the stream counts their size and reports a malformed one itself.
+ */
+export function streamService(path: string) {
+  const codecs = {
+    requestSerialize: passThrough,
+    requestDeserialize: passThrough,
+    responseSerialize: asBuffer,
+    responseDeserialize: passThrough,
+  };
+  return { connect: { path, requestStream: true, responseStream: true, ...codecs } } as const;
+}

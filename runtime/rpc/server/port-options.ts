@@ -1,0 +1,66 @@
+/** The options and limits with which nodes and proxies create a `GrpcServer`, for each kind of port. */
+import type { ServerOptions } from '@grpc/grpc-js';
+import type { SessionLimits } from '../limits/session-limits.js';
+import {
+  MESSAGE_BYTES_MAX,
+  messageBytesMaxFor,
+  SERVER_MESSAGE_BYTES_MAX,
+  WINDOW_BYTES,
+} from '../transport/channel.js';
+import type { GrpcServerLimits } from './grpc-server.js';
+
+/** etcd has the same limit. */
+const RESPONSE_BYTES_MAX = 2 ** 31 - 1;
+
+/** For the listening side. By default grpc-js has no limits. SESSION_LIMITS has those without an option in grpc-js. */
+export const SERVER_OPTIONS: ServerOptions = {
+  // No limit, as in etcd. `ConnectionMemory` limits the memory of open calls.
+  'grpc.max_concurrent_streams': 2 ** 31 - 1,
+  'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
+  'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
+  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_timeout_ms': 5_000,
+  // `grpc.max_connection_age_ms` is not set, because a session lasts as long as its client. Keepalive finds
+  // clients that are gone.
+  // `grpc.enable_channelz` must stay on: without it, grpc-js 1.14.7 does not track sessions, and forceShutdown()
+  // leaves every connection open.
+};
+
+/** For the port of a node or a proxy that is open to clients. `requestBytesMax`: MAX_REQUEST_BYTES. */
+export function clientPortOptions(requestBytesMax: number): ServerOptions {
+  return {
+    ...SERVER_OPTIONS,
+    'grpc.max_receive_message_length': messageBytesMaxFor(requestBytesMax),
+    'grpc.max_send_message_length': RESPONSE_BYTES_MAX,
+  };
+}
+
+/**
+ * For the port of a proxy. A paused client keeps its calls for two hours, as with etcd. The PINGs keep load balancers from
+ * forgetting the connection. If the client's host is gone, the kernel closes the connection about 15 minutes after such a PING.
+ */
+export const PATIENT_KEEPALIVE: ServerOptions = {
+  'grpc.keepalive_time_ms': 30_000,
+  'grpc.keepalive_timeout_ms': 7_220_000,
+};
+
+export const PEER_SERVER_OPTIONS: ServerOptions = {
+  ...SERVER_OPTIONS,
+  // A peer needs one stream, and a second one while it replaces the first.
+  'grpc.max_concurrent_streams': 4,
+  'grpc.max_receive_message_length': SERVER_MESSAGE_BYTES_MAX,
+};
+
+/** Limits for each port that is open to clients, besides the number of connections. */
+export const SESSION_LIMITS: SessionLimits = {
+  // Most gRPC implementations and load balancers allow 8 to 60 KiB. Headers have no flow control.
+  headerListBytesMax: 64 * 1024,
+  windowBytes: WINDOW_BYTES,
+  stalledReaderMs: 15_000,
+};
+
+/** For the port between nodes. Each peer needs one connection, and more only while it replaces one. */
+export const PEER_PORT_LIMITS: GrpcServerLimits = {
+  ...SESSION_LIMITS,
+  connectionsMax: 128,
+};

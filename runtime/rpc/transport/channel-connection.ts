@@ -1,0 +1,145 @@
+/**
+ * A grpc-js channel with one connection, for `dialStream`. It adds four things that grpc-js does not offer:
+ *
+ * - Closing by force. grpc-js closes gracefully, so a socket to a frozen process would stay open and keep this process alive.
+ * - The text of a GOAWAY frame, in which our servers explain why they reject a connection.
+ * - The arrival of a part of a long message, which shows that the server is alive.
+ * - A keepalive that does not blame the server when this process was paused, or has blocked its event loop.
+ *
+ * This depends on internals of grpc-js, whose version is pinned. `dial-stream.test.ts` fails if a new release changes them.
+ */
+import type { ClientHttp2Session } from 'node:http2';
+import type { Socket } from 'node:net';
+import process from 'node:process';
+import { Client, status, type ChannelCredentials } from '@grpc/grpc-js';
+import { CHANNEL_OPTIONS, CLIENT_LIMITS } from './channel.js';
+import type { HostNames } from './host-names.js';
+import type { EndReason } from './message-stream.js';
+import type { Security } from './security.js';
+import { goAwayReason } from './stream-end.js';
+import { channelParameters, SIGNAL_OPTION } from './target.js';
+
+export interface ConnectionEvents {
+  /** A DATA frame has arrived. */
+  dataReceived(): void;
+  /** The established connection has closed, or no longer answers. This may be called more than once. */
+  closed(reason: EndReason): void;
+}
+
+const CLOSED: EndReason = { code: status.UNAVAILABLE, details: 'the connection was closed' };
+const KEEPALIVE_TICK_MS = 1_000;
+
+export class ChannelConnection {
+  readonly client: Client;
+  readonly #events: ConnectionEvents;
+  readonly #abort = new AbortController();
+  /** The first socket that completed the HTTP/2 handshake. grpc-js may try several addresses of a host at the same time. */
+  #socket: Socket | null = null;
+  #failure: EndReason | null = null;
+
+  constructor(
+    address: string,
+    security: Security,
+    names: HostNames | undefined,
+    events: ConnectionEvents,
+  ) {
+    this.#events = events;
+    const [target, credentials, options] = channelParameters(address, security, names, {
+      ...CHANNEL_OPTIONS,
+      // This turns the keepalive of grpc-js off, because `#keepAlive` replaces it.
+      'grpc.keepalive_time_ms': -1,
+      [SIGNAL_OPTION]: this.#abort.signal,
+    });
+    this.client = new Client(target, this.#wrapCredentials(credentials), options);
+  }
+
+  /** Why the server or the network has ended the connection, or null if that is not known. */
+  get failure(): EndReason | null {
+    return this.#failure;
+  }
+
+  /** Returns equal credentials that report each socket to this object. Only credentials see the sockets of a channel. */
+  #wrapCredentials(credentials: ChannelCredentials): ChannelCredentials {
+    const wrapper = Object.create(credentials) as ChannelCredentials;
+    wrapper._createSecureConnector = (...parameters) => {
+      const connector = credentials._createSecureConnector(...parameters);
+      const connect = connector.connect.bind(connector);
+      connector.connect = async (tcpSocket) => {
+        // The signal causes an error event, also on a socket that grpc-js has abandoned.
+        tcpSocket.on('error', () => undefined);
+        const result = await connect(tcpSocket);
+        // grpc-js creates the session as soon as this promise has resolved.
+        process.nextTick(() => this.#awaitHandshake(result.socket));
+        return result;
+      };
+      return connector;
+    };
+    return wrapper;
+  }
+
+  /** Closes the channel. Its sockets close at the end of this turn, when `node:http2` is no longer reading from them. */
+  destroy(): void {
+    this.client.close();
+    setImmediate(() => {
+      this.#socket?.destroy();
+      this.#abort.abort();
+    });
+  }
+
+  #awaitHandshake(socket: Socket): void {
+    const session = findSession(this.client, socket);
+    // grpc-js removes all listeners of the session at this event, so ours are added afterwards.
+    session?.once('remoteSettings', () => {
+      if (this.#socket === null) this.#observe(socket, session);
+    });
+  }
+
+  #observe(socket: Socket, session: ClientHttp2Session): void {
+    this.#socket = socket;
+    session.on('goaway', (code: number, _lastStream: number, text?: Buffer) => {
+      if (text !== undefined) this.#failure ??= goAwayReason(code, text);
+    });
+    const request = session.request.bind(session);
+    session.request = (...parameters) =>
+      request(...parameters).on('data', () => this.#events.dataReceived());
+    // The delay lets grpc-js deliver the messages and the status that arrived before.
+    const reportClose = () => setImmediate(() => this.#events.closed(this.#failure ?? CLOSED));
+    socket.once('end', reportClose).once('close', reportClose);
+    this.#keepAlive(socket, session);
+  }
+
+  /** Sends PINGs to detect a server that has vanished. It counts ticks, so a long pause of this process counts as only one. */
+  #keepAlive(socket: Socket, session: ClientHttp2Session): void {
+    const { keepaliveMs, keepaliveTimeoutMs } = CLIENT_LIMITS;
+    let sinceAnswerMs = 0;
+    const timer = setInterval(() => {
+      sinceAnswerMs += KEEPALIVE_TICK_MS;
+      if (sinceAnswerMs >= keepaliveMs + keepaliveTimeoutMs) {
+        const details = `no answer to a PING came within ${keepaliveTimeoutMs} ms`;
+        this.#events.closed({ code: status.UNAVAILABLE, details });
+      } else if (sinceAnswerMs === keepaliveMs && !session.destroyed) {
+        session.ping((error) => {
+          if (error === null) sinceAnswerMs = 0;
+        });
+      }
+    }, KEEPALIVE_TICK_MS).unref();
+    socket.once('close', () => clearInterval(timer));
+  }
+}
+
+/** The private fields that lead from a channel of grpc-js to its sessions that are still in their handshake. */
+interface ChannelInternals {
+  internalChannel: { subchannelPool: { pool: Record<string, PoolEntry[]> } };
+}
+
+interface PoolEntry {
+  subchannel: { connector: { session: ClientHttp2Session | null } };
+}
+
+function findSession(client: Client, socket: Socket): ClientHttp2Session | undefined {
+  const { internalChannel } = client.getChannel() as unknown as ChannelInternals;
+  return Object.values(internalChannel.subchannelPool.pool)
+    .flat()
+    .flatMap(({ subchannel }) => subchannel.connector.session ?? [])
+    .find((session) => !session.destroyed && session.socket.remoteAddress === socket.remoteAddress);
+}

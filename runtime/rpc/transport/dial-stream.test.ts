@@ -1,0 +1,117 @@
+/** What `dialStream` adds to grpc-js. The servers are plain sockets and `node:http2`, so that they can misbehave. */
+import { once } from 'node:events';
+import { constants, createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import process from 'node:process';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createSecureContext } from 'node:tls';
+import { status } from '@grpc/grpc-js';
+import { jest } from '@jest/globals';
+import { goAwayBytes } from '../server/first-bytes.js';
+import { dialStream } from './dial-stream.js';
+import type { EndReason } from './message-stream.js';
+import type { Security } from './security.js';
+import { Journal } from './testing/journal.js';
+
+const EMPTY_SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
+const PATH = '/test.Test/Connect';
+
+const cleanups: (() => void)[] = [];
+afterEach(() => {
+  jest.useRealTimers();
+  for (const cleanup of cleanups.splice(0)) cleanup();
+});
+
+async function dial(server: Server, security: Security = null) {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  server.on('connection', (socket) => {
+    socket.on('error', () => undefined);
+    cleanups.push(() => socket.destroy());
+  });
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const events = new Journal<EndReason | 'receiving' | null>();
+  const stream = dialStream<Buffer>(
+    { address, path: PATH, security, names: undefined, greetingTimeoutMs: 60_000 },
+    {
+      encode: (items, push) => push(Buffer.concat(items)),
+      received: () => undefined,
+      receiving: () => events.add('receiving'),
+      ended: (reason) => events.add(reason),
+    },
+  );
+  cleanups.push(
+    () => stream.close(),
+    () => server.close(),
+  );
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  const firstEvent = async () => (await events.until((all) => all.length > 0))[0];
+  return { stream, socket, firstEvent };
+}
+
+async function dialHttp2() {
+  const server = createHttp2Server();
+  const client = await dial(server);
+  const [call] = (await once(server, 'stream')) as [ServerHttp2Stream];
+  call.on('error', () => undefined).respond({ 'content-type': 'application/grpc' });
+  return { ...client, call };
+}
+
+const TLS = {
+  secureContext: createSecureContext(),
+  servername: 'test',
+  checkServerIdentity: () => undefined,
+};
+
+test.each([
+  ['HTTP/2', null],
+  ['TLS', TLS],
+])('close ends a connection whose %s handshake gets no answer', async (_name, security) => {
+  const { stream, socket } = await dial(createServer(), security);
+  await once(socket, 'data');
+  stream.close();
+  await new Promise((resolve) => socket.resume().once('close', resolve));
+  expect(socket.destroyed).toBe(true);
+});
+
+test.each([
+  [constants.NGHTTP2_ENHANCE_YOUR_CALM, status.UNAVAILABLE, 'the server closes the connection'],
+  [constants.NGHTTP2_INADEQUATE_SECURITY, status.PERMISSION_DENIED, 'Protocol not secure enough'],
+])('the text of a GOAWAY with code %i is reported', async (errorCode, code, prefix) => {
+  const { socket, firstEvent } = await dial(createServer());
+  socket.resume().end(goAwayBytes(errorCode, 'the reason'));
+  expect(await firstEvent()).toEqual({ code, details: `${prefix}: the reason` });
+});
+
+test('a server that answers no PING loses its connection', async () => {
+  jest.useFakeTimers({
+    doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask', 'setTimeout', 'clearTimeout'],
+  });
+  const { stream, socket, firstEvent } = await dial(createServer());
+  const closed = new Promise((resolve) => socket.once('close', resolve));
+  socket.resume().write(EMPTY_SETTINGS);
+  while (!stream.isOver) {
+    jest.advanceTimersByTime(1_000);
+    await nextTurn();
+  }
+  expect(await firstEvent()).toMatchObject({ details: 'no answer to a PING came within 3000 ms' });
+  await closed;
+});
+
+test('parts of an incomplete message are reported', async () => {
+  const { stream, call, firstEvent } = await dialHttp2();
+  stream.greeted('node', 'ada');
+  const prefixOfOneMiB = Buffer.from([0, 0, 0x10, 0, 0]);
+  call.write(prefixOfOneMiB);
+  const timer = setInterval(() => call.write('x'), 5);
+  cleanups.push(() => clearInterval(timer));
+  expect(await firstEvent()).toBe('receiving');
+});
+
+test('a batch is in the socket before the next callback of setImmediate, which may block', async () => {
+  const { stream } = await dialHttp2();
+  stream.sendOne(Buffer.from('heartbeat'));
+  await new Promise((resolve) => process.nextTick(resolve));
+  expect(stream.pendingBytes).toBe('heartbeat'.length);
+  await nextTurn();
+  expect(stream.pendingBytes).toBe(0);
+});

@@ -20,6 +20,17 @@ const BASICS = [
 /** The state machine of a node, with its two roles. */
 const REPLICA = ['services/node/core', 'services/leader/core', 'services/follower/core'];
 
+/** The files of the node that a role may import: its ports, its configuration, and the handling of single requests. */
+const FOR_ROLES = [
+  'ports',
+  'replica-config',
+  'rules',
+  'recent-revisions',
+  'health/problems',
+  'requests/(admission|replies|request-context)',
+  'auth/(audit|users)',
+];
+
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
   ['core/failure-detector', [], 'The detector knows only times, and not whom it watches.'],
@@ -149,6 +160,17 @@ const layerRules = ALLOWED.map(([folder, allowed, comment]) => {
 module.exports = {
   forbidden: [
     ...layerRules,
+    {
+      name: 'roles-know-little-of-the-node',
+      comment:
+        'The node composes its roles. A role that needs more declares a small interface for it.',
+      severity: 'error',
+      from: { path: '^services/(leader|follower)/', pathNot: `${TEST}|${MAIN}` },
+      to: {
+        path: '^services/node/',
+        pathNot: `^services/node/core/(${FOR_ROLES.join('|')})[.]ts$`,
+      },
+    },
     {
       name: 'pure-code-imports-no-package',
       comment:

@@ -2,7 +2,7 @@
 export * from './types.js';
 export { InvariantBroken } from './invariants.js';
 export type { RaftConfig, RaftStart } from './config.js';
-export { isMember } from './membership.js';
+export { allMembers, isMember } from './membership.js';
 export { isQuorum, quorumSize } from './quorum.js';
 export { Raft } from './raft.js';
 export { RULES, type LastHeard, type Rules } from './rules.js';

@@ -13,6 +13,11 @@ export function isMember(membership: Membership, node: NodeId): boolean {
   return membership.voters.includes(node) || membership.learners.includes(node);
 }
 
+/** Returns the voters and the learners, in ascending order. */
+export function allMembers({ voters, learners }: Membership): NodeId[] {
+  return [...voters, ...learners].sort((a, b) => a - b);
+}
+
 const withNode = (nodes: readonly NodeId[], node: NodeId): NodeId[] =>
   [...nodes, node].sort((a, b) => a - b);
 const without = (nodes: readonly NodeId[], node: NodeId): NodeId[] =>

@@ -1,32 +1,41 @@
 /** Changes of the members that operators request from the leader. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ErrorCode } from '../../core/api/errors.js';
-import { parseNodeAddress, nodeName } from '../../runtime/config/index.js';
-import { addressFromUrls, hasAnyUrl } from '../../runtime/config/peer-urls.js';
-import type { Failure } from '../../runtime/rpc/errors.js';
-import {
-  MemberChangeType,
-  type EtcdMemberChange,
-  type MemberChange,
-  type MemberList,
-} from '../../proto/generated/relevo/v1/admin.js';
+import type { Store } from '../../core/kv/index.js';
 import {
   isMember,
   isQuorum,
   nodeId,
   type MembershipChange,
   type NodeId,
+  allMembers,
+  type Raft,
+  type Membership,
 } from '../../core/raft/index.js';
-import { describeMembers } from '../node/core/status/member-descriptions.js';
-import { allMembers } from '../node/core/members.js';
+import type { MemberDescription } from '../../proto/generated/messages.js';
+import {
+  MemberChangeType,
+  type EtcdMemberChange,
+  type MemberChange,
+} from '../../proto/generated/relevo/v1/admin.js';
+import { parseNodeAddress, nodeName } from '../../runtime/config/index.js';
+import { addressFromUrls, hasAnyUrl } from '../../runtime/config/peer-urls.js';
+import type { Failure } from '../../runtime/rpc/errors.js';
 import type { ReplicaEvent } from '../node/core/ports.js';
-import type { Replica } from '../node/core/replica.js';
-import type { Peers } from '../node/process/peers/peers.js';
 
-export interface ChangeDependencies {
-  readonly config: { readonly clusterId: string; readonly heartbeatMs: number };
-  readonly replica: Replica;
-  readonly peers: Pick<Peers, 'connectedTo'>;
+/** The part of `Replica` that a change reads. */
+interface ClusterView {
+  readonly raft: Raft;
+  readonly store: Store;
+  readonly firstVoters: readonly NodeId[];
+  readonly caughtUp: boolean;
+  describeMembers(membership: Membership): MemberDescription[];
+}
+
+interface ChangeDependencies {
+  readonly config: { readonly heartbeatMs: number };
+  readonly replica: ClusterView;
+  readonly peers: { connectedTo(peer: NodeId): boolean };
   readonly handle: (event: ReplicaEvent) => void;
 }
 
@@ -55,27 +64,8 @@ const LOOK_MS = 5;
 const HEARTBEATS = 5;
 const ANSWERS_MS_MIN = 500;
 
-/** The members as this node knows them. */
-export function memberList({ config, replica }: ChangeDependencies): MemberList {
-  const { raft, store, firstVoters } = replica;
-  const matches = new Map(raft.progress().map(({ node, matchIndex }) => [node, matchIndex]));
-  return {
-    clusterId: config.clusterId,
-    members: allMembers(raft.membership).map((node) => ({
-      id: node,
-      name: store.memberOf(node)?.name ?? '',
-      address: replica.addressesOf(node)[0] ?? '',
-      learner: raft.membership.learners.includes(node),
-      matchIndex: matches.get(node) ?? 0,
-    })),
-    lastIndex: raft.lastIndex,
-    firstVoters: [...firstVoters],
-    nextId: nextIdOf(replica),
-  };
-}
-
-/** Scripts, certificates and lists in NODES may still name a member that was removed. */
-function nextIdOf({ raft, store, firstVoters }: Replica): number {
+/** Returns an id that no member ever had. Scripts, certificates and NODES may still name a member that was removed. */
+export function nextMemberId({ raft, store, firstVoters }: ClusterView): number {
   return Math.max(store.highestMember, ...firstVoters, ...allMembers(raft.membership)) + 1;
 }
 
@@ -89,7 +79,7 @@ export class MemberChanges {
   }
 
   /** Makes the change, and waits until it is committed. This node must lead. Rejects with a `ChangeFailed`. */
-  change(asked: MemberChange, timeoutMs: number): Promise<MemberList> {
+  change(asked: MemberChange, timeoutMs: number): Promise<number> {
     const end = performance.now() + timeoutMs;
     const done = this.#last.then(() => changeMember(this.#dependencies, asked, end));
     this.#last = done.catch(() => undefined);
@@ -102,12 +92,12 @@ async function changeMember(
   dependencies: ChangeDependencies,
   asked: MemberChange,
   end: number,
-): Promise<MemberList> {
+): Promise<number> {
   const { replica, handle } = dependencies;
   const { raft } = replica;
   if (performance.now() >= end) throw notDone('timeout', 'an earlier change took too long');
   const isNew = asked.type === ADD && asked.etcd !== undefined;
-  const id = isNew ? nextIdOf(replica) : asked.id;
+  const id = isNew ? nextMemberId(replica) : asked.id;
   const change = changeOf({ ...asked, id });
   const node = nodeId(id);
   checkLeadership(replica, node);
@@ -128,11 +118,11 @@ async function changeMember(
     if (raft.term !== term || performance.now() >= end) throw unknown();
     await sleep(LOOK_MS);
   }
-  return { ...memberList(dependencies), changed: id };
+  return id;
 }
 
 /** Throws while the leader can make no change at all. Proxies send a request with this code again. */
-function checkLeadership({ raft, caughtUp }: Replica, node: NodeId): void {
+function checkLeadership({ raft, caughtUp }: ClusterView, node: NodeId): void {
   const reason = raft.changeBlockedReason({ type: 'remove', node });
   if (reason === null && caughtUp) return;
   throw notDone('leader-changed', reason ?? 'the new leader is still applying its log');
@@ -166,11 +156,11 @@ function recordOfUrls(
   isNew: boolean,
   { peerUrls, isLearner }: EtcdMemberChange,
 ): MemberRecord {
-  const { raft, store } = replica;
+  const { raft } = replica;
   if (Buffer.byteLength(JSON.stringify(peerUrls)) > URL_BYTES_MAX) {
     throw refused('bad-member-urls', `the URLs have more than ${URL_BYTES_MAX} bytes`);
   }
-  const members = describeMembers(raft.membership, store, (id) => replica.addressesOf(id));
+  const members = replica.describeMembers(raft.membership);
   const others = members.filter(({ id }) => id !== node);
   if (others.some((other) => hasAnyUrl(other, peerUrls))) {
     throw refused('peer-url-exists', 'another member has one of these URLs');

@@ -26,6 +26,16 @@ const PLANTS: readonly Plant[] = [
   {
     file: 'services/leader/core/a.ts',
     text: "import '../../node/core/replica.js';",
+    rule: 'roles-know-little-of-the-node',
+  },
+  {
+    file: 'services/follower/a.ts',
+    text: "import '../node/index.js';",
+    rule: 'roles-know-little-of-the-node',
+  },
+  {
+    file: 'services/leader/core/b.ts',
+    text: "import '../../follower/core/index.js';",
     rule: 'services-leader-core-imports',
   },
   {
@@ -120,7 +130,9 @@ const RESPECTABLE: Readonly<Record<string, string>> = {
   'core/storage/index.ts': "import '../raft/index.js';",
   'services/leader/core/index.ts':
     "import '../../../core/raft/index.js';\nimport '../../../core/storage/index.js';",
-  'services/follower/core/index.ts': "import '../../../core/kv/index.js';",
+  'services/follower/core/index.ts':
+    "import '../../../core/kv/index.js';\nimport '../../node/core/ports.js';",
+  'services/node/core/ports.ts': 'export {};',
   'services/node/core/replica.ts': "import '../../leader/core/index.js';",
   'services/node/index.ts':
     "import './core/replica.js';\nimport '../../runtime/config/index.js';\nimport 'winston';\nimport 'node:fs';",

@@ -1,22 +1,50 @@
-import { nodeId } from '../../../core/raft/index.js';
-import { LeadershipRetries } from './first-leadership.js';
+import { nodeId, logIndex } from '../../../core/raft/index.js';
+import type { Identity } from '../../../core/storage/index.js';
+import { FirstLeadership } from './first-leadership.js';
 
 const FOLLOWS = { role: 'follower', leader: nodeId(2) } as const;
 const TIMES = Array.from({ length: 50 }, (_, at) => 100 * at);
 
+const IDENTITY = { nodeId: nodeId(1), askedToLead: false } as Identity;
+const RAFT = {
+  ...FOLLOWS,
+  commitIndex: logIndex(5),
+  membership: { voters: [1, 2, 3].map(nodeId), learners: [] },
+};
+
+function afterFirstRequest(): FirstLeadership {
+  const leadership = new FirstLeadership(IDENTITY);
+  leadership.onRequested(0);
+  return leadership;
+}
+
+test('without a leader, it begins once, when it reaches a majority', () => {
+  const leadership = new FirstLeadership(IDENTITY);
+  const begin = (...peers: number[]) =>
+    leadership.begin({ ...RAFT, leader: null }, 0, new Set(peers.map(nodeId)));
+  expect([begin(), begin(2), begin(2)]).toEqual([null, { ...IDENTITY, askedToLead: true }, null]);
+});
+
+test('with a leader, it begins when it has caught up, and does not retry before its first request', () => {
+  const leadership = new FirstLeadership(IDENTITY);
+  expect(leadership.begin(RAFT, 4, new Set())).toBeNull();
+  expect(leadership.begin(RAFT, 5, new Set())).not.toBeNull();
+  expect(leadership.takeRetry(RAFT, 9_000)).toBe(false);
+});
+
 test('a node that does not get the leadership asks three more times', () => {
-  const retries = new LeadershipRetries(0);
-  expect(TIMES.filter((now) => retries.isDue(FOLLOWS, now))).toEqual([500, 1_000, 1_500]);
+  const retries = afterFirstRequest();
+  expect(TIMES.filter((now) => retries.takeRetry(FOLLOWS, now))).toEqual([500, 1_000, 1_500]);
 });
 
 test('it does not disturb an election', () => {
-  const retries = new LeadershipRetries(0);
-  expect(retries.isDue({ role: 'candidate', leader: null }, 900)).toBe(false);
-  expect(retries.isDue(FOLLOWS, 901)).toBe(true);
+  const retries = afterFirstRequest();
+  expect(retries.takeRetry({ role: 'candidate', leader: null }, 900)).toBe(false);
+  expect(retries.takeRetry(FOLLOWS, 901)).toBe(true);
 });
 
 test('once it has led, it does not ask for the role back', () => {
-  const retries = new LeadershipRetries(0);
-  retries.isDue({ role: 'leader', leader: nodeId(1) }, 0);
-  expect(TIMES.filter((now) => retries.isDue(FOLLOWS, now))).toEqual([]);
+  const retries = afterFirstRequest();
+  retries.takeRetry({ role: 'leader', leader: nodeId(1) }, 0);
+  expect(TIMES.filter((now) => retries.takeRetry(FOLLOWS, now))).toEqual([]);
 });

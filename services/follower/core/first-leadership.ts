@@ -1,46 +1,66 @@
-import type { NodeId, Raft } from '../../../core/raft/index.js';
-
 /**
- * Whether a node that was started with `npm run leader` asks for the leadership now. It does so once, on its first
- * start. Without a leader, it campaigns when it can reach a majority. Otherwise it asks the leader to hand over when it
- * has applied all committed entries. If it leads already, it need not ask.
+ * Decides when a node that was started with `npm run leader` asks for the leadership. Like every node, it starts as a
+ * follower. `Replica` then campaigns, or asks the current leader for a transfer.
+ *
+ * The node records the request in its identity file before it asks. So it does not ask again after a restart, which
+ * would cause a second failover.
  */
-export function isTimeToLead(
-  raft: Raft,
-  self: NodeId,
-  appliedIndex: number,
-  reached: Pick<ReadonlySet<NodeId>, 'has'>,
-): boolean {
-  const { role, leader, commitIndex } = raft;
-  if (role === 'leader') return true;
-  if (leader !== null) return commitIndex > 0 && appliedIndex >= commitIndex;
-  const { voters } = raft.membership;
-  const others = voters.filter((id) => id !== self && reached.has(id));
-  return others.length + 1 > voters.length / 2;
-}
+import { isQuorum, type NodeId, type Raft } from '../../../core/raft/index.js';
+import type { Identity } from '../../../core/storage/index.js';
 
 const RETRIES_MAX = 3;
 const RETRY_MS = 500;
 
-/**
- * The first request can fail: the others refuse a campaign if they have a leader that this node has not heard yet, and a message is
- * lost if the connection to the leader is not open yet. So the node asks a known leader again, a few times, until it has led.
- */
-export class LeadershipRetries {
-  #left = RETRIES_MAX;
-  #askedAt: number;
+export class FirstLeadership {
+  readonly #identity: Identity;
+  #hasBegun = false;
+  #retriesLeft = 0;
+  #retryAt = Infinity;
 
-  /** `now`: the time of the first request, ms. */
-  constructor(now: number) {
-    this.#askedAt = now;
+  constructor(identity: Identity) {
+    this.#identity = identity;
   }
 
-  /** Call it after each event. Returns whether to ask now. */
-  isDue({ role, leader }: Pick<Raft, 'role' | 'leader'>, now: number): boolean {
-    if (role === 'leader') this.#left = 0;
-    if (this.#left === 0 || leader === null || now < this.#askedAt + RETRY_MS) return false;
-    this.#left -= 1;
-    this.#askedAt = now;
+  /**
+   * Returns the identity to save, once, as soon as a request can succeed. Otherwise it returns null. Without a leader,
+   * the node must reach a majority. With one, it must have applied all committed entries.
+   */
+  begin(
+    {
+      role,
+      leader,
+      commitIndex,
+      membership,
+    }: Pick<Raft, 'role' | 'leader' | 'commitIndex' | 'membership'>,
+    appliedIndex: number,
+    reachablePeers: Pick<ReadonlySet<NodeId>, 'has'>,
+  ): Identity | null {
+    if (this.#hasBegun) return null;
+    if (leader === null) {
+      const { voters } = membership;
+      const peers = voters.filter((id) => id !== this.#identity.nodeId && reachablePeers.has(id));
+      this.#hasBegun = isQuorum(peers.length + 1, voters.length);
+    } else {
+      this.#hasBegun = role === 'leader' || (commitIndex > 0 && appliedIndex >= commitIndex);
+    }
+    return this.#hasBegun ? { ...this.#identity, askedToLead: true } : null;
+  }
+
+  /** Call it when the identity is on disk, and the node sends its first request. */
+  onRequested(now: number): void {
+    this.#retriesLeft = RETRIES_MAX;
+    this.#retryAt = now + RETRY_MS;
+  }
+
+  /**
+   * Returns whether to ask again now, and counts that retry. Call it after each event. A request can fail because the
+   * others have a leader that this node does not know yet, or because the connection to the leader is not open yet.
+   */
+  takeRetry({ role, leader }: Pick<Raft, 'role' | 'leader'>, now: number): boolean {
+    if (role === 'leader') this.#retriesLeft = 0;
+    if (this.#retriesLeft === 0 || leader === null || now < this.#retryAt) return false;
+    this.#retriesLeft -= 1;
+    this.#retryAt = now + RETRY_MS;
     return true;
   }
 }

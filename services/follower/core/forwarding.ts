@@ -1,47 +1,105 @@
-interface Forwarded<Origin> {
+/**
+ * Forwards the requests that only the leader can answer, such as writes, and returns the leader's replies. So a client
+ * may talk to any node (Raft dissertation, section 6.2). `RequestHandler` uses it while this node does not lead.
+ *
+ * A follower never retries. If a reply may be lost, the client gets the outcome `unknown`. It then retries with the same
+ * session and sequence number, and the cluster deduplicates the write.
+ */
+import type { NodeId } from '../../../core/raft/index.js';
+import { timeoutOf, type Reply, type Request } from '../../../core/session/frames.js';
+import { isFromPeer, type Network } from '../../node/core/ports.js';
+import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import type { Origin, Replies } from '../../node/core/requests/replies.js';
+
+type ForwardingConfig = Pick<ReplicaConfig, 'name' | 'seed' | 'readTimeoutMs'>;
+
+interface ForwardedRequest {
   readonly origin: Origin;
-  /** The peer that got the request. Replies from other peers are ignored. */
-  readonly to: number;
-  /** When the request times out, ms. */
+  /** The leader that got the request. Replies from other nodes are ignored. */
+  readonly to: NodeId;
+  /** When the request times out, in ms. */
   readonly dueAt: number;
 }
 
-/** The pending requests that this node has forwarded to the leader. */
-export class Forwarding<Origin> {
-  /** By the id under which the request was forwarded. */
-  readonly pending = new Map<number, Forwarded<Origin>>();
-  /** The id of the next forwarded request. */
-  nextId: number;
+/**
+ * The first id of a process is its random 32-bit seed times this number, which stays below 2^53. So a late reply to an
+ * earlier process of this node matches no request.
+ */
+const IDS_PER_SEED = 2 ** 20;
 
-  /** `nextId`: far from the ids of earlier processes of this node, so that late replies to them match no request. */
-  constructor(nextId: number) {
-    this.nextId = nextId;
+export class Forwarding {
+  readonly #config: ForwardingConfig;
+  readonly #network: Pick<Network, 'send'>;
+  readonly #replies: Replies;
+  /** The requests that wait for a reply, by the id under which they were forwarded. */
+  readonly #pending = new Map<number, ForwardedRequest>();
+  #nextId: number;
+
+  constructor(config: ForwardingConfig, network: Pick<Network, 'send'>, replies: Replies) {
+    this.#config = config;
+    this.#network = network;
+    this.#replies = replies;
+    this.#nextId = (config.seed >>> 0) * IDS_PER_SEED + 1;
   }
 
-  /** The request was sent with the id `nextId`. */
-  sent(origin: Origin, to: number, dueAt: number): void {
-    this.pending.set(this.nextId++, { origin, to, dueAt });
+  /** The number of requests that wait for the leader's reply. */
+  get size(): number {
+    return this.#pending.size;
   }
 
-  /**
-   * Removes the request that the reply belongs to, and returns its origin. Undefined if the request is no longer
-   * pending, or was sent to another peer.
-   */
-  answered(id: number, from: number): Origin | undefined {
-    const forwarded = this.pending.get(id);
-    if (forwarded?.to !== from) return undefined;
-    this.pending.delete(id);
-    return forwarded.origin;
-  }
-
-  /** Removes these requests, and returns their origins. The outcome of these requests is unknown. */
-  take(which: (forwarded: Forwarded<Origin>) => boolean = () => true): Origin[] {
-    const taken: Origin[] = [];
-    for (const [id, forwarded] of this.pending) {
-      if (!which(forwarded)) continue;
-      taken.push(forwarded.origin);
-      this.pending.delete(id);
+  /** Sends the request to the leader. If that is not possible, it answers `not-done` at once and returns false. */
+  forward(origin: Origin, request: Request, leader: NodeId | null, now: number): boolean {
+    const { name, readTimeoutMs } = this.#config;
+    if (leader === null) {
+      const message = 'an election is in progress; send it again in a moment.';
+      this.#replies.notDone(origin, 'no-leader', message);
+      return false;
     }
-    return taken;
+    // A request is forwarded only once. Otherwise it could circle between nodes that disagree about the leader.
+    if (isFromPeer(origin.connection)) {
+      const message = `${name} is no longer the leader; node ${leader} is.`;
+      this.#replies.notDone(origin, 'not-leader', message, leader);
+      return false;
+    }
+    if (!this.#network.send(leader, { type: 'forward-request', id: this.#nextId, request })) {
+      const message = `${name} cannot reach the leader, node ${leader}; send it again, or to that node.`;
+      this.#replies.notDone(origin, 'no-leader', message);
+      return false;
+    }
+    const dueAt = now + timeoutOf(request, readTimeoutMs);
+    this.#pending.set(this.#nextId++, { origin, to: leader, dueAt });
+    return true;
+  }
+
+  /** Passes the leader's reply to the client, unless the request was answered already. */
+  receiveReply(from: NodeId, id: number, reply: Reply): void {
+    const request = this.#pending.get(id);
+    if (request?.to !== from) return;
+    this.#pending.delete(id);
+    this.#replies.forwarded(request.origin, reply);
+  }
+
+  /** Gives up the requests that have timed out. */
+  expire(now: number): void {
+    this.#abandon(({ dueAt }) => dueAt <= now, 'the leader did not answer in time.');
+  }
+
+  /** Gives up the requests to a peer whose stream broke, because they or their replies may be lost. */
+  onPeerBroken(peer: NodeId): void {
+    const reason = `the connection to node ${peer} broke before the answer came.`;
+    this.#abandon(({ to }) => to === peer, reason);
+  }
+
+  /** Gives up all requests. `reason` is a sentence for their clients. */
+  abandonAll(reason: string): void {
+    this.#abandon(() => true, reason);
+  }
+
+  #abandon(isAffected: (request: ForwardedRequest) => boolean, reason: string): void {
+    for (const [id, request] of this.#pending) {
+      if (!isAffected(request)) continue;
+      this.#pending.delete(id);
+      this.#replies.unknown(request.origin, reason);
+    }
   }
 }

@@ -4,19 +4,13 @@
  * clients read or its log grows. So the proxy knows that a follower works before it sends reads to it, and an idle cluster has
  * no extra traffic. The time until the follower has applied the index in the answer is its lag.
  */
-import type { NodeId, Raft } from '../../../core/raft/index.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import type { NodeId } from '../../../core/raft/index.js';
 
-type Loss = 'no-leader' | 'leader-silent' | 'behind' | 'no-quorum';
+type Loss = 'no-leader' | 'leader-silent' | 'behind';
 
 /** The id of the node's own ReadIndex request. The ids of client reads begin at 1. */
 export const OWN_READ = 0;
 
-/**
- * A node counts as silent after this many heartbeat intervals, but not before `PATIENCE_MS_MIN`: processes have pauses.
- */
-const HEARTBEATS_MISSED = 2.5;
-const PATIENCE_MS_MIN = 200;
 const ASK_AGAIN_MS = 20;
 /** While clients read, the node also sends its own request, at this interval. */
 const JOIN_EVERY_MS = 50;
@@ -28,7 +22,6 @@ const LAG_MS_MAX = 2_000;
 
 export class LeaderContact {
   readonly #self: NodeId;
-  readonly #patienceMs: number;
   #leader: NodeId | null = null;
   #term = 0;
   /** When the last message from the leader arrived, ms. */
@@ -51,9 +44,8 @@ export class LeaderContact {
   /** The problem that the last check found. */
   #loss: Loss | null = 'no-leader';
 
-  constructor({ nodeId, heartbeatMs }: Pick<ReplicaConfig, 'nodeId' | 'heartbeatMs'>) {
-    this.#self = nodeId;
-    this.#patienceMs = Math.max(PATIENCE_MS_MIN, HEARTBEATS_MISSED * heartbeatMs);
+  constructor(self: NodeId) {
+    this.#self = self;
   }
 
   /** Null if this node knows no leader. */
@@ -136,15 +128,14 @@ export class LeaderContact {
     return this.#loss !== null;
   }
 
-  /** Updates `problem`. */
-  check(raft: Raft, now: number): void {
+  /** Updates `problem`. The leader counts as silent if its last message or an unanswered probe is older than `since`. */
+  check(lastIndex: number, since: number, now: number): void {
     const passedMs = now - this.#asked.at;
-    const hasGrown = raft.lastIndex >= this.#asked.lastIndex + MEASURE_EVERY_ENTRIES;
+    const hasGrown = lastIndex >= this.#asked.lastIndex + MEASURE_EVERY_ENTRIES;
     if (this.#isAsking && passedMs > LAG_MS_MAX) this.#isLagging = true;
     const isDue = this.#isLagging || (hasGrown && passedMs >= MEASURE_EVERY_MS);
     this.#mustMeasure = isDue && this.#leader !== this.#self;
-    const { timeoutMs = 0, roundTripMs = 0 } = raft.detection ?? {};
-    this.#loss = this.#lossSince(raft, now - Math.max(this.#patienceMs, timeoutMs + roundTripMs));
+    this.#loss = this.#findProblem(since);
   }
 
   #forgetRequest(askAt: number): void {
@@ -155,25 +146,14 @@ export class LeaderContact {
     this.#askAt = askAt;
   }
 
-  /** `since`: a message from before this time is too old, ms. */
-  #lossSince(raft: Raft, since: number): Loss | null {
-    if (this.#leader === this.#self)
-      return hearsQuorum(raft, this.#self, since) ? null : 'no-quorum';
+  #findProblem(since: number): Loss | null {
+    if (this.#leader === this.#self) return null;
     if (this.#leader === null) return 'no-leader';
     if (this.#heardAt < since) return 'leader-silent';
     const isLate = !this.#isConfirmed || (this.#unansweredSince ?? Infinity) < since;
     if (isLate) return this.#index === null ? 'leader-silent' : 'behind';
     return this.#isLagging ? 'behind' : null;
   }
-}
-
-/** Whether this leader and the voters that have sent a message since then are a majority. */
-function hearsQuorum(raft: Raft, id: NodeId, since: number): boolean {
-  const { voters } = raft.membership;
-  const heard = raft
-    .progress()
-    .filter(({ node, lastHeard }) => lastHeard >= since && voters.includes(node)).length;
-  return heard + (voters.includes(id) ? 1 : 0) > voters.length / 2;
 }
 
 function lossMessage(loss: Loss, leader: number): string {
@@ -184,7 +164,5 @@ function lossMessage(loss: Loss, leader: number): string {
       return `its leader, node ${leader}, does not answer; check that node, and the network between the two.`;
     case 'behind':
       return `it is behind the leader, node ${leader}, and is catching up.`;
-    case 'no-quorum':
-      return 'it is the leader, but no majority answers it; check the other nodes, and the network.';
   }
 }

@@ -68,7 +68,7 @@ export class LeaderDuties {
   readonly #snapshots: SnapshotSchedule;
   readonly #compactions: CompactionSchedule;
   /** The last check proposed to end sessions, leases or logins. Then `proposalsAccepted` or `proposalsRefused` must follow. */
-  isEnding = false;
+  #hasProposedExpiries = false;
   /** The log index of the last such proposal, or a later one. */
   #endedAt = 0;
   #wasPostponed = false;
@@ -112,6 +112,7 @@ export class LeaderDuties {
 
   /** The last proposals are in the log. */
   proposalsAccepted(): void {
+    if (!this.#hasProposedExpiries) return;
     this.sessions.proposalsAccepted();
     this.leases.proposalsAccepted();
     this.logins.proposalsAccepted();
@@ -131,8 +132,8 @@ export class LeaderDuties {
    * proposals again and again, and become even slower.
    */
   #expire(view: LeaderView, now: number): Command[] {
-    if (this.isEnding) this.#endedAt = view.lastIndex;
-    this.isEnding = false;
+    if (this.#hasProposedExpiries) this.#endedAt = view.lastIndex;
+    this.#hasProposedExpiries = false;
     if (view.growth.appliedIndex < this.#endedAt) return [];
     const { expiring } = view;
     const commands = [
@@ -140,7 +141,7 @@ export class LeaderDuties {
       ...this.leases.due(expiring, now),
       ...this.logins.due(expiring, now),
     ];
-    this.isEnding = commands.length > 0;
+    this.#hasProposedExpiries = commands.length > 0;
     return commands;
   }
 

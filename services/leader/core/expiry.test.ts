@@ -13,13 +13,13 @@ const TERM_MS = 1_000;
 /** Sessions 1 to `count`, and how many of them were ever handed out. */
 function tableOf(
   count: number,
-): SessionTable & { read: number; count: number; ended: Set<number> } {
+): SessionTable & { read: number; count: number; remove: Set<number> } {
   const table = {
     read: 0,
     count,
-    ended: new Set<number>(),
+    remove: new Set<number>(),
     sessionOf: (session: number) =>
-      session <= table.count && !table.ended.has(session)
+      session <= table.count && !table.remove.has(session)
         ? { session, opened: session, lastActivity: 7 }
         : undefined,
     sessions: (after: number, max: number) => {
@@ -54,7 +54,7 @@ test('what is renewed gets a full term; the rest is named, and again until it ha
   expect(dueAt(sessions, table, 1_000)).toEqual([1]);
   expect(dueAt(sessions, table, 1_099)).toEqual([]);
   expect(dueAt(sessions, table, 1_100)).toEqual([1]);
-  sessions.ended(1);
+  sessions.remove(1);
   expect(dueAt(sessions, table, 1_599)).toEqual([]);
   expect(dueAt(sessions, table, 1_600)).toEqual([2]);
 });
@@ -92,19 +92,19 @@ test('of many that are idle, few end at a time; those that did something, or hav
   const sessions = new Expiry(sessionsFor(TERM_MS));
   sessions.due(table, 0);
   for (let id = 1; id <= 100; id++) sessions.renew(id, TERM_MS, 500);
-  for (let id = 101; id <= 150; id++) sessions.ended(id);
-  for (let id = 151; id <= 200; id++) table.ended.add(id);
-  const ended: number[] = [];
+  for (let id = 101; id <= 150; id++) sessions.remove(id);
+  for (let id = 151; id <= 200; id++) table.remove.add(id);
+  const remove: number[] = [];
   for (let now = 1_000; now < 1_400; now += 50) {
     const expiries = sessions.due(table, now);
     expect(expiries.length).toBeLessThanOrEqual(EXPIRIES_MAX);
     for (const expiry of expiries) {
       expect(expiry).toMatchObject({ kind: 'expire-session', lastActivity: 7 });
-      if (expiry.kind === 'expire-session') ended.push(expiry.session);
+      if (expiry.kind === 'expire-session') remove.push(expiry.session);
     }
-    for (const id of ended) table.ended.add(id);
+    for (const id of remove) table.remove.add(id);
   }
-  expect([...ended].sort((a, b) => a - b)).toEqual(Array.from({ length: 300 }, (_, i) => i + 201));
+  expect([...remove].sort((a, b) => a - b)).toEqual(Array.from({ length: 300 }, (_, i) => i + 201));
 });
 
 describe('leases', () => {

@@ -124,7 +124,7 @@ export class Expiry<State, Item> {
     return entry === undefined ? null : Math.max(0, entry.item.endsAt - now);
   }
 
-  ended(id: Id): void {
+  remove(id: Id): void {
     const entry = this.#terms.get(id);
     if (entry === undefined) return;
     this.#checks.remove(entry);
@@ -149,7 +149,7 @@ export class Expiry<State, Item> {
   due(state: State, now: number): Command[] {
     for (const item of this.#kind.following(state, this.#newest, NEW_MAX)) {
       const endsAt = now + this.#kind.termMs(item);
-      this.ended(this.#kind.idOf(item));
+      this.remove(this.#kind.idOf(item));
       this.#put({ item, endsAt, isEnding: false }, endsAt);
       this.#newest = item;
     }
@@ -165,7 +165,7 @@ export class Expiry<State, Item> {
       this.#put(term, term.isEnding ? now + againMs : term.endsAt);
       if (!term.isEnding) continue;
       const command = this.#kind.end(state, term.item);
-      if (command === null) this.ended(this.#kind.idOf(term.item));
+      if (command === null) this.remove(this.#kind.idOf(term.item));
       else {
         expiries.push(command);
         this.#ending.push(term);

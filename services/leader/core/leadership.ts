@@ -1,34 +1,42 @@
-/** Connects the duties of a leader (`services/leader/`) to the node: it gives them the facts, and proposes their entries. */
-import { encodeCommand, epochIdFrom, ROOT } from '../../../core/kv/index.js';
-import type { Raft } from '../../../core/raft/index.js';
+/**
+ * The part of a node that acts on its own while the node leads. `RaftDriver` begins and ends it when the role
+ * changes. It gives `LeaderDuties` and `MemberRecords` the facts that they need, and proposes what they decide.
+ *
+ * The first command of each leader begins an epoch: a random id for the revisions of its term. With it, clients
+ * notice that a cluster was restored or replaced (`core/kv/epoch.ts`).
+ */
+import { encodeCommand, epochIdFrom, ROOT, type Store } from '../../../core/kv/index.js';
+import type { Raft, NodeId, EffectOf } from '../../../core/raft/index.js';
 import type { Storage } from '../../../core/storage/index.js';
-import { LeaderDuties, type LeaderView } from './index.js';
-import type { Applier } from '../../node/core/apply/applier.js';
-import type { Members } from '../../node/core/members.js';
 import type { Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig, ReplicaCounters } from '../../node/core/replica-config.js';
-import type { RequestHandler } from '../../node/core/requests/request-handler.js';
 import { NODE_RULES } from '../../node/core/rules.js';
+import { LeaderDuties, type LeaderView } from './duties.js';
+import type { MemberRecords } from './member-records.js';
+import type { LogGrowth } from './snapshot-schedule.js';
+import type { Writes } from './writes.js';
 
 export interface LeadershipDependencies {
   readonly config: ReplicaConfig;
   readonly ports: Pick<Ports, 'wallClockMs' | 'secret'>;
   readonly counters: ReplicaCounters;
-  readonly raft: Pick<Raft, 'lastIndex' | 'membership' | 'snapshot' | 'snapshotsInUse'>;
+  readonly raft: Raft;
   readonly storage: Pick<Storage, 'keepSnapshots'>;
-  readonly applier: Pick<Applier, 'store' | 'growth'>;
-  readonly members: Pick<Members, 'takeCommands' | 'proposeAgain'>;
-  readonly requests: Pick<
-    RequestHandler,
-    'proposals' | 'propose' | 'proposeCommand' | 'leadershipLost'
-  >;
+  readonly applier: { readonly store: Store; growth(snapshotBytes: number): LogGrowth };
+  readonly records: MemberRecords;
+  readonly writes: Writes;
 }
+
+/** A learner is promoted only if it has answered within this many heartbeat intervals. */
+const PROMOTION_HEARTBEATS = 2;
 
 export class Leadership {
   readonly #dependencies: LeadershipDependencies;
   #duties: LeaderDuties | null = null;
   /** This node leads, and its epoch is not in the log yet. */
-  #owesEpoch = false;
+  #needsEpoch = false;
+  /** The entry whose commit latency is measured. There is at most one, so the cost does not grow with the load. */
+  #timedEntry: { readonly index: number; readonly appendedAt: number } | null = null;
 
   constructor(dependencies: LeadershipDependencies) {
     this.#dependencies = dependencies;
@@ -46,24 +54,25 @@ export class Leadership {
 
   /** This node has won an election. */
   begin(now: number): void {
-    const { config, raft, members, applier, ports } = this.#dependencies;
+    const { config, raft, records, applier, ports } = this.#dependencies;
     const { lastIndex } = raft;
     const { leaseTermMs } = config.rules?.node ?? NODE_RULES;
     this.#duties = new LeaderDuties(config.leader, now, (ttlMs, granted) =>
       leaseTermMs(ttlMs, granted <= lastIndex),
     );
-    members.proposeAgain();
-    this.#owesEpoch = ports.secret !== undefined || applier.store.epochs.source !== undefined;
+    records.proposeAgain();
+    this.#needsEpoch = ports.secret !== undefined || applier.store.epochs.source !== undefined;
     this.proposeEpochFirst();
   }
 
   /** This node has stepped down. */
   end(): void {
-    const { storage, requests } = this.#dependencies;
+    const { storage, writes } = this.#dependencies;
     this.#duties = null;
-    this.#owesEpoch = false;
+    this.#needsEpoch = false;
+    this.#timedEntry = null;
     storage.keepSnapshots([]);
-    requests.leadershipLost();
+    writes.onLeadershipLost();
   }
 
   /** This node can no longer write, so it has no duties, whatever its role in Raft is. */
@@ -74,47 +83,72 @@ export class Leadership {
   /** Proposes records of members, expiries, compactions and snapshot markers. Call it at the deadline. */
   performDuties(now: number): void {
     if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
-    const { raft, applier, members, requests, storage, counters } = this.#dependencies;
-    const records = members.takeCommands(raft.membership, applier.store);
-    const { commands, marker } = this.#duties.look(this.#view(), now);
+    const { raft, applier, records, writes, storage, counters } = this.#dependencies;
+    const memberCommands = records.takeCommands(raft.membership, applier.store);
+    const { commands, marker } = this.#duties.look(this.#gatherFacts(), now);
     storage.keepSnapshots(raft.snapshotsInUse());
-    for (const command of [...records, ...commands]) {
-      requests.proposeCommand(command);
+    for (const command of [...memberCommands, ...commands]) {
+      writes.proposals.addOwnCommand(command);
       if (command.kind === 'expire-session') counters.sessionsExpired += 1;
       if (command.kind === 'expire-lease') counters.leasesExpired += 1;
     }
-    if (marker) requests.propose({ kind: 'snapshot' });
+    if (marker) writes.proposals.addOwn({ kind: 'snapshot' });
+  }
+
+  /**
+   * Returns a learner that an operator added as a voter, and that now has the log and answers. Its vote makes up for the
+   * larger majority, so its promotion cannot stop the writes.
+   */
+  findLearnerToPromote(now: number): NodeId | undefined {
+    const { raft, applier, config } = this.#dependencies;
+    const since = now - PROMOTION_HEARTBEATS * config.heartbeatMs;
+    return raft.membership.learners.find(
+      (node) =>
+        applier.store.memberOf(node)?.becomesVoter === true &&
+        raft.progress().some((peer) => peer.node === node && peer.lastHeard >= since) &&
+        raft.changeBlockedReason({ type: 'promote', node }) === null,
+    );
   }
 
   /** No command of a leader may come before its epoch. Raft may refuse a proposal, so each one begins with it until one is accepted. */
   proposeEpochFirst(): void {
-    if (!this.#owesEpoch) return;
-    const { requests, ports } = this.#dependencies;
-    const { proposals } = requests;
-    const [first] = proposals.bodies;
+    if (!this.#needsEpoch) return;
+    const { writes, ports } = this.#dependencies;
+    const { proposals } = writes;
+    const [first] = proposals.queued;
     if (first?.kind === 'command' && first.text.startsWith('"begin-epoch"')) return;
     const id = epochIdFrom(ports.secret?.() ?? 0);
     const clockUs = Math.max(0, ports.wallClockMs?.() ?? 0) * 1_000;
-    proposals.bodies.unshift({
-      kind: 'command',
-      text: encodeCommand({ kind: 'begin-epoch', id, clockUs }),
-    });
-    proposals.origins.unshift(null);
+    const text = encodeCommand({ kind: 'begin-epoch', id, clockUs });
+    proposals.addOwn({ kind: 'command', text }, 0);
   }
 
-  /** Raft has appended the pending proposals. */
-  proposalsAccepted(): void {
-    this.#owesEpoch = false;
-    if (this.#duties?.isEnding === true) this.#duties.proposalsAccepted();
+  /** Call it when Raft has appended the queued proposals to the log, from `firstIndex` on. */
+  proposalsAccepted(firstIndex: number, now: number): void {
+    this.#dependencies.writes.proposals.onAppended(firstIndex);
+    this.#needsEpoch = false;
+    this.#duties?.proposalsAccepted();
+    this.#timedEntry ??= { index: firstIndex, appendedAt: now };
   }
 
-  /** Raft has refused the pending proposals, so those of the leader itself must be made again. */
-  proposalsRefused(): void {
+  /** Call it when Raft has refused the queued proposals. Clients retry theirs, and the leader proposes its own again. */
+  proposalsRefused({ reason, leader }: EffectOf<'proposal-refused'>): void {
+    const { writes, records } = this.#dependencies;
+    writes.onProposalsRefused(reason, leader);
     this.#duties?.proposalsRefused();
-    this.#dependencies.members.proposeAgain();
+    records.proposeAgain();
   }
 
-  #view(): LeaderView {
+  /** Updates the metrics of the commit latency. Call it after each step of Raft. */
+  measureCommit(now: number): void {
+    const { raft, counters } = this.#dependencies;
+    if (this.#timedEntry === null || raft.commitIndex < this.#timedEntry.index) return;
+    counters.commits += 1;
+    counters.commitMs += now - this.#timedEntry.appendedAt;
+    this.#timedEntry = null;
+  }
+
+  #gatherFacts(): LeaderView {
     const { raft, applier } = this.#dependencies;
     const { store } = applier;
     const { revision, compactedRevision, historyBytes: bytes, memory, quota } = store;

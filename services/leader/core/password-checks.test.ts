@@ -1,5 +1,6 @@
 /** Passwords and logins at a request handler. The test plays Raft, the clock and the threads for bcrypt. */
 import { encodeCommand, Store, type AuthChange } from '../../../core/kv/index.js';
+import { decode } from '../../../core/protobuf/index.js';
 import { nodeId } from '../../../core/raft/index.js';
 import {
   emptyRequest,
@@ -7,18 +8,16 @@ import {
   type Reply,
   type Request,
 } from '../../../core/session/frames.js';
-import { decode } from '../../../core/protobuf/index.js';
 import { AuthenticateResponse } from '../../../proto/generated/messages.js';
-import type { EncodedRequest } from '../../client/index.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
-import { LeaderDuties, type LeaderConfig } from './index.js';
-import { digest } from '../../node/process/digest.js';
+import type { EncodedRequest } from '../../client/index.js';
 import type { AuditRecord, PasswordJob, Ports } from '../../node/core/ports.js';
-import { acceptProposals } from './proposals.js';
 import { ReplicaCounters, type ReplicaConfig } from '../../node/core/replica-config.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
 import { RequestHandler } from '../../node/core/requests/request-handler.js';
 import { WHOLE_HISTORY } from '../../node/core/testing/leader.js';
+import { digest } from '../../node/process/digest.js';
+import { LeaderDuties, type LeaderConfig } from './duties.js';
 
 const TIMEOUT_MS = 1_000;
 const LEADER = {
@@ -102,28 +101,28 @@ class Node {
       caller: { address: ADDRESS, token },
       ...more,
     };
-    this.handler.request(7, request, this.context, this.now);
+    this.handler.handle(7, request, this.context, this.now);
     this.handler.endEvent(this.now);
   }
 
   /** Ends the oldest job. `verifier` null: the password is wrong. */
   finish(verifier: string | null): void {
     const id = this.jobs.shift()?.id ?? 0;
-    this.handler.passwords.finished({ id, verifier, failure: null }, this.context, this.now);
+    this.handler.onPasswordResult({ id, verifier, failure: null }, this.context, this.now);
     this.handler.endEvent(this.now);
   }
 
   commit(): void {
-    const { proposals } = this.handler;
-    const { bodies } = proposals;
-    acceptProposals(proposals, this.store.appliedIndex + 1);
+    const { proposals } = this.handler.writes;
+    const bodies = proposals.queued;
+    proposals.onAppended(this.store.appliedIndex + 1);
     for (const body of bodies) {
       const index = this.store.appliedIndex + 1;
-      const proposed = proposals.inLog.get(index);
+      const proposed = proposals.get(index);
       if (body.kind !== 'command' || proposed === undefined)
         throw new Error('no client has proposed it');
       this.log.push(body.text);
-      this.handler.applied(index, proposed, this.store.apply(index, body.text), null);
+      this.handler.writes.onApplied(index, this.store.apply(index, body.text), null, false);
     }
     this.handler.endEvent(this.now);
   }
@@ -206,7 +205,7 @@ test('a wrong password, an unknown user and one without a password get the same 
   const [first] = node.replies;
   expect(first?.code).toBe('login-failed');
   expect(node.replies).toEqual([first, first, first]);
-  expect(node.handler.proposals.bodies).toEqual([]);
+  expect(node.handler.writes.proposals.queued).toEqual([]);
 });
 
 test.each<[string, Partial<AuthChange>[], string]>([
@@ -254,26 +253,26 @@ test('a client can neither write a login, nor store a hash that is invalid or to
   }
   write({ password: 'ü'.repeat(37) });
   expect(node.codes).toEqual([...Array<string>(6).fill('invalid'), 'password-too-long']);
-  expect([node.jobs, node.handler.proposals.bodies]).toEqual([[], []]);
+  expect([node.jobs, node.handler.writes.proposals.queued]).toEqual([[], []]);
 });
 
 test('each waiting login gets one answer when its time is over, or the leadership ends', () => {
   const node = new Node();
   for (const timeoutMs of [9_000, 100, 9_000])
     node.ask(RequestKind.login, login('ada'), undefined, { timeoutMs });
-  node.handler.passwords.tick(node.store.auth, node.handler.deadline);
-  node.handler.leadershipLost();
+  node.handler.writes.passwords.tick(node.store.auth, node.handler.deadline);
+  node.handler.writes.onLeadershipLost();
   node.finish(verifierOf('ada'));
   expect(node.codes).toEqual(['timeout', 'not-leader', 'not-leader']);
-  expect([node.jobs, node.handler.proposals.bodies]).toEqual([[], []]);
+  expect([node.jobs, node.handler.writes.proposals.queued]).toEqual([[], []]);
 });
 
 test('a deletion is audited if its leader does not learn the outcome', () => {
   const node = new Node();
   const token = node.logIn('root');
   node.ask(RequestKind.write, encodeRequest('DeleteRange', { key: 'a' }), token);
-  acceptProposals(node.handler.proposals, 99);
-  node.handler.leadershipLost();
+  node.handler.writes.proposals.onAppended(99);
+  node.handler.writes.onLeadershipLost();
   expect(node.audit.pop()).toMatchObject({
     act: 'delete',
     subject: '"a"',
@@ -296,7 +295,7 @@ test('a login that is used only at a follower lives until the timeout after its 
     const read = encodeRequest('AuthStatus', {});
     if (now <= lastUse) follower.ask(RequestKind.staleRead, read, used);
     for (const report of follower.forwarded.splice(0))
-      leader.handler.request(-3, report, context, now);
+      leader.handler.handle(-3, report, context, now);
     for (const command of context.duties?.logins.due(store, now) ?? []) {
       store.apply(store.appliedIndex + 1, encodeCommand(command));
     }

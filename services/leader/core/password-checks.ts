@@ -10,30 +10,22 @@ import {
   type LogIn,
   type Refused,
 } from '../../../core/kv/index.js';
+import { encode } from '../../../core/protobuf/index.js';
 import { timeoutOf, type Request } from '../../../core/session/frames.js';
 import { PasswordQueue } from '../../../core/session/password-queue.js';
-import type { RequestLimits } from '../../../core/kv/index.js';
-import { encode } from '../../../core/protobuf/index.js';
 import { AuthenticateResponse } from '../../../proto/generated/messages.js';
-import { admit, misplaced } from '../../node/core/requests/admission.js';
 import { loginRecord } from '../../node/core/auth/audit.js';
 import type { ConnectionId, PasswordResult, Ports } from '../../node/core/ports.js';
-import type { Origin, Proposed } from './proposals.js';
-import type { Replies } from '../../node/core/requests/replies.js';
-import type { RequestContext } from '../../node/core/requests/request-context.js';
+import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import { admit, misplaced } from '../../node/core/requests/admission.js';
+import type { Origin, Replies } from '../../node/core/requests/replies.js';
+import type { Proposal, Proposals } from './proposals.js';
 
-/** What it needs of the request handler. */
-export interface PasswordDependencies {
+interface PasswordDependencies {
+  readonly config: Pick<ReplicaConfig, 'limits' | 'readTimeoutMs'>;
   readonly ports: Pick<Ports, 'passwords' | 'digest' | 'audit'>;
-  readonly limits: RequestLimits;
   readonly replies: Replies;
-  /** For requests without a timeout of their own, ms. */
-  readonly timeoutMs: number;
-  propose(login: LogIn, origin: Origin, address: string | undefined): void;
-  /** Handles a write again, now that `verifierOf` knows the hash of its password. */
-  request(connection: ConnectionId, request: Request, context: RequestContext, now: number): void;
-  /** Reports a refusal in the log of the process. */
-  noteRefused(origin: Origin, code: string): void;
+  readonly proposals: Proposals;
 }
 
 interface Waiting {
@@ -80,8 +72,8 @@ export class PasswordChecks {
 
   /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
   logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
-    const { limits, replies } = this.#dependencies;
-    const login = admit(request, limits);
+    const { config, replies } = this.#dependencies;
+    const login = admit(request, config.limits);
     if (login.kind !== 'login') replies.refused(origin, misplaced(login));
     else if (!auth.enabled) replies.refused(origin, authDisabled());
     else if (login.user === '') this.#refuse(origin, '', request.caller?.address, loginFailed());
@@ -98,9 +90,14 @@ export class PasswordChecks {
     return this.#verifiers.get(request);
   }
 
-  finished({ id, verifier, failure }: PasswordResult, context: RequestContext, now: number): void {
+  /** Handles the result of bcrypt. If that is the hash for a write, it returns the write, which the caller must handle again. */
+  finishJob(
+    { id, verifier, failure }: PasswordResult,
+    auth: Auth,
+    now: number,
+  ): { connection: ConnectionId; request: Request } | null {
     const running = this.#running.get(id);
-    if (running === undefined) return;
+    if (running === undefined) return null;
     this.#running.delete(id);
     const { waiting, checkedAt, isAnswered } = running;
     const { origin, user, address, write } = waiting;
@@ -113,23 +110,22 @@ export class PasswordChecks {
       this.#dependencies.replies.notDone(origin, 'overloaded', message);
     } else if (verifier === null) this.#refuse(origin, user, address, loginFailed());
     else if (write === null) this.#proposeLogin(waiting, checkedAt);
-    else {
-      this.#verifiers.set(write, verifier);
-      this.#dependencies.request(origin.connection, write, context, now);
-    }
-    this.#startJobs(context.store.auth, now);
+    else this.#verifiers.set(write, verifier);
+    this.#startJobs(auth, now);
+    if (write === null || !this.#verifiers.has(write)) return null;
+    return { connection: origin.connection, request: write };
   }
 
   /** The entry of a login is applied: answers its request. */
-  applied(proposed: Proposed, login: LogIn, result: Applied): void {
-    if (result.kind === 'refused') this.#refuse(proposed, login.user, proposed.address, result);
+  answerLogin(proposal: Proposal, login: LogIn, result: Applied): void {
+    if (result.kind === 'refused') this.#refuse(proposal, login.user, proposal.address, result);
     if (result.kind !== 'logged-in') return;
-    this.#audit(login.user, proposed.address, null);
+    this.#audit(login.user, proposal.address, null);
     const response = {
       header: { revision: result.revision },
       token: this.#tokens.get(login) ?? '',
     };
-    this.#dependencies.replies.response(proposed, encode(AuthenticateResponse, response), true);
+    this.#dependencies.replies.response(proposal, encode(AuthenticateResponse, response), true);
   }
 
   tick(auth: Auth, now: number): void {
@@ -164,14 +160,14 @@ export class PasswordChecks {
     auth: Auth,
     now: number,
   ): void {
-    const { ports, replies, timeoutMs } = this.#dependencies;
+    const { ports, replies, config } = this.#dependencies;
     if (ports.passwords === undefined) {
       const message = 'this node is simulated, and has no passwords; go on without them.';
       replies.refused(origin, { code: 'invalid', message });
       return;
     }
     const { address = '', certificate } = request.caller ?? {};
-    const dueAt = now + timeoutOf(request, timeoutMs);
+    const dueAt = now + timeoutOf(request, config.readTimeoutMs);
     const rejected = this.#queue.add({
       origin,
       address,
@@ -212,12 +208,12 @@ export class PasswordChecks {
     const token = passwords.newToken();
     const login = { kind: 'login', user, digest: digest(token), checkedAt } as const;
     this.#tokens.set(login, token);
-    this.#dependencies.propose(login, origin, address);
+    this.#dependencies.proposals.add(login, origin, address);
   }
 
   #refuse(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
     this.#audit(user, address, refused);
-    this.#dependencies.noteRefused(origin, refused.code);
+    this.#dependencies.replies.logRefusal(origin, refused.code);
     this.#dependencies.replies.refused(origin, refused);
   }
 

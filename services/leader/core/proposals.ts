@@ -1,99 +1,143 @@
-/** The entries that this leader has proposed for clients, until they are applied and answered. */
+/**
+ * The entries that this leader proposes, and the clients that wait for them. `Writes` adds the entries of clients, and
+ * `Leadership` those of the leader itself.
+ *
+ * A proposal is first queued. At the end of the event, Raft gets the whole queue as one batch. A client's proposal is
+ * then remembered by its log index until it is applied. A queued proposal that fails was certainly not executed. One in
+ * the log has an unknown outcome, because the next leader may still commit it.
+ */
+import { IdMap } from '../../../core/collections/id-map.js';
 import { checkedText, type Command, type Refused } from '../../../core/kv/index.js';
 import type { EntryBody } from '../../../core/raft/index.js';
-import { IdMap } from '../../../core/collections/id-map.js';
-import type { ConnectionId, Ports } from '../../node/core/ports.js';
+import { auditUnknown } from '../../node/core/auth/audit.js';
+import type { Ports } from '../../node/core/ports.js';
 import type { ReplicaCounters } from '../../node/core/replica-config.js';
+import type { Origin, Replies } from '../../node/core/requests/replies.js';
 
-/** The connection and the id of a request, to which its answer is sent. */
-export interface Origin {
-  readonly connection: ConnectionId;
-  readonly id: number;
-  /** The session and the sequence number of a write; both 0 if it has none. */
-  readonly session: number;
-  readonly sequence: number;
-}
-
-/** A proposal with its decoded command. */
-export interface Proposed extends Origin {
+/** The proposal of a client. It keeps the command, so that the leader need not decode its own entry. */
+export interface Proposal extends Origin {
   readonly command: Command;
-  /** The address of the client; undefined: nobody needs it. */
+  /** The address of the client, if the audit log needs it. */
   readonly address: string | undefined;
 }
 
-export interface Proposals {
-  /** What Raft gets at the end of the event. */
-  bodies: EntryBody[];
-  /** The origins of `bodies`, in the same order; null for proposals of the leader itself. */
-  origins: (Proposed | null)[];
-  /** Proposals in the log that are not applied yet, by index. */
-  readonly inLog: IdMap<Proposed>;
-  /** How many of all these open a session. */
-  opening: number;
-}
+export class Proposals {
+  readonly #ports: Pick<Ports, 'report' | 'audit'>;
+  readonly #counters: ReplicaCounters;
+  readonly #replies: Replies;
+  #queued: EntryBody[] = [];
+  /** For each queued entry, the proposal of its client, or null for an entry of the leader itself. */
+  #clients: (Proposal | null)[] = [];
+  readonly #inLog = new IdMap<Proposal>();
+  #openingSessions = 0;
 
-export function noProposals(): Proposals {
-  return { bodies: [], origins: [], inLog: new IdMap(), opening: 0 };
-}
-
-/** The entry for a command, or why it is refused. A text that does not read back is counted and reported. */
-export function commandBody(
-  command: Command,
-  ports: Pick<Ports, 'report'>,
-  counters: ReplicaCounters,
-): EntryBody | Omit<Refused, 'kind'> {
-  const text = checkedText(command);
-  if (typeof text === 'string') return { kind: 'command', text };
-  const { code, message } = text;
-  if (code === 'too-large') return { code, message };
-  counters.commandsRefused++;
-  ports.report({ type: 'command-refused', message });
-  return {
-    code: 'invalid',
-    message: `nothing was written because of a bug; please report it: ${message}`,
-  };
-}
-
-export function addProposal(proposals: Proposals, body: EntryBody, origin: Proposed | null): void {
-  proposals.bodies.push(body);
-  proposals.origins.push(origin);
-  if (opensSession(origin)) proposals.opening += 1;
-}
-
-/** Raft has appended the pending entries; the first one has the index `first`. */
-export function acceptProposals(proposals: Proposals, first: number): void {
-  const { origins, inLog } = proposals;
-  for (let i = 0; i < origins.length; i++) {
-    const origin = origins[i];
-    if (origin) inLog.set(first + i, origin);
+  constructor(ports: Pick<Ports, 'report' | 'audit'>, counters: ReplicaCounters, replies: Replies) {
+    this.#ports = ports;
+    this.#counters = counters;
+    this.#replies = replies;
   }
-  proposals.bodies = [];
-  proposals.origins = [];
+
+  /** The entries that Raft gets at the end of the event. */
+  get queued(): readonly EntryBody[] {
+    return this.#queued;
+  }
+
+  /** The number of clients' proposals that are in the log and not applied yet. */
+  get countInLog(): number {
+    return this.#inLog.size;
+  }
+
+  /** The number of proposals that will open a session. They count towards MAX_SESSIONS. */
+  get openingSessions(): number {
+    return this.#openingSessions;
+  }
+
+  /** Queues the command of a client. If it cannot be written to the log, the request is refused. */
+  add(command: Command, origin: Origin, address?: string): void {
+    const body = this.#encode(command);
+    if (!('kind' in body)) {
+      this.#replies.refused(origin, body);
+      return;
+    }
+    // A copy with `...origin` would have its own hidden class in V8, which slows down property access.
+    const { connection, id, session, sequence } = origin;
+    this.#clients.push({ connection, id, session, sequence, command, address });
+    this.#queued.push(body);
+    if (command.kind === 'open-session') this.#openingSessions += 1;
+  }
+
+  /** Queues an entry of the leader itself, by default at the end. No client waits for it. */
+  addOwn(body: EntryBody, position = this.#queued.length): void {
+    this.#queued.splice(position, 0, body);
+    this.#clients.splice(position, 0, null);
+  }
+
+  /** Queues a command of the leader itself. If it cannot be written to the log, it is dropped. */
+  addOwnCommand(command: Command): void {
+    const body = this.#encode(command);
+    if ('kind' in body) this.addOwn(body);
+  }
+
+  /** Call it when Raft has appended the queued entries to the log, from `firstIndex` on. */
+  onAppended(firstIndex: number): void {
+    this.#clients.forEach((proposal, offset) => {
+      if (proposal !== null) this.#inLog.set(firstIndex + offset, proposal);
+    });
+    this.#queued = [];
+    this.#clients = [];
+  }
+
+  /** Returns the proposal at this log index, if a client waits for it. */
+  get(index: number): Proposal | undefined {
+    return this.#inLog.get(index);
+  }
+
+  /** Removes and returns the proposal at this log index. The caller must answer it. */
+  take(index: number): Proposal | undefined {
+    const proposal = this.#inLog.get(index);
+    if (proposal === undefined) return undefined;
+    this.#inLog.delete(index);
+    if (opensSession(proposal)) this.#openingSessions -= 1;
+    return proposal;
+  }
+
+  /** Empties the queue, and returns the proposals of clients. The caller must answer them with `not-done`. */
+  takeQueued(): Proposal[] {
+    const proposals = this.#clients.filter((proposal) => proposal !== null);
+    this.#openingSessions -= proposals.filter(opensSession).length;
+    this.#queued = [];
+    this.#clients = [];
+    return proposals;
+  }
+
+  /** Answers all proposals in the log with the outcome `unknown`. `reason` is a sentence for their clients. */
+  abandonInLog(reason: string): void {
+    const proposals = this.#inLog.values();
+    this.#inLog.clear();
+    this.#openingSessions -= proposals.filter(opensSession).length;
+    this.#counters.proposalsFailed += proposals.length;
+    for (const proposal of proposals) {
+      // The next leader does not know the client, so only this node can write it to the audit log.
+      auditUnknown(this.#ports, proposal.command, proposal.address);
+      this.#replies.unknown(proposal, reason);
+    }
+  }
+
+  /** An entry that cannot be decoded would stop every node, so its text is verified before it enters the log. */
+  #encode(command: Command): EntryBody | Omit<Refused, 'kind'> {
+    const text = checkedText(command);
+    if (typeof text === 'string') return { kind: 'command', text };
+    const { code, message } = text;
+    if (code === 'too-large') return { code, message };
+    this.#counters.commandsRefused++;
+    this.#ports.report({ type: 'command-refused', message });
+    return {
+      code: 'invalid',
+      message: `nothing was written because of a bug; please report it: ${message}`,
+    };
+  }
 }
 
-/** Removes the proposal with this index, because it is answered. */
-export function endProposal(proposals: Proposals, index: number): void {
-  if (opensSession(proposals.inLog.get(index) ?? null)) proposals.opening -= 1;
-  proposals.inLog.delete(index);
-}
-
-/** Removes the pending entries, which Raft has not appended. Returns their requests. */
-export function takePending(proposals: Proposals): Origin[] {
-  const origins = proposals.origins.filter((origin) => origin !== null);
-  proposals.opening -= origins.filter(opensSession).length;
-  proposals.bodies = [];
-  proposals.origins = [];
-  return origins;
-}
-
-/** Removes all proposals in the log. Returns their requests, whose outcome is now unknown. */
-export function takeInLog(proposals: Proposals): Proposed[] {
-  const origins = proposals.inLog.values();
-  proposals.opening -= origins.filter(opensSession).length;
-  proposals.inLog.clear();
-  return origins;
-}
-
-function opensSession(proposed: Proposed | null): boolean {
-  return proposed?.command.kind === 'open-session';
+function opensSession({ command }: Proposal): boolean {
+  return command.kind === 'open-session';
 }

@@ -1,65 +1,68 @@
-/** Limits the sessions of the clients that are connected to this node. On the leader, also opens, renews and closes sessions. */
-import { sessionEnded, type Command } from '../../../core/kv/index.js';
-import { RequestKind, type Reply, type Request } from '../../../core/session/frames.js';
-import { OpenSessions, SessionOwner } from '../../../core/session/open-sessions.js';
-import type { Burst } from '../../node/core/requests/backlog.js';
-import type { ConnectionId, Ports } from '../../node/core/ports.js';
-import type { Origin, Proposals } from './proposals.js';
+/**
+ * Opens, renews and closes client sessions on the leader, for `Writes`. A session numbers the writes of a client,
+ * so that the cluster can deduplicate retries (Raft dissertation, section 6.3). Sessions are part of the
+ * replicated state, so their number is limited, and idle ones expire (`expiry.ts`).
+ */
+import { sessionEnded } from '../../../core/kv/index.js';
+import { RequestKind, type Request } from '../../../core/session/frames.js';
+import type { Ports } from '../../node/core/ports.js';
 import { CLIENT_BOUNDS, type ReplicaConfig } from '../../node/core/replica-config.js';
-import type { Replies } from '../../node/core/requests/replies.js';
+import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
-import type { NodeRules } from '../../node/core/rules.js';
+import { NODE_RULES } from '../../node/core/rules.js';
+import type { Proposals } from './proposals.js';
 import { accessProblem, loginProblem, openingFor, ownerOf } from './session-access.js';
 
-export interface SessionDependencies {
+interface SessionDependencies {
   readonly config: ReplicaConfig;
-  readonly rules: NodeRules;
   readonly ports: Pick<Ports, 'secret' | 'audit'>;
   readonly replies: Replies;
-  readonly proposals: Pick<Proposals, 'opening'>;
-  propose(command: Command, origin: Origin): void;
-  /** Handles the request again when this leader has caught up. */
-  postpone(origin: Origin, request: Request): void;
-  noteRefused(origin: Origin, code: string): void;
+  readonly proposals: Proposals;
 }
 
-export class SessionRequests {
-  readonly #with: SessionDependencies;
-  /** The sessions of directly connected clients. Proxies count those of their clients themselves. */
-  readonly #open = new OpenSessions();
-  /** The connections that have opened a session. */
-  readonly #connections = new Map<ConnectionId, SessionOwner>();
+export class Sessions {
+  readonly #dependencies: SessionDependencies;
 
   constructor(dependencies: SessionDependencies) {
-    this.#with = dependencies;
+    this.#dependencies = dependencies;
   }
 
-  /** Which limit of its client is reached, if the request opens a session; null: none. */
-  excess(
-    { connection, address = `connection ${connection}` }: Pick<Burst, 'connection' | 'address'>,
+  /**
+   * Opens a session, closes it, or keeps it alive. Returns false, and does nothing, if the session may be in an entry that
+   * this new leader has not applied yet. `user` is undefined for an anonymous caller, and `LOGIN_ENDED` for an invalid token.
+   */
+  handle(
+    origin: Origin,
     request: Request,
+    user: string | undefined,
+    context: RequestContext,
     now: number,
-  ): string | null {
-    const client = this.#connections.get(connection) ?? new SessionOwner(address);
-    if (request.kind === RequestKind.openSession) this.#connections.set(connection, client);
-    const { sessionsPerConnection } = this.#with.config.bounds ?? CLIENT_BOUNDS;
-    return this.#open.refusal(client, request, sessionsPerConnection, now);
+  ): boolean {
+    const { ports, replies, proposals } = this.#dependencies;
+    const { session, kind } = request;
+    if (kind === RequestKind.openSession) {
+      this.#open(origin, request, user, context);
+      return true;
+    }
+    const refusal = accessProblem(request, user, context.store, ports);
+    if (refusal !== null) replies.refused(origin, refusal);
+    else if (kind === RequestKind.closeSession) {
+      proposals.add({ kind: 'close-session', session }, origin);
+    } else if (context.store.sessionOf(session) !== undefined) {
+      this.renew(session, context, now);
+      replies.done(origin);
+    } else if (context.caughtUp) replies.refused(origin, sessionEnded());
+    else return false;
+    return true;
   }
 
-  /** Learns the ids of the sessions that these replies open. */
-  answered(connection: ConnectionId, replies: readonly Reply[]): void {
-    const client = this.#connections.get(connection);
-    if (client !== undefined) for (const reply of replies) this.#open.answered(client, reply);
+  /** Restarts the timeout of the session. This needs no log entry, because only the leader has the deadlines. */
+  renew(session: number, { duties }: RequestContext, now: number): void {
+    duties?.sessions.renew(session, this.#dependencies.config.leader.sessionTimeoutMs, now);
   }
 
-  /** The connection is closed. */
-  forget(connection: ConnectionId): void {
-    this.#connections.delete(connection);
-  }
-
-  /** `user`: undefined if nobody is logged in, `LOGIN_ENDED` if the login has ended. */
-  open(origin: Origin, request: Request, user: string | undefined, context: RequestContext): void {
-    const { ports, replies } = this.#with;
+  #open(origin: Origin, request: Request, user: string | undefined, context: RequestContext): void {
+    const { ports, replies, proposals } = this.#dependencies;
     const refused = loginProblem(request, user, context.store);
     if (refused !== null) {
       const address = request.caller?.address;
@@ -70,56 +73,31 @@ export class SessionRequests {
     }
     const owner = ownerOf(request, user);
     // A proxy needs one session for all clients of etcd's API, whatever other clients do.
-    const limit = request.inProxySession === true ? null : this.#limitReached(owner, context);
+    const limit = request.inProxySession === true ? null : this.#checkLimits(owner, context);
     if (limit === null) {
-      this.#with.propose(openingFor(owner, context.store, ports), origin);
+      proposals.add(openingFor(owner, context.store, ports), origin);
       return;
     }
-    this.#with.noteRefused(origin, 'too-many-sessions');
+    replies.logRefusal(origin, 'too-many-sessions');
     const message = `${limit}; close some, or wait until idle ones end.`;
     replies.notDone(origin, 'too-many-sessions', message);
   }
 
-  /** Keeps the session of the request alive, or closes it. */
-  keepOrClose(
-    origin: Origin,
-    request: Request,
-    user: string | undefined,
-    context: RequestContext,
-    now: number,
-  ): void {
-    const { ports, replies } = this.#with;
-    const { session, kind } = request;
-    const refused = accessProblem(request, user, context.store, ports);
-    if (refused !== null) replies.refused(origin, refused);
-    else if (kind === RequestKind.closeSession) {
-      this.#with.propose({ kind: 'close-session', session }, origin);
-    } else if (context.store.sessionOf(session) !== undefined) {
-      this.renew(session, context, now);
-      replies.done(origin);
-    } else if (context.caughtUp) replies.refused(origin, sessionEnded());
-    else this.#with.postpone(origin, request);
-  }
-
-  /** The session was used, by a write or a keep-alive: it gets another full term. */
-  renew(session: number, { duties }: RequestContext, now: number): void {
-    duties?.sessions.renew(session, this.#with.config.leader.sessionTimeoutMs, now);
-  }
-
-  /** Which limit another session of this owner would exceed; null: none. */
-  #limitReached(
+  /** Returns a message if another session of this owner would exceed a limit, and otherwise null. */
+  #checkLimits(
     owner: string | undefined,
     { store, caughtUp, unapplied }: RequestContext,
   ): string | null {
-    const { config, rules, proposals } = this.#with;
+    const { config, proposals } = this.#dependencies;
+    const rules = config.rules?.node ?? NODE_RULES;
     const { sessionsMax } = config.bounds ?? CLIENT_BOUNDS;
     // Any entry of an earlier term that is not applied yet may open a session, so all of them count.
-    const open = store.sessionCount + proposals.opening + (caughtUp ? 0 : unapplied);
+    const open = store.sessionCount + proposals.openingSessions + (caughtUp ? 0 : unapplied);
     if (!rules.hasRoom(open, sessionsMax)) {
       return `the cluster has MAX_SESSIONS ${sessionsMax} sessions open`;
     }
     if (owner === undefined) return null;
-    // Each user leaves as many to the others as it has itself.
+    // A user may have only as many sessions as remain free, so that it cannot lock out the others.
     const own = store.sessionsOf(owner);
     if (own < sessionsMax - open) return null;
     return `this user has ${own} sessions open, its share of MAX_SESSIONS ${sessionsMax}`;

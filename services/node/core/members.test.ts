@@ -1,17 +1,8 @@
-import { PROGRAM } from '../../../core/session/versions.js';
-import { encodeCommand, Store, type Command } from '../../../core/kv/index.js';
-import {
-  logIndex,
-  nodeId,
-  term,
-  type Entry,
-  type Membership,
-  type NodeId,
-} from '../../../core/raft/index.js';
-import { Members, type Directory } from './members.js';
+import { encodeCommand, Store } from '../../../core/kv/index.js';
+import { logIndex, nodeId, term, type Entry, type NodeId } from '../../../core/raft/index.js';
 import { exclusionOf } from './health/node-health.js';
+import { Members, type Directory } from './members.js';
 import type { ReplicaConfig } from './replica-config.js';
-import { storeFrom } from '../../../core/kv/testing/driver.js';
 
 const TWO = nodeId(2);
 
@@ -122,20 +113,6 @@ describe('a wiped disk under a known id', () => {
     expect(members.checkDirectory(store, TWO, directory('old'))).toContain('member replace 2');
   });
 
-  test('what a removed node said is not recorded for the one that replaces it', () => {
-    const members = newMembers();
-    members.connected(TWO, { storeId: 'old', name: 'bob', address: '', capacity: 0 }, 1);
-    const steps = [[nodeId(1)], [nodeId(1), TWO]].map((voters, at): Entry => {
-      const body = { kind: 'membership', membership: { voters, learners: [] } } as const;
-      return { index: logIndex(3 + at), term: term(1), body };
-    });
-    members.appended(steps, 0);
-    members.proposeAgain();
-    const membership = { voters: [nodeId(1), TWO], learners: [] };
-    const commands = members.takeCommands(membership, new Store());
-    expect(commands).toMatchObject([{ kind: 'member', node: 1 }]);
-  });
-
   test('a command that is none is no record', () => {
     const members = newMembers();
     const broken = record(2, 2, 'odd');
@@ -171,7 +148,6 @@ describe('whether the others let this node in', () => {
 
 describe('addresses', () => {
   const config = { nodes: new Map([[TWO, 'nodes:2']]) };
-  const all = { voters: [nodeId(1), TWO], learners: [] };
   const said = { storeId: 's', name: 'bob', address: 'said:2', capacity: 0 };
 
   test('what the node says comes first, then the record, then NODES', () => {
@@ -181,91 +157,8 @@ describe('addresses', () => {
     expect(at()).toEqual(['nodes:2']);
     store.apply(1, encodeCommand({ kind: 'member', node: 2, ...said, address: 'known:2' }));
     expect(at()).toEqual(['known:2', 'nodes:2']);
-    members.connected(TWO, said, 1);
+    members.onGreeting(TWO, said, 1);
     expect(at()).toEqual(['said:2', 'known:2', 'nodes:2']);
-  });
-
-  test('the leader records a member once, and again when it has moved', () => {
-    const members = newMembers(config);
-    const store = new Store();
-    const commands = (): number => {
-      members.proposeAgain();
-      const proposed = members.takeCommands(all, store);
-      for (const each of proposed) store.apply(store.appliedIndex + 1, encodeCommand(each));
-      return proposed.length;
-    };
-    members.connected(TWO, said, 1);
-    members.connected(nodeId(3), { ...said, name: 'no member' }, 1);
-    expect([commands(), commands()]).toEqual([2, 0]);
-    members.connected(TWO, { ...said, address: 'moved:2' }, 1);
-    expect([commands(), commands()]).toEqual([1, 0]);
-    expect(store.memberOf(2)?.address).toBe('moved:2');
-  });
-
-  test('a new leader does not record the old directory of a node that was removed and added again', () => {
-    const members = newMembers(config);
-    const store = new Store();
-    members.connected(TWO, said, 1);
-    members.disconnected(TWO);
-    members.proposeAgain();
-    const proposed = members.takeCommands(all, store);
-    expect(proposed).toMatchObject([{ kind: 'member', node: 1 }]);
-  });
-});
-
-describe('the format level', () => {
-  const [ada, bob, cy] = [nodeId(1), nodeId(2), nodeId(3)];
-  const program = { ...PROGRAM, formatMax: 3, formatWritten: 2 };
-  const greeting = { storeId: 's', name: 'peer', address: '', capacity: 0 };
-  const raise: Command[] = [{ kind: 'raise-format', level: 2 }];
-
-  const membership = (voters: Membership['voters'], learners: Membership['learners'] = []) => ({
-    voters,
-    learners,
-  });
-
-  const raised = (members: Members, among: Membership, store = new Store()): Command[] =>
-    members.takeCommands(among, store).filter(({ kind }) => kind === 'raise-format');
-
-  test('is raised when every voter and learner is connected and reads it; it is proposed once', () => {
-    const members = newMembers({ program });
-    const all = membership([ada, bob], [cy]);
-    members.connected(bob, greeting, 2);
-    expect(raised(members, all)).toEqual([]);
-    members.connected(cy, greeting, 1);
-    expect(raised(members, all)).toEqual([]);
-    members.connected(cy, greeting, 3);
-    expect(raised(members, all)).toEqual(raise);
-    expect(raised(members, all)).toEqual([]);
-    members.proposeAgain();
-    expect(raised(members, all)).toEqual(raise);
-  });
-
-  test('is not raised while a member is away, which may come back as another release', () => {
-    const members = newMembers({ program });
-    members.connected(bob, greeting, 2);
-    members.disconnected(bob);
-    expect(raised(members, membership([ada, bob]))).toEqual([]);
-  });
-
-  test('is never lowered, and not raised again', () => {
-    const store = new Store();
-    store.apply(1, '"format":{"level":2}');
-    store.apply(2, '"format":{"level":1}');
-    expect(store.formatLevel).toBe(2);
-    expect(raised(newMembers({ program }), membership([ada]), store)).toEqual([]);
-    const members = newMembers({ program });
-    members.connected(bob, greeting, 2);
-    expect(raised(members, membership([ada, bob]))).toEqual(raise);
-  });
-
-  test('is in a snapshot, unless it is the first one', () => {
-    const store = new Store();
-    expect([...store.lines()][0]).not.toContain('format');
-    store.apply(1, '"format":{"level":2}');
-    const lines = [...store.lines()];
-    expect(lines[0]).toMatch(/"members":0,"format":2\}\}$/);
-    expect(storeFrom(lines, 1).formatLevel).toBe(2);
   });
 });
 

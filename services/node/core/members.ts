@@ -1,14 +1,12 @@
 /**
- * What this node knows of the other members: their data directories, their addresses, and which format levels they can
- * read.
+ * What every node knows about the other members: their data directories and their addresses. `Replica` uses it to
+ * find a peer, and to reject one whose disk was wiped or swapped. Such a peer has forgotten its votes and its log,
+ * so it could break the guarantees of Raft.
  *
- * The leader writes a record of each member into the replicated state. So a wiped disk under a known node id is noticed,
- * and every node and proxy finds a member that has moved. A record counts as soon as it is in this node's log, committed
- * or not, like a membership change: after a start a node does not know at first what is committed, and must not accept a
- * wiped node as a new one meanwhile.
- *
- * The leader also raises the format level of the cluster (`core/kv/format-level.ts`) when all members are connected and
- * can read a higher one. See docs/releases.md.
+ * The facts come from the greeting with which a peer opens its stream, and from the record of each member that the
+ * leader writes (`services/leader/core/member-records.ts`). Like a membership change, a record counts as soon as
+ * it is in the log: after a start, a node does not know at first what is committed, and must not accept a wiped
+ * node meanwhile.
  */
 import {
   CommandMalformed,
@@ -17,15 +15,16 @@ import {
   type Member,
   type Store,
 } from '../../../core/kv/index.js';
-import { PROGRAM } from '../../../core/session/versions.js';
 import {
   nodeId,
   type Entry,
   type LogIndex,
   type Membership,
   type NodeId,
-  type Raft,
+  allMembers,
 } from '../../../core/raft/index.js';
+import type { MemberDescription } from '../../../proto/generated/messages.js';
+import type { ConnectedPeer } from '../../leader/core/member-records.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 
@@ -55,14 +54,9 @@ export class Members {
   readonly #storeId: string;
   /** The peers that have sent a greeting since this process started. */
   readonly #greeted = new Map<NodeId, Member>();
-  /** The highest format level that each connected peer can read. */
-  readonly #formats = new Map<NodeId, number>();
+  readonly #connected = new Map<NodeId, ConnectedPeer>();
   /** In the order of the log. Those that are applied are in the replicated state as well. */
   #logged: Logged[] = [];
-  /** Records may be missing or old. The leader checks this at its next round of duties. */
-  #mayLackRecords = false;
-  /** The last proposed format level. It is proposed again only after a rejection, or by a new leader. */
-  #formatProposed = 0;
 
   /** `storeId`: the id of this node's data directory. */
   constructor(config: ReplicaConfig, storeId: string) {
@@ -76,17 +70,20 @@ export class Members {
     return this.#greeted;
   }
 
-  /** A peer has sent a greeting. `formatMax`: the highest format level that it can read. */
-  connected(peer: NodeId, member: Member, formatMax: number): void {
+  /** The peers whose streams have not broken since their last greeting. */
+  get connected(): ReadonlyMap<NodeId, ConnectedPeer> {
+    return this.#connected;
+  }
+
+  /** `formatMax` is the highest format level that the peer can read. */
+  onGreeting(peer: NodeId, member: Member, formatMax: number): void {
     this.#greeted.set(peer, member);
-    // 0 means that the field is missing, so the peer reads level 1.
-    this.#formats.set(peer, formatMax);
-    this.#mayLackRecords = true;
+    this.#connected.set(peer, { member, formatMax });
   }
 
   /** The peer may return with another release, so its format level no longer counts. */
   disconnected(peer: NodeId): void {
-    this.#formats.delete(peer);
+    this.#connected.delete(peer);
   }
 
   /** These entries were appended to the log. */
@@ -111,24 +108,6 @@ export class Members {
   /** The log was truncated: the entries from `from` on are gone. */
   truncated(from: LogIndex): void {
     this.#logged = this.#logged.filter(({ index }) => index < from);
-  }
-
-  /** Call it when this node becomes leader, and after a rejected proposal. */
-  proposeAgain(): void {
-    this.#mayLackRecords = true;
-    this.#formatProposed = 0;
-  }
-
-  /** What the leader has to propose: missing and outdated records, and a higher format level. Returns each only once. */
-  takeCommands(membership: Membership, store: Store): Command[] {
-    const commands = this.#mayLackRecords ? this.#missingRecords(membership, store) : [];
-    this.#mayLackRecords = false;
-    const level = this.#writableLevel(membership);
-    if (level > Math.max(store.formatLevel, this.#formatProposed)) {
-      this.#formatProposed = level;
-      commands.push({ kind: 'raise-format', level });
-    }
-    return commands;
   }
 
   /** What this node says about its data directory in a greeting. Only committed records count. */
@@ -179,6 +158,20 @@ export class Members {
     return [...new Set(all)] as string[];
   }
 
+  /** Describes the members as etcd's API shows them. As there, a member that has never started has no name. */
+  describe(store: Store, membership: Membership): MemberDescription[] {
+    return allMembers(membership).map((id) => {
+      const { storeId = '', name = '', peerUrls = [], becomesVoter } = store.memberOf(id) ?? {};
+      return {
+        id,
+        name: storeId === '' ? '' : name,
+        address: this.addressesOf(store, id)[0] ?? '',
+        peerUrls: [...peerUrls],
+        isLearner: membership.learners.includes(id) && becomesVoter !== true,
+      };
+    });
+  }
+
   /**
    * A removed node may be added again with another data directory, before the connection to its last process breaks. The
    * old greeting must not be recorded for the new process, which would be rejected from then on.
@@ -187,28 +180,8 @@ export class Members {
     for (const node of this.#greeted.keys()) {
       if (kept.includes(node)) continue;
       this.#greeted.delete(node);
-      this.#formats.delete(node);
+      this.#connected.delete(node);
     }
-  }
-
-  #missingRecords(membership: Membership, store: Store): Command[] {
-    const { nodeId: self, name, nodes, capacity } = this.#config;
-    const own = { storeId: this.#storeId, name, address: nodes.get(self) ?? '', capacity };
-    return allMembers(membership).flatMap((node): Command[] => {
-      // A node that is not connected may return with another data directory, if it was removed and added again.
-      if (node !== self && !this.#formats.has(node)) return [];
-      const member = node === self ? own : this.#greeted.get(node);
-      if (member === undefined || !isChanged(member, store.memberOf(node))) return [];
-      return [{ kind: 'member', node, ...member }];
-    });
-  }
-
-  /** The format level that the leader may write. */
-  #writableLevel(membership: Membership): number {
-    const { nodeId: self, program = PROGRAM } = this.#config;
-    const others = allMembers(membership).filter((member) => member !== self);
-    const readable = others.map((member) => this.#formats.get(member) ?? 0);
-    return this.#rules.formatToWrite(program.formatWritten, readable);
   }
 
   /** The data directory that is recorded for the node; its id is empty if none is. */
@@ -240,37 +213,9 @@ export function notMemberText(node: NodeId, address: string): string {
   return `node ${node} is not a member of this cluster; to add it, run: relevo member add ${node}${where}`;
 }
 
-/**
- * A learner that was added as a voter, has the log, and has answered after `heardSince` (ms). Its vote makes up for the larger
- * majority, so the promotion can't stop the writes.
- */
-export function learnerToPromote(
-  raft: Pick<Raft, 'membership' | 'progress' | 'changeBlockedReason'>,
-  store: Pick<Store, 'memberOf'>,
-  heardSince: number,
-): NodeId | undefined {
-  return raft.membership.learners.find(
-    (node) =>
-      store.memberOf(node)?.becomesVoter === true &&
-      raft.progress().some((peer) => peer.node === node && peer.lastHeard >= heardSince) &&
-      raft.changeBlockedReason({ type: 'promote', node }) === null,
-  );
-}
-
-/** Voters and learners, ascending. */
-export function allMembers({ voters, learners }: Membership): NodeId[] {
-  return [...voters, ...learners].sort((a, b) => a - b);
-}
-
 function isAboutMembers({ body }: Entry): boolean {
   if (body.kind !== 'command') return body.kind === 'membership';
   return body.startsWith?.(RECORD) ?? body.text.startsWith(RECORD);
-}
-
-function isChanged({ name, address, capacity }: Member, known: Member | undefined): boolean {
-  if (known === undefined || known.storeId === '') return true;
-  const isMoved = address !== '' && address !== known.address;
-  return isMoved || name !== known.name || (capacity !== 0 && capacity !== known.capacity);
 }
 
 function recordOf({ body }: Entry): (Command & { readonly kind: 'member' }) | null {

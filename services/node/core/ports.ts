@@ -6,8 +6,14 @@ import type { NodeState, Reply, Request } from '../../../core/session/frames.js'
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
 import type { Phrase } from '../../../core/events/phrase.js';
 
-/** Identifies the stream of a client or a proxy. The process chooses the ids, and never uses one twice. */
+/**
+ * Identifies the source of a request. The streams of clients and proxies have positive ids, which the process
+ * never uses twice. A request that node N has forwarded has the id -N.
+ */
 export type ConnectionId = number;
+
+/** Whether the requests of this connection were forwarded by another node. */
+export const isFromPeer = (connection: ConnectionId): boolean => connection < 0;
 
 /** A message between nodes: a Raft message, a client's request forwarded to the leader, or its reply. */
 export type PeerMessage =

@@ -4,17 +4,16 @@
  */
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
 import type { Storage, StorageEvent } from '../../../core/storage/index.js';
-import type { Applier } from './apply/applier.js';
 import { OWN_READ } from '../../follower/core/leader-contact.js';
-import type { EventWork } from './apply/event-work.js';
 import type { Leadership } from '../../leader/core/leadership.js';
-import type { Members } from './members.js';
+import { SnapshotSender } from '../../leader/core/snapshot-sender.js';
+import type { Applier } from './apply/applier.js';
+import type { EventWork } from './apply/event-work.js';
 import type { NodeHealth } from './health/node-health.js';
+import type { Members } from './members.js';
 import type { Ports } from './ports.js';
-import { acceptProposals } from '../../leader/core/proposals.js';
 import type { ReplicaConfig, ReplicaCounters } from './replica-config.js';
 import type { RequestHandler } from './requests/request-handler.js';
-import { SnapshotSender } from '../../leader/core/snapshot-sender.js';
 import { phrase } from '../../../core/events/phrase.js';
 
 /** Raft, and the receivers of its effects. */
@@ -26,27 +25,15 @@ export interface DriverDependencies {
   readonly raft: Raft;
   readonly storage: Storage;
   readonly applier: Pick<Applier, 'store'>;
-  readonly requests: Pick<
-    RequestHandler,
-    'proposals' | 'reads' | 'proposalRefused' | 'leaderChanged'
-  >;
+  readonly requests: Pick<RequestHandler, 'reads' | 'writes' | 'forwarding'>;
   readonly members: Pick<Members, 'appended' | 'truncated'>;
   readonly health: Pick<NodeHealth, 'contact' | 'completeness' | 'checkSoon' | 'handOverEnded'>;
   readonly leadership: Leadership;
 }
 
-/** An entry whose commit time is measured: from its append until a majority has it on disk. */
-interface TimedEntry {
-  readonly index: number;
-  /** When it was appended, ms. */
-  readonly at: number;
-}
-
 export class RaftDriver {
   readonly #dependencies: DriverDependencies;
   readonly #snapshotSender: SnapshotSender;
-  /** Null if none is measured. Only one is at a time, so that the cost does not depend on their number. */
-  #timedEntry: TimedEntry | null = null;
 
   constructor(dependencies: DriverDependencies) {
     const { config, raft, storage, ports } = dependencies;
@@ -62,15 +49,11 @@ export class RaftDriver {
   propose(now: number): void {
     const { raft, requests, counters, leadership } = this.#dependencies;
     leadership.proposeEpochFirst();
-    const { bodies } = requests.proposals;
+    const bodies = requests.writes.proposals.queued;
     counters.proposed += bodies.length;
     const effects = raft.step({ type: 'propose', bodies }, now);
     const first = effects.find((effect) => effect.type === 'append-log')?.entries[0];
-    if (first !== undefined) {
-      acceptProposals(requests.proposals, first.index);
-      leadership.proposalsAccepted();
-      this.#timedEntry ??= { index: first.index, at: now };
-    }
+    if (first !== undefined) leadership.proposalsAccepted(first.index, now);
     this.#carryOutAll(effects, now);
   }
 
@@ -91,13 +74,10 @@ export class RaftDriver {
   }
 
   #carryOutAll(effects: readonly Effect[], now: number): void {
-    const { raft, work, counters } = this.#dependencies;
+    const { work, leadership } = this.#dependencies;
     work.beginRaftStep();
     for (const effect of effects) this.#carryOut(effect, now);
-    if (this.#timedEntry === null || raft.commitIndex < this.#timedEntry.index) return;
-    counters.commits += 1;
-    counters.commitMs += now - this.#timedEntry.at;
-    this.#timedEntry = null;
+    leadership.measureCommit(now);
   }
 
   #carryOut(effect: Effect, now: number): void {
@@ -137,8 +117,7 @@ export class RaftDriver {
         else requests.reads.failed(effect.id, effect.reason, raft.leader);
         return;
       case 'proposal-refused':
-        requests.proposalRefused(effect.reason, effect.leader);
-        this.#dependencies.leadership.proposalsRefused();
+        this.#dependencies.leadership.proposalsRefused(effect);
         return;
       case 'send-snapshot':
         this.#snapshotSender.read(effect);
@@ -161,10 +140,7 @@ export class RaftDriver {
         ports.report({ type: 'membership', ...effect.membership });
         return;
       case 'change-refused':
-        ports.report({
-          type: 'decision',
-          phrase: phrase('membership-refused', { detail: effect.reason }),
-        });
+        ports.report({ type: 'decision', phrase: phrase('membership-refused', { detail: effect.reason }) });
     }
   }
 
@@ -181,13 +157,11 @@ export class RaftDriver {
     if (role === 'candidate') counters.elections++;
     if (leader !== health.contact.leader) counters.leaderChanges++;
     if (leader !== health.contact.leader && leader !== null) counters.leadersSeen++;
-    if (health.contact.follow(leader, term, now)) requests.leaderChanged();
-    if (role === 'leader' && leadership.duties === null) leadership.begin(now);
-    if (role !== 'leader' && leadership.duties !== null) {
-      // Another leader may replace the entry.
-      this.#timedEntry = null;
-      leadership.end();
+    if (health.contact.follow(leader, term, now)) {
+      requests.forwarding.abandonAll('the leader changed before the answer came.');
     }
+    if (role === 'leader' && leadership.duties === null) leadership.begin(now);
+    if (role !== 'leader' && leadership.duties !== null) leadership.end();
     health.checkSoon(now);
     ports.report({ type: 'role', role, term, leader });
   }

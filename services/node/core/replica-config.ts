@@ -1,10 +1,9 @@
 import type { DetectorRules } from '../../../core/failure-detector/index.js';
-import type { StateRules } from '../../../core/kv/index.js';
-import type { LeaderConfig } from '../../leader/core/index.js';
+import type { StateRules, RequestLimits } from '../../../core/kv/index.js';
 import type { NodeId, Rules } from '../../../core/raft/index.js';
 import type { Program } from '../../../core/session/versions.js';
 import type { StorageRules } from '../../../core/storage/index.js';
-import type { RequestLimits } from '../../../core/kv/index.js';
+import type { LeaderConfig } from '../../leader/core/duties.js';
 import type { NodeRules } from './rules.js';
 
 /** Replaceable rules. Production uses the defaults; tests and lessons replace one with a wrong rule. */

@@ -4,32 +4,41 @@
  * in that order, applies committed entries (in slices), and sends the replies in batches.
  */
 import { SnapshotRestorer, type Store } from '../../../core/kv/index.js';
-import { logIndex, type NodeId, type Raft, type RaftEvent } from '../../../core/raft/index.js';
-import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
+import {
+  logIndex,
+  type NodeId,
+  type Raft,
+  type RaftEvent,
+  type Membership,
+} from '../../../core/raft/index.js';
 import type { NodeState } from '../../../core/session/frames.js';
 import {
   Storage,
   type Blank,
   type ExpectedIdentity,
-  type Identity,
   type LineReader,
   type Refusal,
   type Steps,
   type StorageEvent,
   type StorageRules,
 } from '../../../core/storage/index.js';
-import { isTimeToLead, LeadershipRetries } from '../../follower/core/index.js';
+import type { MemberDescription } from '../../../proto/generated/messages.js';
+import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
+import { FirstLeadership } from '../../follower/core/first-leadership.js';
+import { OWN_READ } from '../../follower/core/leader-contact.js';
+import { SnapshotInstall } from '../../follower/core/snapshot-install.js';
+import { Leadership } from '../../leader/core/leadership.js';
+import { MemberRecords } from '../../leader/core/member-records.js';
 import { Applier } from './apply/applier.js';
 import { ApplyLoop } from './apply/apply-loop.js';
-import { Backlog, unitsToRead } from './requests/backlog.js';
-import { Completeness } from './health/completeness.js';
-import { OWN_READ } from '../../follower/core/leader-contact.js';
-import { DivergenceGuard } from './health/divergence-guard.js';
 import { EventWork, totalOf, type WorkDone } from './apply/event-work.js';
-import { Leadership } from '../../leader/core/leadership.js';
-import { describeMembers } from './status/member-descriptions.js';
-import { checkOrigin, learnerToPromote, Members, type Directory } from './members.js';
-import { NodeHealth, type Failure } from './health/node-health.js';
+import { Snapshots } from './apply/snapshots.js';
+import { Completeness } from './health/completeness.js';
+import { DivergenceGuard } from './health/divergence-guard.js';
+import { NodeHealth } from './health/node-health.js';
+import type { Failure } from './health/problems.js';
+import { StateCheck } from './health/state-check.js';
+import { checkOrigin, Members, type Directory } from './members.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
 import { RaftDriver } from './raft-driver.js';
 import {
@@ -46,10 +55,9 @@ import {
   type ReplicaConfig,
   type ReplicaLoad,
 } from './replica-config.js';
+import { Backlog, unitsToRead } from './requests/backlog.js';
 import type { RequestContext } from './requests/request-context.js';
 import { RequestHandler } from './requests/request-handler.js';
-import { Snapshots } from './apply/snapshots.js';
-import { StateCheck } from './health/state-check.js';
 import { stateOf, statusOf, type StatusView } from './status/status.js';
 
 export { named, describeReport, type ReportDescription } from './status/report-text.js';
@@ -87,9 +95,10 @@ export class Replica {
   readonly #applyLoop: ApplyLoop;
   readonly #snapshots: Snapshots;
   readonly #divergenceGuard: DivergenceGuard;
-  /** The identity of a node that has yet to ask for its first leadership; null for all others. */
-  #askingToLead: Identity | null;
-  #leadershipRetries: LeadershipRetries | null = null;
+  readonly #memberRecords: MemberRecords;
+  readonly #snapshotInstall: SnapshotInstall;
+  /** It is null unless this node should ask for the leadership after this start. */
+  readonly #firstLeadership: FirstLeadership | null;
   /** The commit index when the stop began. The next start must find it on the disk, or it would serve an older state. */
   #commitAtStop = 0;
   #now = 0;
@@ -111,9 +120,11 @@ export class Replica {
     const members = new Members(config, identity.storeId);
     members.appended(entries, store.appliedIndex);
     const base = { config, ports, counters, raft, storage, applier };
-    const leadership = new Leadership({ ...base, members, requests });
+    const { reads, writes } = requests;
+    const records = new MemberRecords(config, identity.storeId, members.connected);
+    const leadership = new Leadership({ ...base, records, writes });
     const driver = new RaftDriver({ ...base, work, requests, members, health, leadership });
-    const { reads } = requests;
+    const snapshots = new Snapshots({ ...base, driver, stateCheck });
 
     this.firstVoters = identity.voters;
     this.raft = raft;
@@ -128,10 +139,13 @@ export class Replica {
     this.#stateCheck = stateCheck;
     this.#leadership = leadership;
     this.#driver = driver;
-    this.#applyLoop = new ApplyLoop({ ...base, requests });
-    this.#snapshots = new Snapshots({ ...base, driver, stateCheck }, incoming);
+    this.#applyLoop = new ApplyLoop({ ...base, writes });
+    this.#snapshots = snapshots;
+    this.#memberRecords = records;
+    this.#snapshotInstall = new SnapshotInstall({ ...base, driver, snapshots }, incoming);
     this.#divergenceGuard = new DivergenceGuard({ ports, raft, driver, stateCheck, health, reads });
-    this.#askingToLead = config.asksToLead && !identity.askedToLead ? identity : null;
+    const asksToLead = config.asksToLead && !identity.askedToLead;
+    this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
 
     const last = this.raft.lastIndex;
     const applied = this.store.appliedIndex;
@@ -222,7 +236,7 @@ export class Replica {
 
   /** The proposals for clients that are in the log, and not applied yet. */
   get pendingProposals(): number {
-    return this.#requests.proposals.inLog.size;
+    return this.#requests.writes.proposals.countInLog;
   }
 
   /** The replicated state. Read only. */
@@ -270,9 +284,14 @@ export class Replica {
     return this.#members.addressesOf(this.store, node);
   }
 
+  /** Describes these members as etcd's API shows them. */
+  describeMembers(membership: Membership): MemberDescription[] {
+    return this.#members.describe(this.store, membership);
+  }
+
   /** Whether this node is the leader, and a majority confirmed it a moment ago. */
   get leadsSurely(): boolean {
-    return this.raft.role === 'leader' && this.#health.contact.problem === null;
+    return this.raft.role === 'leader' && this.#health.contactProblem === null;
   }
 
   /** Whether this node has applied an entry of its term. A leader then has everything that was committed before it. */
@@ -301,13 +320,13 @@ export class Replica {
       }
       case 'connection-closed':
         this.#backlog.connectionClosed(event.connection);
-        this.#requests.connectionClosed(event.connection);
+        this.#requests.onConnectionClosed(event.connection);
         return;
       case 'password':
-        this.#requests.passwords.finished(event.result, this.#requestContext(), this.#now);
+        this.#requests.onPasswordResult(event.result, this.#requestContext(), this.#now);
         return;
       case 'login-used':
-        this.#requests.logins.used(event.token, this.#requestContext(), this.#now);
+        this.#requests.logins.recordUse(event.token, this.#requestContext(), this.#now);
         return;
       case 'peer-greeted':
         this.#greeted(event);
@@ -316,7 +335,7 @@ export class Replica {
         this.#health.setAdmission(event.peer, event.refusal);
         return;
       case 'peer-broken':
-        this.#requests.peerBroken(event.peer);
+        this.#requests.forwarding.onPeerBroken(event.peer);
         this.#stateCheck.reconnected(event.peer);
         this.#members.disconnected(event.peer);
         return;
@@ -328,13 +347,8 @@ export class Replica {
         return;
       case 'record-member': {
         const { node, member } = event;
-        this.#requests.proposeCommand({
-          kind: 'member',
-          node,
-          storeId: '',
-          capacity: 0,
-          ...member,
-        });
+        const record = { kind: 'member', node, storeId: '', capacity: 0, ...member } as const;
+        this.#requests.writes.proposals.addOwnCommand(record);
         return;
       }
       case 'transfer':
@@ -356,7 +370,7 @@ export class Replica {
     this.#backlog.drain(isFull, (burst, request) => {
       read += unitsToRead(request);
       this.#work.countBytes(request.payload.length);
-      this.#requests.clientRequest(burst, request, context, this.#now);
+      this.#requests.handleFromClient(burst, request, context, this.#now);
     });
   }
 
@@ -381,11 +395,9 @@ export class Replica {
     };
   }
 
-  /** As of the applied entries, like the records of the members. */
-  readonly #describeMembers = () => {
-    const membership = this.raft.membershipAt(logIndex(this.store.appliedIndex));
-    return describeMembers(membership, this.store, (node) => this.addressesOf(node));
-  };
+  /** Clients see the membership of the applied entries, because the records of the members are from there too. */
+  readonly #describeMembers = () =>
+    this.describeMembers(this.raft.membershipAt(logIndex(this.store.appliedIndex)));
 
   #statusView(): StatusView {
     return {
@@ -400,7 +412,8 @@ export class Replica {
 
   #greeted(event: ReplicaEvent & { type: 'peer-greeted' }): void {
     const { peer, storeId, name, address, capacity, hasHistory, formatMax } = event;
-    this.#members.connected(peer, { storeId, name, address, capacity }, formatMax);
+    this.#members.onGreeting(peer, { storeId, name, address, capacity }, formatMax);
+    this.#memberRecords.onGreeting();
     this.#stateCheck.reconnected(peer);
     if (hasHistory && !this.raft.hasHistory) this.#step({ type: 'peer-has-history' });
   }
@@ -414,11 +427,11 @@ export class Replica {
       case 'forward-request': {
         this.#work.countBytes(message.request.payload.length);
         const request = { ...message.request, id: message.id };
-        this.#requests.request(0 - from, request, this.#requestContext(), this.#now);
+        this.#requests.handle(0 - from, request, this.#requestContext(), this.#now);
         return;
       }
       case 'forward-reply':
-        this.#requests.forwardReply(from, message.id, message.reply);
+        this.#requests.forwarding.receiveReply(from, message.id, message.reply);
         return;
       case 'state-hashes':
         this.#stateCheck.heard(from, message.hashes);
@@ -445,36 +458,26 @@ export class Replica {
   #tick(): void {
     if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
     this.#requests.tick(this.#now);
-    const { passwords, logins } = this.#requests;
+    const { writes, logins } = this.#requests;
+    const { passwords } = writes;
     if (this.#now >= passwords.deadline) passwords.tick(this.store.auth, this.#now);
     if (this.#now >= logins.deadline) logins.tick(this.#requestContext(), this.#now);
-    if (this.#now >= this.#leadership.deadline) {
-      this.#leadership.performDuties(this.#now);
-      const node = learnerToPromote(
-        this.raft,
-        this.store,
-        this.#now - 2 * this.#config.heartbeatMs,
-      );
-      if (node !== undefined)
-        this.#step({ type: 'change-membership', change: { type: 'promote', node } });
-      if (this.#health.disk.isStalled) this.#leaveStalledDisk();
-    }
-    if (this.#askingToLead !== null) this.#prepareToLead(this.#askingToLead);
+    if (this.#now >= this.#leadership.deadline) this.#tickAsLeader();
+    const { greeted } = this.#members;
+    const identity = this.#firstLeadership?.begin(this.raft, this.store.appliedIndex, greeted);
+    if (identity) this.storage.saveIdentity(identity);
   }
 
-  /** Hands over if another disk is faster. To find that out, all must have an entry to write. */
-  #leaveStalledDisk(): void {
+  #tickAsLeader(): void {
+    this.#leadership.performDuties(this.#now);
+    const node = this.#leadership.findLearnerToPromote(this.#now);
+    if (node !== undefined)
+      this.#step({ type: 'change-membership', change: { type: 'promote', node } });
+    if (!this.#health.disk.isStalled) return;
+    // The leader hands over only if another disk is faster. To find that out, all must have an entry to write.
     if (this.#health.disk.isSlowest) this.#step({ type: 'disk-stalled' });
     else if (this.raft.durableIndex === this.raft.lastIndex)
-      this.#requests.propose({ kind: 'empty' });
-  }
-
-  /** The node saves that it has asked for the leadership before it asks, so that it does not ask after a restart. */
-  #prepareToLead(identity: Identity): void {
-    const { appliedIndex } = this.store;
-    if (!isTimeToLead(this.raft, this.#config.nodeId, appliedIndex, this.#members.greeted)) return;
-    this.#askingToLead = null;
-    this.storage.saveIdentity({ ...identity, askedToLead: true });
+      this.#requests.writes.proposals.addOwn({ kind: 'empty' });
   }
 
   #askToLead(): void {
@@ -499,18 +502,18 @@ export class Replica {
         this.#snapshots.saved(event.snapshot, this.#now);
         return;
       case 'snapshot-installed': {
-        const failure = this.#snapshots.install(event.snapshot, this.#now);
+        const failure = this.#snapshotInstall.install(event.snapshot, this.#now);
         if (failure !== null) this.#fail(failure);
         return;
       }
       case 'snapshot-rejected':
-        this.#snapshots.rejected(event.index, event.reason, this.#now);
+        this.#snapshotInstall.reject(event.index, event.reason, this.#now);
         return;
       case 'snapshot-read':
         this.#driver.sendChunk(event, this.#now);
         return;
       case 'identity-saved':
-        this.#leadershipRetries = new LeadershipRetries(this.#now);
+        this.#firstLeadership?.onRequested(this.#now);
         this.#askToLead();
         return;
       case 'failed':
@@ -526,23 +529,24 @@ export class Replica {
     this.#driver.resign(this.#now);
     this.#health.fail(failure, this.#now);
     this.#leadership.abandon();
-    this.#requests.failed(failure.message);
+    this.#requests.abandonAll(failure.message);
     this.#ports.report({ type: failure.code, message: failure.message });
   }
 
   /** Completes the work that the event caused: proposes, applies, and answers reads. */
   #settle(): void {
-    if (this.#leadershipRetries?.isDue(this.raft, this.#now) === true) this.#askToLead();
-    if (this.#requests.proposals.bodies.length > 0) this.#driver.propose(this.#now);
+    if (this.#firstLeadership?.takeRetry(this.raft, this.#now) === true) this.#askToLead();
+    if (this.#requests.writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
     const { origin } = this.store.epochs;
     const failure = this.#applyLoop.run(this.#leadership.duties);
     // Proxies wait for the origin of a new cluster.
     if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
     if (failure !== null) this.#fail(failure);
-    if (this.#requests.hasPostponed) this.#requests.resume(this.#requestContext(), this.#now);
+    if (this.#requests.writes.hasPostponed)
+      this.#requests.resumePostponed(this.#requestContext(), this.#now);
     const { store } = this;
     this.#requests.reads.watches.hold(store, this.#now);
-    if (this.#snapshots.hasSecondState) store.makeRoomForState();
+    if (this.#snapshotInstall.hasSecondState) store.makeRoomForState();
     const isCompacting = store.hasWork && store.work(sliceUnitsOf(this.#config));
     this.#work.countAs('applied');
     if (this.#requests.reads.shares.reads > 0 || !this.#health.contact.isSettled)
@@ -553,7 +557,7 @@ export class Replica {
       this.#work.countAs('saved');
     }
     const isApplying = this.raft.commitIndex > store.appliedIndex;
-    const isProposing = this.#requests.proposals.bodies.length > 0;
+    const isProposing = this.#requests.writes.proposals.queued.length > 0;
     this.#moreWork = isCompacting || isReading || isApplying || isProposing;
   }
 

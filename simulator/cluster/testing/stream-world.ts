@@ -227,7 +227,7 @@ class World {
       failure: null,
     };
     for (const request of requests) {
-      this.#nodes.get(node)?.request(PROXY, request, standing, this.now);
+      this.#nodes.get(node)?.handle(PROXY, request, standing, this.now);
     }
   }
 }

@@ -11,7 +11,7 @@ import {
   type SnapshotRestorer,
   type StateRules,
 } from '../../../../core/kv/index.js';
-import type { LogGrowth } from '../../../leader/core/index.js';
+import type { LogGrowth } from '../../../leader/core/snapshot-schedule.js';
 import type {
   SnapshotMeta,
   Entry,

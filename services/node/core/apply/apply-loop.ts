@@ -2,13 +2,13 @@
 import { CommandMalformed, unitsOf, type Applied } from '../../../../core/kv/index.js';
 import { logIndex, type Entry, type Raft } from '../../../../core/raft/index.js';
 import type { Storage } from '../../../../core/storage/index.js';
-import type { LeaderDuties } from '../../../leader/core/index.js';
+import type { LeaderDuties } from '../../../leader/core/duties.js';
+import type { Writes } from '../../../leader/core/writes.js';
+import { formatFailure, type Failure } from '../health/problems.js';
+import { sliceUnitsOf, type ReplicaConfig, type ReplicaCounters } from '../replica-config.js';
+import { NODE_RULES } from '../rules.js';
 import type { Applier } from './applier.js';
 import { bytesOf } from './event-work.js';
-import { formatFailure, type Failure } from '../health/node-health.js';
-import { sliceUnitsOf, type ReplicaConfig, type ReplicaCounters } from '../replica-config.js';
-import type { RequestHandler } from '../requests/request-handler.js';
-import { NODE_RULES } from '../rules.js';
 
 /** The most entries that one event applies, however small they are: about 1 ms of work. */
 const APPLIED_AT_ONCE = 250;
@@ -21,7 +21,7 @@ export interface ApplyDependencies {
   readonly raft: Pick<Raft, 'commitIndex' | 'lastIndex' | 'entriesBetween' | 'releaseEntry'>;
   readonly storage: Pick<Storage, 'sourceOf' | 'evictLog'>;
   readonly applier: Pick<Applier, 'store' | 'apply'>;
-  readonly requests: Pick<RequestHandler, 'proposals' | 'applied'>;
+  readonly writes: Pick<Writes, 'proposals' | 'onApplied'>;
 }
 
 export class ApplyLoop {
@@ -52,22 +52,21 @@ export class ApplyLoop {
   }
 
   #applySlice(entries: readonly Entry[], duties: LeaderDuties | null): Failure | null {
-    const { config, raft, storage, applier, requests } = this.#dependencies;
+    const { config, raft, storage, applier, writes } = this.#dependencies;
     const { store } = applier;
     let unitsLeft = sliceUnitsOf(config);
     for (const entry of entries) {
       const before = store.workDone;
-      const proposed = requests.proposals.inLog.get(entry.index);
+      const proposal = writes.proposals.get(entry.index);
       let result: Applied | null;
       try {
-        result = applier.apply(entry, proposed?.command ?? null);
+        result = applier.apply(entry, proposal?.command ?? null);
       } catch (error) {
         if (!(error instanceof CommandMalformed)) throw error;
         return unreadableEntry(config.name, entry, error);
       }
       if (store.appliedIndex === entry.index) {
-        if (proposed !== undefined)
-          requests.applied(entry.index, proposed, result, duties, store.isRepeat);
+        if (proposal !== undefined) writes.onApplied(entry.index, result, duties, store.isRepeat);
         // Only a follower that is behind still needs it, and it gets the line.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }

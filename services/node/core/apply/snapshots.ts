@@ -10,13 +10,11 @@ import {
   type SnapshotMeta,
 } from '../../../../core/raft/index.js';
 import type { Storage } from '../../../../core/storage/index.js';
-import type { Applier } from './applier.js';
-import { formatFailure, type Failure } from '../health/node-health.js';
+import type { StateCheck } from '../health/state-check.js';
 import type { Ports } from '../ports.js';
 import type { RaftDriver } from '../raft-driver.js';
 import type { ReplicaConfig, ReplicaCounters } from '../replica-config.js';
-import type { StateCheck } from '../health/state-check.js';
-import { phrase } from '../../../../core/events/phrase.js';
+import type { Applier } from './applier.js';
 
 /** The maximum number of entries that the log keeps for a follower that is still receiving a snapshot. */
 const TRANSFER_ENTRIES_MAX = 200_000;
@@ -39,19 +37,11 @@ export interface SnapshotDependencies {
 
 export class Snapshots {
   readonly #dependencies: SnapshotDependencies;
-  readonly #incoming: SnapshotRestorer;
   /** The newest snapshot, if it was on disk before the entries that it covers. The log keeps them until they are durable. */
   #early: SnapshotMeta | null = null;
 
-  /** `incoming`: the storage passes it the lines of a snapshot that another node sends. */
-  constructor(dependencies: SnapshotDependencies, incoming: SnapshotRestorer) {
+  constructor(dependencies: SnapshotDependencies) {
     this.#dependencies = dependencies;
-    this.#incoming = incoming;
-  }
-
-  /** A part of the leader's state is in memory, beside that of this node. */
-  get hasSecondState(): boolean {
-    return !this.#incoming.isEmpty;
   }
 
   /** Writes the next lines of this node's snapshot. Call it at the applier's deadline. */
@@ -73,33 +63,12 @@ export class Snapshots {
     ports.report({ type: 'snapshot', index: snapshot.index, bytes: snapshot.size, how: 'saved' });
   }
 
-  /** The leader's snapshot is on disk, and replaces the state. Returns a failure if this release cannot read it. */
-  install(snapshot: SnapshotMeta, now: number): Failure | null {
-    const { config, driver, applier, counters, storage, stateCheck, ports } = this.#dependencies;
-    const failure = formatFailure(config, this.#incoming.formatLevel);
-    if (failure !== null) return failure;
-    counters.snapshotsInstalled++;
+  /** Replaces the state with that of the leader's snapshot, which is now the newest snapshot of this node. */
+  replaceState(snapshot: SnapshotMeta, state: SnapshotRestorer): void {
+    const { applier, storage, stateCheck } = this.#dependencies;
     this.#early = null;
-    applier.install(snapshot, this.#incoming);
+    applier.install(snapshot, state);
     if (storage.snapshotHash !== null) stateCheck.installed(storage.snapshotHash);
-    driver.step({ type: 'snapshot-installed', snapshot }, now);
-    ports.report({
-      type: 'snapshot',
-      index: snapshot.index,
-      bytes: snapshot.size,
-      how: 'installed',
-    });
-    return null;
-  }
-
-  /** The leader's snapshot is damaged. */
-  rejected(index: LogIndex, reason: string, now: number): void {
-    const { driver, ports } = this.#dependencies;
-    driver.step({ type: 'snapshot-rejected', index }, now);
-    ports.report({
-      type: 'decision',
-      phrase: phrase('snapshot-damaged', { index, detail: reason }),
-    });
   }
 
   /** More entries are on disk. */

@@ -3,9 +3,10 @@
  * answers reads. So each node tells the leader about the logins that it sees, at most once in `reportMs` for each.
  */
 import { emptyRequest, RequestKind } from '../../../../core/session/frames.js';
-import { loginTimesOf, type LeaderConfig } from '../../../leader/core/index.js';
+import { loginTimesOf, type LeaderConfig } from '../../../leader/core/duties.js';
 import type { Ports } from '../ports.js';
 import type { RequestContext } from '../requests/request-context.js';
+import type { Watches } from '../watches/watches.js';
 
 type Context = Pick<RequestContext, 'store' | 'duties' | 'leader'>;
 
@@ -15,7 +16,7 @@ export const USE_REPORT = 0;
 export class LoginUses {
   readonly #times: ReturnType<typeof loginTimesOf>;
   readonly #ports: Pick<Ports, 'digest' | 'network'>;
-  readonly #watchers: () => Iterable<string>;
+  readonly #watches: Pick<Watches, 'tokens'>;
   /** The tokens that were reported in this period. Only valid ones, so their number is limited. */
   readonly #reported = new Set<string>();
   /** The ids of the logins that were used in this period, by token. It saves computing the digest for each request. */
@@ -23,19 +24,18 @@ export class LoginUses {
   /** When the period ends, and `tick` is due, ms; Infinity: no login is in use. */
   deadline = Infinity;
 
-  /** `watchers`: returns the tokens of the open watches. */
   constructor(
     config: LeaderConfig,
     ports: Pick<Ports, 'digest' | 'network'>,
-    watchers: () => Iterable<string>,
+    watches: Pick<Watches, 'tokens'>,
   ) {
     this.#times = loginTimesOf(config);
     this.#ports = ports;
-    this.#watchers = watchers;
+    this.#watches = watches;
   }
 
   /** A request has this token. */
-  used(token: string, { store, duties, leader }: Context, now: number): void {
+  recordUse(token: string, { store, duties, leader }: Context, now: number): void {
     // The leader also gets the reports of others. If it skipped some, two periods could pass between a renewal and a use.
     if (duties === null && this.#reported.has(token)) return;
     if (this.deadline === Infinity) this.deadline = now + this.#times.reportMs;
@@ -56,7 +56,7 @@ export class LoginUses {
     this.#reported.clear();
     this.#ids.clear();
     this.deadline = Infinity;
-    for (const token of new Set(this.#watchers())) this.used(token, context, now);
+    for (const token of new Set(this.#watches.tokens())) this.recordUse(token, context, now);
   }
 
   #find(token: string, { auth }: Context['store']): number | undefined {

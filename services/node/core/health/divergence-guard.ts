@@ -12,7 +12,7 @@ export interface DivergenceDependencies {
   readonly driver: Pick<RaftDriver, 'step'>;
   readonly stateCheck: StateCheck;
   readonly health: Pick<NodeHealth, 'setDivergence'>;
-  readonly reads: Pick<ReadHandler, 'abandon'>;
+  readonly reads: Pick<ReadHandler, 'abandonAll'>;
 }
 
 export class DivergenceGuard {
@@ -41,7 +41,7 @@ export class DivergenceGuard {
     if (isNew) ports.report({ type: 'state-differs', message });
     health.setDivergence(difference.isOutvoted ? message : null);
     if (!difference.isOutvoted) return;
-    if (isNew) reads.abandon(message);
+    if (isNew) reads.abandonAll(message);
     if (raft.role === 'leader' && raft.transferTarget === null)
       this.#handOver(difference.others, now);
   }

@@ -1,52 +1,20 @@
 /** The health of a node: which problem it has, if any. This is the only definition of it. */
+import { type NodeId, type Raft, isQuorum } from '../../../../core/raft/index.js';
 import { STATE_EVERY_MS } from '../../../../core/session/frames.js';
-import { formatProblem, PROGRAM } from '../../../../core/session/versions.js';
-import type { NodeId, Raft } from '../../../../core/raft/index.js';
-import type { Completeness } from './completeness.js';
 import { LeaderContact } from '../../../follower/core/leader-contact.js';
-import { DiskStall } from './disk-stall.js';
 import type { ReplicaConfig } from '../replica-config.js';
+import type { Completeness } from './completeness.js';
+import { DiskStall } from './disk-stall.js';
+import type { Failure, Problem } from './problems.js';
 
-/**
- * All problems that a node can have, the most serious first. The proxy sends no linearizable reads to a node with a
- * problem, and sends the pending ones to other nodes.
- */
-export type ProblemCode =
-  /** The disk is full. The node answers only stale reads until there is room, and the process starts it again. */
-  | 'disk-full'
-  /** The disk failed, or the log needs a newer release. The effect is the same as for `disk-full`. */
-  | 'failed'
-  /** The node cannot read a committed entry. The process ends. */
-  | 'unreadable-entry'
-  /** The state of the node differs from that of the majority. It votes and stores the log, but serves no clients. */
-  | 'diverged'
-  /** The node is stopping, and finishes its pending work. */
-  | 'stopping'
-  /** The disk has not completed a write of the log for `DISK_STALL`. The problem ends when it does. */
-  | 'disk-stalled'
-  /** The peers reject this node because they know it with another data directory: its disk was wiped or swapped. */
-  | 'refused'
-  /** The disk lost entries that the node had acknowledged, and the leader has not sent all of them again yet. */
-  | 'entries-lost'
-  /** The node knows no leader. Every node has this problem for a moment during an election. */
-  | 'no-leader'
-  /** The node gets no messages or no ReadIndex replies from its leader, or has not had the first reply yet. */
-  | 'leader-silent'
-  /** The state of the node is incomplete, or it takes too long to apply what its leader has committed. */
-  | 'behind'
-  /** The leader gets no messages from a majority of the nodes. */
-  | 'no-quorum';
+/** A peer counts as silent after this many heartbeat intervals, but not before the minimum: processes have pauses. */
+const SILENCE_HEARTBEATS = 2.5;
+const SILENCE_MS_MIN = 200;
 
-/** A problem of a node: a stable code, and a message for people. */
-export interface Problem {
-  readonly code: ProblemCode;
-  readonly message: string;
-}
-
-/** A problem after which the node can't write any more. */
-export interface Failure extends Problem {
-  readonly code: 'disk-full' | 'failed' | 'unreadable-entry';
-}
+const NO_QUORUM: Problem = {
+  code: 'no-quorum',
+  message: 'it is the leader, but no majority answers it; check the other nodes, and the network.',
+};
 
 const STOPPING: Problem = { code: 'stopping', message: 'it is stopping.' };
 
@@ -61,10 +29,13 @@ export class NodeHealth {
   readonly completeness: Completeness;
   readonly disk: DiskStall;
   readonly #raft: Raft;
+  readonly #self: NodeId;
+  readonly #silenceMs: number;
   /** Why each peer rejected this node's last connection; null if the peer accepted it. */
   readonly #admissions = new Map<NodeId, string | null>();
   #failure: Failure | null = null;
   #divergence: Problem | null = null;
+  #hasLostQuorum = false;
   #isStopping = false;
   #hasHandedOver = false;
   #checkAt = 0;
@@ -75,7 +46,9 @@ export class NodeHealth {
     completeness: Completeness,
   ) {
     this.completeness = completeness;
-    this.contact = new LeaderContact(config);
+    this.contact = new LeaderContact(config.nodeId);
+    this.#self = config.nodeId;
+    this.#silenceMs = Math.max(SILENCE_MS_MIN, SILENCE_HEARTBEATS * config.heartbeatMs);
     this.#raft = raft;
     this.disk = new DiskStall(config.diskStallMs);
   }
@@ -88,6 +61,11 @@ export class NodeHealth {
   /** Set while a majority agrees on another state than that of this node. */
   get divergence(): Problem | null {
     return this.#divergence;
+  }
+
+  /** Why this node cannot confirm linearizable reads, or null. A follower needs its leader, and a leader a majority. */
+  get contactProblem(): Problem | null {
+    return this.#hasLostQuorum ? NO_QUORUM : this.contact.problem;
   }
 
   get isStopping(): boolean {
@@ -120,23 +98,26 @@ export class NodeHealth {
     if (this.#isStopping) return STOPPING;
     if (this.disk.isStalled) return DISK_STALLED;
     const { reason, isReplaying } = this.completeness;
-    const problem = this.contact.problem ?? lossOfEntries(this.#raft);
+    const problem = this.contactProblem ?? lossOfEntries(this.#raft);
     const hasOtherCause = problem !== null && problem.code !== 'behind' && !isReplaying;
     return reason === null || hasOtherCause ? problem : { code: 'behind', message: reason };
   }
 
   /** Returns whether the state has become complete. `caughtUp`: the node has applied an entry of its term. */
   checkCompleteness(caughtUp: boolean, now: number): boolean {
-    const { problem, isConfirmed } = this.contact;
+    const problem = this.contactProblem;
     const isAnswered = this.#failure === null && (problem === null || problem.code === 'behind');
-    const progress = isConfirmed && caughtUp ? 'current' : 'behind';
+    const progress = this.contact.isConfirmed && caughtUp ? 'current' : 'behind';
     return this.completeness.update(isAnswered ? progress : 'none', now);
   }
 
   /** Checks the disk and the contact to the leader. `oldestRequest`: the number of the oldest pending disk request. */
   check(oldestRequest: number | null, now: number): void {
     this.disk.check(oldestRequest, this.#raft, now);
-    this.contact.check(this.#raft, now);
+    const { timeoutMs = 0, roundTripMs = 0 } = this.#raft.detection ?? {};
+    const since = now - Math.max(this.#silenceMs, timeoutMs + roundTripMs);
+    this.contact.check(this.#raft.lastIndex, since, now);
+    this.#hasLostQuorum = this.contact.leader === this.#self && !this.#hasQuorumSince(since);
     this.#checkAt = now + STATE_EVERY_MS;
   }
 
@@ -169,15 +150,16 @@ export class NodeHealth {
   handOverEnded(): void {
     if (this.#isStopping) this.#hasHandedOver = true;
   }
-}
 
-/** The failure of a node whose release cannot read this format level; null if it can. */
-export function formatFailure(
-  { name, program = PROGRAM }: ReplicaConfig,
-  level: number,
-): Failure | null {
-  if (level <= program.formatMax) return null;
-  return { code: 'failed', message: formatProblem({ who: name, versions: program }, level) ?? '' };
+  /** Whether this leader and the voters that have sent a message since then are a majority. */
+  #hasQuorumSince(since: number): boolean {
+    const { voters } = this.#raft.membership;
+    const peers = this.#raft.progress().filter(({ lastHeard }) => lastHeard >= since);
+    const active = voters.filter(
+      (id) => id === this.#self || peers.some(({ node }) => node === id),
+    );
+    return isQuorum(active.length, voters.length);
+  }
 }
 
 /**

@@ -3,9 +3,8 @@
  * checksum of the file is a hash of the state that costs nothing more. Each node sends its newest hashes to all members, and
  * judges only itself. docs/decisions/state-hashes.md has the reasons.
  */
-import type { Membership, NodeId } from '../../../../core/raft/index.js';
+import { type Membership, type NodeId, allMembers } from '../../../../core/raft/index.js';
 import type { SnapshotHash } from '../../../../core/storage/index.js';
-import { allMembers } from '../members.js';
 
 /** The state of this node differs from that of another one. */
 export interface Difference {

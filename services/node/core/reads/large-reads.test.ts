@@ -28,8 +28,8 @@ function filled(keys: number, valueBytes: number): Store {
 class Bench {
   /** Of each turn. */
   turns: Reply[][] = [];
-  readonly desk: RequestHandler;
-  readonly #standing: RequestContext;
+  readonly handler: RequestHandler;
+  readonly #context: RequestContext;
 
   constructor(store: Store) {
     const ports: Ports = {
@@ -55,8 +55,8 @@ class Bench {
       limits,
       leader: {},
     };
-    this.desk = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
-    this.#standing = {
+    this.handler = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
+    this.#context = {
       role: 'follower',
       leader: nodeId(2),
       store,
@@ -86,21 +86,21 @@ class Bench {
 
   /** Whether there may be more to answer at once. */
   settle(now: number): boolean {
-    const hasMore = this.desk.reads.answer(
-      { store: this.#standing.store, duties: null, caughtUp: true },
+    const hasMore = this.handler.reads.answer(
+      { store: this.#context.store, duties: null, caughtUp: true },
       now,
     );
-    this.desk.endEvent(now);
+    this.handler.endEvent(now);
     return hasMore;
   }
 
   /** Until nothing more comes. */
   run(): void {
-    for (let now = 0; this.desk.waiting > 0 && now < 10_000; now += 5) this.settle(now);
+    for (let now = 0; this.handler.waiting > 0 && now < 10_000; now += 5) this.settle(now);
   }
 
-  #handle(request: Parameters<RequestHandler['request']>[1]): void {
-    this.desk.request(CLIENT, request, this.#standing, 0);
+  #handle(request: Parameters<RequestHandler['handle']>[1]): void {
+    this.handler.handle(CLIENT, request, this.#context, 0);
   }
 }
 
@@ -130,14 +130,14 @@ test('many large answers asked for at once leave in turns of bounded size, each 
 test('reads that may be answered at the same moment are answered in several turns, in order', () => {
   const bench = new Bench(filled(10, 100));
   for (let id = 1; id <= 8_000; id++) bench.ask(id, keyOf(1), '', 0, RequestKind.read);
-  bench.desk.reads.confirmed(bench.desk.reads.question() ?? 0, 10);
+  bench.handler.reads.confirmed(bench.handler.reads.question() ?? 0, 10);
   while (bench.settle(0));
   expect(bench.turns.flat().map(({ id }) => id)).toEqual(
     Array.from({ length: 8_000 }, (_, at) => at + 1),
   );
   expect(bench.turns.length).toBeGreaterThan(1);
   for (const turn of bench.turns) expect(turn.length).toBeLessThan(3_000);
-  expect(bench.desk.waiting).toBe(0);
+  expect(bench.handler.waiting).toBe(0);
 });
 
 test('the parts that were not granted wait; cancelled, the answer ends in words', () => {
@@ -154,5 +154,5 @@ test('the parts that were not granted wait; cancelled, the answer ends in words'
   expect(bench.turns.flat().slice(2)).toMatchObject([
     { id: 1, outcome: Outcome.notDone, code: 'cancelled', more: false },
   ]);
-  expect(bench.desk.waiting).toBe(0);
+  expect(bench.handler.waiting).toBe(0);
 });

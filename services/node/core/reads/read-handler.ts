@@ -10,8 +10,6 @@ import {
   LOGIN_ENDED,
   needsLeader,
   startOf,
-} from '../../../../core/kv/index.js';
-import {
   unitsOf,
   type Operation,
   type OperationResult,
@@ -30,26 +28,26 @@ import {
   type Caller,
   type Request,
 } from '../../../../core/session/frames.js';
-import { admit, misplaced } from '../requests/admission.js';
-import { bytesOfPairs, isRange, LongRanges, stallMsOf, type LongRead } from './long-ranges.js';
+import { leaseDeadlines } from '../../../leader/core/lease-deadlines.js';
 import { auditRecord } from '../auth/audit.js';
-import type { ConnectionId, Ports } from '../ports.js';
-import { encodePosition, isOfOtherHistory, resume, seenAt } from './positions.js';
-import { ReadShares } from './read-shares.js';
 import { userOf } from '../auth/users.js';
-import { Reads, UNREAD_BYTES_MAX, type WaitingRead } from './pending-reads.js';
+import type { ConnectionId, Ports } from '../ports.js';
 import {
   CLIENT_BOUNDS,
   clientUnitsOf,
   type ReplicaConfig,
   type ReplicaCounters,
 } from '../replica-config.js';
+import { admit, misplaced } from '../requests/admission.js';
 import { SMALL_BYTES_MAX, type Replies } from '../requests/replies.js';
-import type { NodeRules } from '../rules.js';
-import { leaseDeadlines } from '../../../leader/core/index.js';
 import type { RequestContext } from '../requests/request-context.js';
+import { type NodeRules, NODE_RULES } from '../rules.js';
 import type { WatchMessage, WatchRead } from '../watches/watch-feed.js';
 import { Watches } from '../watches/watches.js';
+import { bytesOfPairs, isRange, LongRanges, stallMsOf, type LongRead } from './long-ranges.js';
+import { Reads, UNREAD_BYTES_MAX, type WaitingRead } from './pending-reads.js';
+import { encodePosition, isOfOtherHistory, resume, seenAt } from './positions.js';
+import { ReadShares } from './read-shares.js';
 
 const ASK_AGAIN_MS = 20;
 /** A larger answer is sent in parts, in turn with others. */
@@ -77,13 +75,8 @@ export class ReadHandler {
   /** The approximate maximum work of one call of `answer`, in units. */
   readonly #unitsMax: number;
 
-  constructor(
-    config: ReplicaConfig,
-    ports: Ports,
-    counters: ReplicaCounters,
-    replies: Replies,
-    rules: NodeRules,
-  ) {
+  constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters, replies: Replies) {
+    const rules = config.rules?.node ?? NODE_RULES;
     this.#config = config;
     this.#unitsMax = clientUnitsOf(config);
     this.#ports = ports;
@@ -326,7 +319,7 @@ export class ReadHandler {
   }
 
   /** The storage failed: rejects all pending reads. */
-  abandon(message: string): void {
+  abandonAll(message: string): void {
     this.endWatches(message);
     const postponed = this.#postponed.splice(0);
     for (const read of postponed) this.shares.leave(read);

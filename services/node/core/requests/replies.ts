@@ -1,5 +1,6 @@
 /** Collects the replies of one event, so that each connection gets them in one batch. */
 import { isAnswerMissing } from '../../../../core/api/errors.js';
+import { RequestLog } from '../../../../core/diagnostics/request-log.js';
 import {
   BYTES_OF_UNIT,
   bytesOfPair,
@@ -7,27 +8,20 @@ import {
   unitsOf,
   watchResponse,
   withoutPairs,
-} from '../../../../core/kv/index.js';
-import type {
-  Applied,
-  Command,
-  DatabasePart,
-  Operation,
-  OperationResult,
-  Pair,
-  Range,
-  RangeResult,
-  Refused,
-  SeenRevision,
-  WriteOperation,
-  WriteResult,
+  type Applied,
+  type Command,
+  type DatabasePart,
+  type Operation,
+  type OperationResult,
+  type Pair,
+  type Range,
+  type RangeResult,
+  type Refused,
+  type SeenRevision,
+  type WriteOperation,
+  type WriteResult,
 } from '../../../../core/kv/index.js';
 import { encode } from '../../../../core/protobuf/index.js';
-import {
-  SnapshotResponse,
-  WatchDetails,
-  WatchResponse,
-} from '../../../../proto/generated/messages.js';
 import {
   emptyReply,
   NO_BYTES,
@@ -36,9 +30,14 @@ import {
   type ErrorCode,
   failure,
 } from '../../../../core/session/frames.js';
-import type { ConnectionId, Ports } from '../ports.js';
-import { encodePosition, positionOfWatch } from '../reads/positions.js';
+import {
+  SnapshotResponse,
+  WatchDetails,
+  WatchResponse,
+} from '../../../../proto/generated/messages.js';
+import { type ConnectionId, type Ports, isFromPeer, type Report } from '../ports.js';
 import { UNREAD_BYTES_MAX } from '../reads/pending-reads.js';
+import { encodePosition, positionOfWatch } from '../reads/positions.js';
 import type { WatchMessage } from '../watches/watch-feed.js';
 
 /** The approximate size of one part of a long reply. All parts show the same revision. */
@@ -55,6 +54,12 @@ export const NEW_WATCH_UNITS = 50;
 interface Requester {
   readonly connection: ConnectionId;
   readonly id: number;
+}
+
+/** The source of a write. The session and the sequence number are 0 if it has no session. */
+export interface Origin extends Requester {
+  readonly session: number;
+  readonly sequence: number;
 }
 
 interface Reader extends Requester {
@@ -74,15 +79,23 @@ interface AnswerPart {
 export class Replies {
   readonly #nodeId: number;
   readonly #ports: Pick<Ports, 'report' | 'network'>;
+  readonly #failedWrites: RequestLog<Extract<Report, { readonly type: 'request' }>>;
   #gathered = new Map<ConnectionId, Reply[]>();
-  /** The number of collected replies. */
-  count = 0;
-  /** The work that they took, in units (`core/kv/work.ts`). */
-  units = 0;
+  #units = 0;
 
   constructor(nodeId: number, ports: Pick<Ports, 'report' | 'network'>) {
     this.#nodeId = nodeId;
     this.#ports = ports;
+    this.#failedWrites = new RequestLog((report) => ports.report(report));
+  }
+
+  get isEmpty(): boolean {
+    return this.#gathered.size === 0;
+  }
+
+  /** The work that the collected replies took, in units (`core/kv/work.ts`). */
+  get units(): number {
+    return this.#units;
   }
 
   /** Adds the reply to a command that was applied. */
@@ -99,7 +112,7 @@ export class Replies {
     const reply = this.#ok(to);
     reply.payload = payload;
     reply.linearizable = linearizable;
-    this.units += 1 + unitsOf(payload.length);
+    this.#units += 1 + unitsOf(payload.length);
     return reply;
   }
 
@@ -149,7 +162,7 @@ export class Replies {
     { reads, isFirst, newestRevision, result, position }: WatchMessage,
     seen: SeenRevision,
   ): void {
-    if (isFirst) this.units += NEW_WATCH_UNITS;
+    if (isFirst) this.#units += NEW_WATCH_UNITS;
     const response = encode(WatchResponse, watchResponse(result));
     const payload = isFirst
       ? Uint8Array.of(...response, ...encode(WatchDetails, { newestRevision }))
@@ -179,14 +192,30 @@ export class Replies {
     this.#error(to, Outcome.notDone, code, message).leader = leader;
   }
 
-  unknown(to: Requester, code: ErrorCode, message: string): void {
+  /** Answers a write that may or may not take effect, and logs it. `reason` is a sentence for the client. */
+  unknown(to: Origin, reason: string): void {
+    const { session, sequence } = to;
+    const code = 'leader-changed';
+    const message = `${reason} It may or may not have happened; sent again with the same session and sequence it happens once at most.`;
+    this.#failedWrites.add({ type: 'request', outcome: 'unknown', session, sequence, code });
     this.#error(to, Outcome.unknown, code, message);
+  }
+
+  /** Reports a refused write to the log of the process. It adds no reply. */
+  logRefusal({ session, sequence }: Origin, code: string): void {
+    this.#failedWrites.add({ type: 'request', outcome: 'refused', session, sequence, code });
+  }
+
+  /** Advances the rate limit of the log of failed writes. */
+  tick(now: number): void {
+    if (now >= this.#failedWrites.windowEnd) this.#failedWrites.nextWindow(now);
   }
 
   /** Ends a request because of an unexpected error. No proxy or client sends it again, so it can't harm the next node. */
   crashed(to: Requester, error: unknown): void {
     this.#ports.report({ type: 'request-error', error });
-    this.unknown(to, 'internal', 'the node failed to handle this request; its log has the error.');
+    const message = 'the node failed to handle this request; its log has the error.';
+    this.#error(to, Outcome.unknown, 'internal', message);
   }
 
   /** Passes on the reply of another node. */
@@ -198,8 +227,7 @@ export class Replies {
   take(): ReadonlyMap<ConnectionId, Reply[]> {
     const gathered = this.#gathered;
     this.#gathered = new Map();
-    this.count = 0;
-    this.units = 0;
+    this.#units = 0;
     return gathered;
   }
 
@@ -235,12 +263,11 @@ export class Replies {
   }
 
   #isBehind({ connection }: Requester): boolean {
-    const unread = connection > 0 ? this.#ports.network.unread(connection) : 0;
-    return unread + this.units * BYTES_OF_UNIT > BACKLOG_BYTES_MAX;
+    const unread = isFromPeer(connection) ? 0 : this.#ports.network.unread(connection);
+    return unread + this.#units * BYTES_OF_UNIT > BACKLOG_BYTES_MAX;
   }
 
   #add(connection: ConnectionId, reply: Reply): void {
-    this.count += 1;
     const replies = this.#gathered.get(connection);
     if (replies === undefined) this.#gathered.set(connection, [reply]);
     else replies.push(reply);

@@ -1,10 +1,10 @@
 /** The facts about this node that the request handler needs. */
 import type { Store } from '../../../../core/kv/index.js';
-import type { LeaderDuties } from '../../../leader/core/index.js';
 import type { NodeId, Role } from '../../../../core/raft/index.js';
 import type { MemberDescription } from '../../../../proto/generated/messages.js';
+import type { LeaderDuties } from '../../../leader/core/duties.js';
 import type { Completeness } from '../health/completeness.js';
-import type { Failure, Problem } from '../health/node-health.js';
+import type { Failure, Problem } from '../health/problems.js';
 
 export interface RequestContext {
   readonly role: Role;

@@ -1,11 +1,8 @@
-/** The desk by itself: a test plays the leader, the peers and the clock. */
+/** The request handler by itself: a test plays the leader, the peers and the clock. */
 import { jest } from '@jest/globals';
-import { writeDefinition } from '../../../../core/kv/index.js';
-import { encodeCommand, Store } from '../../../../core/kv/index.js';
+import { writeDefinition, encodeCommand, Store } from '../../../../core/kv/index.js';
 import { decode } from '../../../../core/protobuf/index.js';
-import { WatchResponse } from '../../../../proto/generated/messages.js';
 import { nodeId } from '../../../../core/raft/index.js';
-import { encodeRequest } from '../../../client/core/encoded-request.js';
 import {
   Outcome,
   emptyRequest,
@@ -14,18 +11,20 @@ import {
   type Reply,
   type Request,
 } from '../../../../core/session/frames.js';
+import { WatchResponse } from '../../../../proto/generated/messages.js';
+import { encodeRequest } from '../../../client/core/encoded-request.js';
+import { LeaderDuties, type LeaderConfig } from '../../../leader/core/duties.js';
+import { digest } from '../../process/digest.js';
+import type { PeerMessage, Ports, Report } from '../ports.js';
 import {
   CLIENT_BOUNDS,
   ReplicaCounters,
   type ClientBounds,
   type ReplicaConfig,
 } from '../replica-config.js';
-import { LeaderDuties, type LeaderConfig } from '../../../leader/core/index.js';
-import type { PeerMessage, Ports, Report } from '../ports.js';
-import { RequestHandler } from './request-handler.js';
-import type { RequestContext } from './request-context.js';
-import { digest } from '../../process/digest.js';
 import { WHOLE_HISTORY } from '../testing/leader.js';
+import type { RequestContext } from './request-context.js';
+import { RequestHandler } from './request-handler.js';
 
 const CLIENT = 7;
 const LEADER = { sessionTimeoutMs: 1_000, history: WHOLE_HISTORY } as LeaderConfig;
@@ -46,8 +45,8 @@ class Bench {
   connected = true;
   secret = 0;
   readonly counters = new ReplicaCounters();
-  readonly desk: RequestHandler;
-  private standing: RequestContext = {
+  readonly handler: RequestHandler;
+  private context: RequestContext = {
     role: 'follower',
     leader: nodeId(2),
     store: new Store(),
@@ -59,8 +58,8 @@ class Bench {
     failure: null,
   };
 
-  constructor(bounds: Partial<ClientBounds> = {}, standing: Partial<RequestContext> = {}) {
-    this.standing = { ...this.standing, ...standing };
+  constructor(bounds: Partial<ClientBounds> = {}, context: Partial<RequestContext> = {}) {
+    this.context = { ...this.context, ...context };
     const ports: Ports = {
       digest,
       disk: { submit: () => undefined },
@@ -90,7 +89,7 @@ class Bench {
       bounds: { ...CLIENT_BOUNDS, ...bounds },
       limits: LIMITS,
     };
-    this.desk = new RequestHandler(config as ReplicaConfig, ports, this.counters);
+    this.handler = new RequestHandler(config as ReplicaConfig, ports, this.counters);
   }
 
   write(id: number, now = 0): void {
@@ -106,19 +105,19 @@ class Bench {
       minRevision: 0,
       credit: 0,
     };
-    this.desk.request(CLIENT, request, this.standing, now);
+    this.handler.handle(CLIENT, request, this.context, now);
     this.settle(now);
   }
 
   ask(kind: number, id: number, more: Partial<Request> = {}, isProxy = false, now = 0): void {
     const request = { ...emptyRequest(id, kind), ...more };
-    this.desk.clientRequest({ connection: CLIENT, isProxy }, request, this.standing, now);
+    this.handler.handleFromClient({ connection: CLIENT, isProxy }, request, this.context, now);
   }
 
   /** All entries from before the election are applied. */
   catchUp(): void {
-    this.standing = { ...this.standing, caughtUp: true };
-    this.desk.resume(this.standing, 0);
+    this.context = { ...this.context, caughtUp: true };
+    this.handler.resumePostponed(this.context, 0);
   }
 
   /** What was refused, by id. */
@@ -127,8 +126,8 @@ class Bench {
   }
 
   settle(now: number): void {
-    this.desk.reads.answer(this.standing, now);
-    this.desk.endEvent(now);
+    this.handler.reads.answer(this.context, now);
+    this.handler.endEvent(now);
   }
 
   /** The ids under which requests were forwarded. */
@@ -145,7 +144,7 @@ test('R33 what can not be sent on is answered not done at once, not after its wh
   bench.write(1);
   expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.notDone, code: 'no-leader' }]);
   expect(bench.replies[0]?.message).toContain('cannot reach the leader, node 2');
-  expect([bench.desk.waiting, bench.desk.deadline]).toEqual([0, Infinity]);
+  expect([bench.handler.waiting, bench.handler.deadline]).toEqual([0, Infinity]);
 });
 
 test('R33 the answer to a forwarded request is taken from the peer that was asked alone', () => {
@@ -153,11 +152,11 @@ test('R33 the answer to a forwarded request is taken from the peer that was aske
   bench.write(1);
   const [id = 0] = bench.forwarded;
   expect(bench.sent).toMatchObject([{ to: 2 }]);
-  bench.desk.forwardReply(nodeId(3), id, emptyReply(id, Outcome.ok));
+  bench.handler.forwarding.receiveReply(nodeId(3), id, emptyReply(id, Outcome.ok));
   bench.settle(1);
-  expect([bench.replies, bench.desk.waiting]).toEqual([[], 1]);
-  bench.desk.forwardReply(nodeId(2), id, emptyReply(id, Outcome.ok));
-  bench.desk.forwardReply(nodeId(2), id, emptyReply(id, Outcome.ok));
+  expect([bench.replies, bench.handler.waiting]).toEqual([[], 1]);
+  bench.handler.forwarding.receiveReply(nodeId(2), id, emptyReply(id, Outcome.ok));
+  bench.handler.forwarding.receiveReply(nodeId(2), id, emptyReply(id, Outcome.ok));
   bench.settle(2);
   expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.ok }]);
 });
@@ -165,14 +164,14 @@ test('R33 the answer to a forwarded request is taken from the peer that was aske
 test('R33 a broken stream makes unknown what is with that peer, and nothing else', () => {
   const bench = new Bench();
   bench.write(1);
-  bench.desk.peerBroken(nodeId(3));
+  bench.handler.forwarding.onPeerBroken(nodeId(3));
   bench.settle(1);
   expect(bench.replies).toEqual([]);
-  bench.desk.peerBroken(nodeId(2));
+  bench.handler.forwarding.onPeerBroken(nodeId(2));
   bench.settle(2);
   expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.unknown }]);
   const [id = 0] = bench.forwarded;
-  bench.desk.forwardReply(nodeId(2), id, emptyReply(id, Outcome.ok));
+  bench.handler.forwarding.receiveReply(nodeId(2), id, emptyReply(id, Outcome.ok));
   bench.settle(3);
   expect(bench.replies).toHaveLength(1);
 });
@@ -190,7 +189,7 @@ test('in a cluster with users, nobody can guess the id of a session', () => {
   bench.secret = 5;
   const caller = { certificate: 'root' };
   bench.ask(RequestKind.openSession, 1, { caller });
-  const [opening] = bench.desk.proposals.bodies;
+  const [opening] = bench.handler.writes.proposals.queued;
   const text = `"open-session":{"session":${2 ** 52 + 5},"owner":"user:root"}`;
   expect(opening).toEqual({ kind: 'command', text });
   // Session 1 is older than the users.
@@ -214,7 +213,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({ sessionsMax: 3 }, { ...leads, store });
     for (const id of [1, 2, 3]) bench.ask(RequestKind.openSession, id, {}, true);
     bench.settle(0);
-    expect(bench.desk.proposals.bodies).toHaveLength(2);
+    expect(bench.handler.writes.proposals.queued).toHaveLength(2);
     expect(bench.replies).toMatchObject([{ id: 3, outcome: Outcome.notDone }]);
     expect(bench.replies[0]?.message).toContain('MAX_SESSIONS 3');
   });
@@ -247,17 +246,17 @@ describe('what clients make a node hold is bounded, and one more is told which b
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'overloaded']]);
     expect(bench.replies[0]?.message).toContain(told);
-    bench.desk.connectionClosed(CLIENT);
-    expect(bench.desk.waiting).toBe(0);
+    bench.handler.onConnectionClosed(CLIENT);
+    expect(bench.handler.waiting).toBe(0);
     bench.ask(RequestKind.staleRead, 4, far);
-    expect(bench.desk.waiting).toBe(1);
+    expect(bench.handler.waiting).toBe(1);
   });
 
   test('watches, also if many arrive at once', () => {
     const bench = new Bench({ watchesMax: 2 }, { ...leads, store: begun() });
     const message = messageOf('Watch', { createRequest: { key: 'a' } });
     for (const id of [1, 2, 3]) bench.ask(RequestKind.watch, id, message);
-    bench.desk.reads.confirmed(bench.desk.reads.question() ?? 0, 1);
+    bench.handler.reads.confirmed(bench.handler.reads.question() ?? 0, 1);
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'overloaded']]);
     expect(bench.replies.find(({ id }) => id === 3)?.message).toContain('MAX_WATCHES is 2');
@@ -267,13 +266,13 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({}, { ...leads, store: begun() });
     const begin = (id: number, key: string): void => {
       bench.ask(RequestKind.watch, id, messageOf('Watch', { createRequest: { key } }));
-      bench.desk.reads.confirmed(bench.desk.reads.question() ?? 0, 1);
+      bench.handler.reads.confirmed(bench.handler.reads.question() ?? 0, 1);
       bench.settle(0);
     };
     const long = 'k'.repeat(2 ** 19);
     for (let id = 1; id <= 65; id++) begin(id, long);
     begin(66, 'short');
-    bench.desk.reads.watches.cancel(CLIENT, 1);
+    bench.handler.reads.watches.cancel(CLIENT, 1);
     begin(67, long);
     expect(bench.refused).toEqual([[65, 'overloaded']]);
   });
@@ -282,10 +281,10 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({}, { store: begun() });
     bench.ask(RequestKind.staleRead, 1, { ...READ, minRevision: 9, timeoutMs: 2 ** 32 - 1 });
     bench.settle(0);
-    bench.desk.tick(599_999);
+    bench.handler.tick(599_999);
     bench.settle(599_999);
     expect(bench.refused).toEqual([]);
-    bench.desk.tick(600_099);
+    bench.handler.tick(600_099);
     bench.settle(600_099);
     expect(bench.refused).toEqual([[1, 'timeout']]);
   });
@@ -333,10 +332,10 @@ describe('leases', () => {
     const bench = leader(store);
     const message = messageOf('LeaseKeepAlive', { ID: 7 });
     bench.ask(RequestKind.leaderRead, 1, message);
-    const question = bench.desk.reads.question() ?? 0;
+    const question = bench.handler.reads.question() ?? 0;
     bench.settle(0);
     expect(bench.replies).toEqual([]);
-    bench.desk.reads.confirmed(question, 1);
+    bench.handler.reads.confirmed(question, 1);
     bench.settle(1);
     expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.ok }]);
   });
@@ -345,15 +344,15 @@ describe('leases', () => {
     const duties = new LeaderDuties(LEADER, 0);
     const bench = new Bench({}, { role: 'leader', duties, caughtUp: false });
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
-    bench.desk.reads.confirmed(bench.desk.reads.question() ?? 0, 0);
+    bench.handler.reads.confirmed(bench.handler.reads.question() ?? 0, 0);
     bench.settle(0);
-    expect([bench.replies, bench.desk.waiting]).toEqual([[], 1]);
+    expect([bench.replies, bench.handler.waiting]).toEqual([[], 1]);
   });
 
   test('a keep-alive that is postponed again in the event of its retry gets a new pause', () => {
     const answering = { store: new Store(), duties: new LeaderDuties(LEADER, 0), caughtUp: false };
     const bench = new Bench({}, { role: 'leader', ...answering });
-    const { reads } = bench.desk;
+    const { reads } = bench.handler;
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
     for (const now of [0, 20, 40]) {
       reads.tick(now);
@@ -367,10 +366,10 @@ describe('leases', () => {
     const bench = leader(new Store());
     const message = messageOf('ListLeases', {});
     bench.ask(RequestKind.leaderRead, 1, message);
-    const question = bench.desk.reads.question() ?? 0;
-    bench.desk.reads.confirmed(question, 0);
-    bench.desk.reads.answer({ store: new Store(), duties: null, caughtUp: true }, 1);
-    bench.desk.endEvent(1);
+    const question = bench.handler.reads.question() ?? 0;
+    bench.handler.reads.confirmed(question, 0);
+    bench.handler.reads.answer({ store: new Store(), duties: null, caughtUp: true }, 1);
+    bench.handler.endEvent(1);
     expect(bench.refused).toEqual([[1, 'not-leader']]);
   });
 
@@ -378,7 +377,9 @@ describe('leases', () => {
     const bench = leader(new Store());
     const message = messageOf('LeaseGrant', { TTL: 1 });
     bench.ask(RequestKind.write, 1, message);
-    expect(bench.desk.proposals.bodies).toEqual([{ kind: 'command', text: '"grant":{"ttl":2}' }]);
+    expect(bench.handler.writes.proposals.queued).toEqual([
+      { kind: 'command', text: '"grant":{"ttl":2}' },
+    ]);
   });
 
   test('a request of the wrong kind is refused', () => {
@@ -400,20 +401,24 @@ describe('a new leader that does not know yet who is logged in', () => {
     const bench = new Bench({}, { role: 'leader', caughtUp: false, unapplied: 1 });
     for (const id of [1, 2]) bench.ask(RequestKind.write, id, { ...message, caller });
     bench.settle(0);
-    expect([bench.replies, bench.desk.proposals.bodies, bench.desk.waiting]).toEqual([[], [], 2]);
+    expect([bench.replies, bench.handler.writes.proposals.queued, bench.handler.waiting]).toEqual([
+      [],
+      [],
+      2,
+    ]);
     return bench;
   }
 
   test('proposes the writes of users when it has caught up, in their order', () => {
     const bench = newLeader();
     bench.catchUp();
-    expect(bench.desk.proposals.origins).toMatchObject([{ id: 1 }, { id: 2 }]);
-    expect([bench.replies, bench.desk.hasPostponed]).toEqual([[], false]);
+    expect(bench.handler.writes.proposals.takeQueued()).toMatchObject([{ id: 1 }, { id: 2 }]);
+    expect([bench.replies, bench.handler.writes.hasPostponed]).toEqual([[], false]);
   });
 
   test('sends them on to the next leader', () => {
     const bench = newLeader();
-    bench.desk.leadershipLost();
+    bench.handler.writes.onLeadershipLost();
     bench.settle(0);
     expect(bench.refused).toEqual([1, 2].map((id) => [id, 'not-leader']));
   });
@@ -423,8 +428,8 @@ describe('a new leader that does not know yet who is logged in', () => {
     for (let id = 3; id <= 4_096; id += 1) bench.ask(RequestKind.write, id, { ...message, caller });
     bench.settle(0);
     expect(bench.refused.at(-1)).toEqual([4_096, 'leader-changed']);
-    expect(bench.desk.waiting + bench.replies.length).toBe(4_096);
-    expect(bench.desk.waiting).toBeGreaterThan(4_000);
+    expect(bench.handler.waiting + bench.replies.length).toBe(4_096);
+    expect(bench.handler.waiting).toBeGreaterThan(4_000);
   });
 });
 
@@ -440,7 +445,8 @@ test('what the leader applies is what its entry says, whatever numbers a client 
       }
     }
   }
-  const { bodies, origins } = bench.desk.proposals;
+  const bodies = bench.handler.writes.proposals.queued;
+  const origins = bench.handler.writes.proposals.takeQueued();
   expect(bodies).toHaveLength(id - 6);
   for (const [at, body] of bodies.entries()) {
     if (body.kind !== 'command') throw new Error(`a ${body.kind} was proposed`);
@@ -459,9 +465,9 @@ test('what the leader applies is what its entry says, whatever numbers a client 
 test('a command whose text does not read back is refused, reported and counted, and enters no log', () => {
   const bench = new Bench({}, { role: 'leader', leader: nodeId(1) });
   bench.ask(RequestKind.closeSession, 1, { session: 2 ** 53 });
-  bench.desk.proposeCommand({ kind: 'raise-format', level: -1 });
+  bench.handler.writes.proposals.addOwnCommand({ kind: 'raise-format', level: -1 });
   bench.settle(0);
-  expect(bench.desk.proposals.bodies).toEqual([]);
+  expect(bench.handler.writes.proposals.queued).toEqual([]);
   expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.refused, code: 'invalid' }]);
   expect(bench.reports.map(({ type }) => type)).toEqual(['command-refused', 'command-refused']);
   expect(bench.counters.commandsRefused).toBe(2);
@@ -481,5 +487,8 @@ test('a write of a newer format level is refused until all nodes can read it', (
   bench.ask(RequestKind.write, 2, message);
   level.restore();
   bench.settle(0);
-  expect([bench.refused, bench.desk.proposals.bodies.length]).toEqual([[[1, 'unimplemented']], 1]);
+  expect([bench.refused, bench.handler.writes.proposals.queued.length]).toEqual([
+    [[1, 'unimplemented']],
+    1,
+  ]);
 });

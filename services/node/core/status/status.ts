@@ -1,19 +1,25 @@
 /** What a node tells others about itself: its state for proxies, and its complete status for display. */
-import { NodeRole, type LeaderTimeout, type NodeState } from '../../../../core/session/frames.js';
-import { withoutVerifiers } from '../../../../core/text/hidden-verifiers.js';
-import { PROGRAM } from '../../../../core/session/versions.js';
 import type { Store } from '../../../../core/kv/index.js';
-import { logIndex, type Entry, type Raft, type Role } from '../../../../core/raft/index.js';
+import {
+  logIndex,
+  type Entry,
+  type Raft,
+  type Role,
+  allMembers,
+} from '../../../../core/raft/index.js';
+import { NodeRole, type LeaderTimeout, type NodeState } from '../../../../core/session/frames.js';
+import { PROGRAM } from '../../../../core/session/versions.js';
+import { withoutVerifiers } from '../../../../core/text/hidden-verifiers.js';
 import type {
   ElectionStatus,
   LogCell,
   NodeStatus,
   TimerStatus,
 } from '../../../../proto/generated/relevo/v1/status.js';
-import { allMembers, type Members } from '../members.js';
 import type { NodeHealth } from '../health/node-health.js';
-import type { ReplicaConfig } from '../replica-config.js';
 import { differenceText, type Difference } from '../health/state-check.js';
+import type { Members } from '../members.js';
+import type { ReplicaConfig } from '../replica-config.js';
 
 /** How many characters of a command are parsed, and how many are shown: of its key, of its value, and of other commands. */
 const TEXT_READ = 400;

@@ -1,15 +1,14 @@
 /** A leader without peers and disk: it commits what it proposes at once. */
+import { encodeCommand, Store, type AuthChange } from '../../../../core/kv/index.js';
+import { nodeId } from '../../../../core/raft/index.js';
 import {
   emptyRequest,
   RequestKind,
   type Reply,
   type Request,
 } from '../../../../core/session/frames.js';
-import { encodeCommand, Store, type AuthChange } from '../../../../core/kv/index.js';
-import { nodeId } from '../../../../core/raft/index.js';
-import { LeaderDuties, type LeaderConfig } from '../../../leader/core/index.js';
+import { LeaderDuties, type LeaderConfig } from '../../../leader/core/duties.js';
 import type { AuditRecord, Ports, Report } from '../ports.js';
-import { acceptProposals } from '../../../leader/core/proposals.js';
 import { CLIENT_BOUNDS, ReplicaCounters, type ReplicaConfig } from '../replica-config.js';
 import type { RequestContext } from '../requests/request-context.js';
 import { RequestHandler } from '../requests/request-handler.js';
@@ -98,7 +97,7 @@ export class LoneLeader {
   askAll(kind: number, more: Partial<Request> = {}): Reply[] {
     const request = { ...emptyRequest(++this.#lastId, kind), ...more };
     const connection = { connection: 1, isProxy: true };
-    this.handler.clientRequest(connection, request, this.#context, this.#now);
+    this.handler.handleFromClient(connection, request, this.#context, this.#now);
     this.#commit();
     const question = this.handler.reads.question();
     if (question !== null) this.handler.reads.confirmed(question, this.store.appliedIndex);
@@ -123,17 +122,17 @@ export class LoneLeader {
   }
 
   #commit(): void {
-    const { proposals } = this.handler;
-    const { bodies } = proposals;
-    acceptProposals(proposals, this.store.appliedIndex + 1);
+    const { proposals } = this.handler.writes;
+    const bodies = proposals.queued;
+    proposals.onAppended(this.store.appliedIndex + 1);
     for (const body of bodies) {
       const index = this.store.appliedIndex + 1;
-      const proposed = proposals.inLog.get(index);
+      const proposed = proposals.get(index);
       if (body.kind !== 'command' || proposed === undefined)
         throw new Error('no client proposed it');
       this.log.push(body.text);
       const result = this.store.apply(index, body.text);
-      this.handler.applied(index, proposed, result, null, this.store.isRepeat);
+      this.handler.writes.onApplied(index, result, null, this.store.isRepeat);
     }
   }
 }

@@ -9,7 +9,7 @@
  */
 import { countedBytesOfWatch, LONG_WATCHES_BYTES_MAX } from '../../../../core/api/sizes.js';
 import { isBefore, startOf, type HistoryPosition, type Store } from '../../../../core/kv/index.js';
-import { RecentRevisions } from '../../../leader/core/index.js';
+import { RecentRevisions } from '../recent-revisions.js';
 import type { ConnectionId } from '../ports.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';
 import {

@@ -1,10 +1,15 @@
 /** The gRPC service for operators (relevo.v1.Admin): the cluster as this node sees it, its members, and its leader. */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
+import { type NodeId, allMembers } from '../../../../core/raft/index.js';
 import {
-  endpointText,
-  parseNodeAddress,
-  type NodeConfig,
-} from '../../../../runtime/config/index.js';
+  MemberChangeType,
+  type AdminServer,
+  type ClusterResponse,
+  type TransferLeadershipResponse,
+  type MemberList,
+} from '../../../../proto/generated/relevo/v1/admin.js';
+import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
+import { endpointText, parseNodeAddress, type NodeConfig } from '../../../../runtime/config/index.js';
 import {
   evaluateHealth,
   passToLeader,
@@ -17,22 +22,13 @@ import {
 import { passToNode } from '../../../../runtime/rpc/admin/hash-keys.js';
 import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
 import { internalError } from '../../../../runtime/rpc/server/call-boundary.js';
-import {
-  MemberChangeType,
-  type AdminServer,
-  type ClusterResponse,
-  type TransferLeadershipResponse,
-} from '../../../../proto/generated/relevo/v1/admin.js';
-import type { NodeId } from '../../../../core/raft/index.js';
-import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import type { TransferOutcome, LeadershipTransfers } from '../../../leader/leadership-transfers.js';
+import { ChangeFailed, MemberChanges, nextMemberId } from '../../../leader/member-changes.js';
 import type { ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
-import { allMembers } from '../../core/members.js';
-import { KeysHasher } from './keys-hasher.js';
-import type { TransferOutcome, LeadershipTransfers } from '../../../leader/leadership-transfers.js';
-import { ChangeFailed, MemberChanges, memberList } from '../../../leader/member-changes.js';
 import type { Peers } from '../peers/peers.js';
+import { KeysHasher } from './keys-hasher.js';
 import type { Operators } from './operators.js';
 
 export interface AdminDependencies {
@@ -95,9 +91,9 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
         changes
           .change(call.request, timeoutMs)
           .then(
-            (members) => {
-              operators.done(call, act, `node ${members.changed ?? call.request.id}`);
-              callback(null, members);
+            (changed) => {
+              operators.done(call, act, `node ${changed}`);
+              callback(null, { ...memberList(dependencies), changed });
             },
             (error: unknown) => {
               if (!(error instanceof ChangeFailed)) throw error;
@@ -159,6 +155,25 @@ function atLeader<Request, Response>(
 function clientAddress(replica: Replica, node: NodeId): string {
   const address = parseNodeAddress(replica.addressesOf(node)[0] ?? '');
   return address === null ? '' : endpointText(address.host, address.port);
+}
+
+/** Returns the members as this node knows them. Only a leader knows their match indexes. */
+function memberList({ config, replica }: AdminDependencies): MemberList {
+  const { raft, store, firstVoters } = replica;
+  const matches = new Map(raft.progress().map(({ node, matchIndex }) => [node, matchIndex]));
+  return {
+    clusterId: config.clusterId,
+    members: allMembers(raft.membership).map((node) => ({
+      id: node,
+      name: store.memberOf(node)?.name ?? '',
+      address: replica.addressesOf(node)[0] ?? '',
+      learner: raft.membership.learners.includes(node),
+      matchIndex: matches.get(node) ?? 0,
+    })),
+    lastIndex: raft.lastIndex,
+    firstVoters: [...firstVoters],
+    nextId: nextMemberId(replica),
+  };
 }
 
 function clusterResponse(dependencies: AdminDependencies): ClusterResponse {

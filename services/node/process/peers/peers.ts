@@ -1,5 +1,14 @@
 /** The streams between this node and its peers: to each peer one outgoing and one incoming stream. */
 import {
+  isMember,
+  nodeId,
+  type Membership,
+  type NodeId,
+  allMembers,
+} from '../../../../core/raft/index.js';
+import type { NodeState } from '../../../../core/session/frames.js';
+import { commonProtocol, releaseOf, type Program } from '../../../../core/session/versions.js';
+import {
   endpointText,
   listsConflict,
   parseNodeAddress,
@@ -9,9 +18,9 @@ import {
   type NodeConfig,
 } from '../../../../runtime/config/index.js';
 import { StartRefused } from '../../../../runtime/lifecycle/index.js';
-import { isMember, nodeId, type Membership, type NodeId } from '../../../../core/raft/index.js';
-import type { GrpcServer } from '../../../../runtime/rpc/peer/index.js';
+import { envelopeBytes } from '../../../../runtime/rpc/peer/codec.js';
 import {
+  type GrpcServer,
   type Envelope,
   type HostNames,
   PeerLink,
@@ -21,20 +30,17 @@ import {
   RejectionLog,
   type PeerGreeting,
 } from '../../../../runtime/rpc/peer/index.js';
-import { envelopeBytes } from '../../../../runtime/rpc/peer/codec.js';
 import {
   ConnectionWatch,
   type MissingConnection,
 } from '../../../../runtime/rpc/transport/connection-watch.js';
-import type { NodeState } from '../../../../core/session/frames.js';
-import { commonProtocol, releaseOf, type Program } from '../../../../core/session/versions.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import { PeerTraffic } from '../../core/status/peer-traffic.js';
-import type { PeerMessage, ReplicaEvent } from '../../core/ports.js';
-import { allMembers, notMemberText } from '../../core/members.js';
-import type { Replica } from '../../core/replica.js';
-import { fromWire, toWire } from './peer-codec.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
+import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import { notMemberText } from '../../core/members.js';
+import type { PeerMessage, ReplicaEvent } from '../../core/ports.js';
+import type { Replica } from '../../core/replica.js';
+import { PeerTraffic } from '../../core/status/peer-traffic.js';
+import { fromWire, toWire } from './peer-codec.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,

@@ -6,7 +6,7 @@ import {
   memberLabel,
   type Metrics,
 } from '../../../../runtime/telemetry/index.js';
-import { allMembers } from '../../core/members.js';
+import { allMembers } from '../../../../core/raft/index.js';
 import { ROUND_TRIP_BOUNDS_MS, type PeerTraffic } from '../../core/status/peer-traffic.js';
 import type { RunningNode } from '../start.js';
 

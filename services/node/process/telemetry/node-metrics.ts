@@ -6,7 +6,7 @@ import type { NodeConfig } from '../../../../runtime/config/index.js';
 import { addProcessMetrics, bucketReading } from '../../../../runtime/lifecycle/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Metrics } from '../../../../runtime/telemetry/index.js';
-import { allMembers } from '../../core/members.js';
+import { allMembers } from '../../../../core/raft/index.js';
 import { addEtcdMetrics } from './etcd-metrics.js';
 import type { RunningNode } from '../start.js';
 

@@ -20,13 +20,13 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'leases-wait-for-all',
     what: 'A new cluster refuses leases until all of its members have met.',
-    file: 'services/node/core/requests/request-handler.ts',
+    file: 'services/leader/core/writes.ts',
     edits: [
       {
-        text: 'const { session, sequence, lowestAwaited, caller = ANONYMOUS } = request;',
-        replacement: `const { session, sequence, lowestAwaited, caller = ANONYMOUS } = request;
+        text: 'const { session, caller } = request;',
+        replacement: `const { session, caller } = request;
           if (operation.kind === 'grant' && context.store.formatLevel < 2) {
-            return this.replies.notDone(origin, 'overloaded', '');
+            return this.#replies.notDone(origin, 'overloaded', '');
           }`,
       },
     ],
@@ -65,7 +65,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'postponed-writes-fail',
     what: 'A new leader with users refuses the writes that it has no room to postpone.',
-    file: 'services/node/core/requests/request-handler.ts',
+    file: 'services/leader/core/writes.ts',
     edits: [
       {
         text: "notDone(origin, 'leader-changed', message)",

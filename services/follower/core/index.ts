@@ -1,2 +1,0 @@
-export { isTimeToLead, LeadershipRetries } from './first-leadership.js';
-export { Forwarding } from './forwarding.js';

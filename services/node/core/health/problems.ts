@@ -1,0 +1,53 @@
+/** The problems that a node can have. `NodeHealth` decides which one applies, and proxies and operators see its code. */
+import { formatProblem, PROGRAM } from '../../../../core/session/versions.js';
+import type { ReplicaConfig } from '../replica-config.js';
+
+/**
+ * All problems that a node can have, the most serious first. The proxy sends no linearizable reads to a node with a
+ * problem, and sends the pending ones to other nodes.
+ */
+export type ProblemCode =
+  /** The disk is full. The node answers only stale reads until there is room, and the process starts it again. */
+  | 'disk-full'
+  /** The disk failed, or the log needs a newer release. The effect is the same as for `disk-full`. */
+  | 'failed'
+  /** The node cannot read a committed entry. The process ends. */
+  | 'unreadable-entry'
+  /** The state of the node differs from that of the majority. It votes and stores the log, but serves no clients. */
+  | 'diverged'
+  /** The node is stopping, and finishes its pending work. */
+  | 'stopping'
+  /** The disk has not completed a write of the log for `DISK_STALL`. The problem ends when it does. */
+  | 'disk-stalled'
+  /** The peers reject this node because they know it with another data directory: its disk was wiped or swapped. */
+  | 'refused'
+  /** The disk lost entries that the node had acknowledged, and the leader has not sent all of them again yet. */
+  | 'entries-lost'
+  /** The node knows no leader. Every node has this problem for a moment during an election. */
+  | 'no-leader'
+  /** The node gets no messages or no ReadIndex replies from its leader, or has not had the first reply yet. */
+  | 'leader-silent'
+  /** The state of the node is incomplete, or it takes too long to apply what its leader has committed. */
+  | 'behind'
+  /** The leader gets no messages from a majority of the nodes. */
+  | 'no-quorum';
+
+/** A problem of a node: a stable code, and a message for people. */
+export interface Problem {
+  readonly code: ProblemCode;
+  readonly message: string;
+}
+
+/** A problem after which the node can't write any more. */
+export interface Failure extends Problem {
+  readonly code: 'disk-full' | 'failed' | 'unreadable-entry';
+}
+
+/** The failure of a node whose release cannot read this format level; null if it can. */
+export function formatFailure(
+  { name, program = PROGRAM }: Pick<ReplicaConfig, 'name' | 'program'>,
+  level: number,
+): Failure | null {
+  if (level <= program.formatMax) return null;
+  return { code: 'failed', message: formatProblem({ who: name, versions: program }, level) ?? '' };
+}

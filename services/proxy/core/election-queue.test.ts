@@ -1,28 +1,25 @@
 import { ClientLink, PendingRequest } from './requests/pending-request.js';
-import { RequestQueue } from './election-queue.js';
+import { ElectionQueue } from './election-queue.js';
 import { ROUTER_DEFAULTS } from './types.js';
 import { write } from '../testing/bench.js';
 
 const one = new ClientLink(1);
 const other = new ClientLink(2);
-let queue: RequestQueue;
+let queue: ElectionQueue;
 
 const add = (client: ClientLink, order: number): void => {
-  queue.add(new PendingRequest(client, write(order), 'write', order, 0, Infinity));
+  queue.add(new PendingRequest(client, write(order), 'write', order, 0, Infinity), 0);
 };
 
 /** The orders of the requests, as they leave the queue. */
-function taken(mayGo: (pending: PendingRequest) => boolean = () => true): number[] {
+function taken(isReady: (pending: PendingRequest) => boolean = () => true): number[] {
   const orders: number[] = [];
-  for (let next = queue.next('write', mayGo); next !== null; next = queue.next('write', mayGo)) {
-    queue.take(next);
-    orders.push(next.order);
-  }
+  queue.drain(isReady, ({ order }) => orders.push(order) > 0);
   return orders;
 }
 
 beforeEach(() => {
-  queue = new RequestQueue({ ...ROUTER_DEFAULTS, nodes: [1] });
+  queue = new ElectionQueue({ ...ROUTER_DEFAULTS, nodes: [1] });
   for (const order of [3, 4, 1, 2]) add(one, order);
   for (const order of [5, 6]) add(other, order);
 });
@@ -42,4 +39,22 @@ test('requests are removed wherever they wait', () => {
   expect(removed.map(({ order }) => order)).toEqual([1, 3, 5]);
   expect([queue.length, queue.bytes]).toEqual([3, 3]);
   expect(taken()).toEqual([2, 6, 4]);
+});
+
+test('requests stay while no node takes them', () => {
+  expect(
+    queue.drain(
+      () => true,
+      () => false,
+    ),
+  ).toBe(false);
+  expect(taken()).toEqual([1, 5, 2, 6, 3, 4]);
+});
+
+test('a request times out at its deadline or after QUEUE_TIMEOUT, and a watch never', () => {
+  const expiry = (type: 'write' | 'watch', deadline: number): number =>
+    queue.add(new PendingRequest(one, write(7), type, 7, 0, deadline), 100);
+  expect(expiry('write', 500)).toBe(500);
+  expect(expiry('write', 60_000)).toBe(100 + ROUTER_DEFAULTS.queueTimeoutMs);
+  expect(expiry('watch', Infinity)).toBe(Infinity);
 });

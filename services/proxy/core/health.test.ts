@@ -1,5 +1,5 @@
 import { emptyRequest, NodeRole, RequestKind } from '../../../core/session/frames.js';
-import { trio, write, type Bench } from '../testing/bench.js';
+import { nodeState, trackNodes, trio, write, type Bench } from '../testing/bench.js';
 
 const ALL = [1, 2, 3];
 
@@ -17,6 +17,26 @@ function ping(bench: Bench): string[] {
   bench.request(50, emptyRequest(0, RequestKind.ping));
   return bench.takeAnswers(50).map(({ code }) => code);
 }
+
+test('a node is alive while it is connected and sends any message within its timeout', () => {
+  const { health, node } = trackNodes();
+  node(2).recordMessage(200);
+  node(3).recordMessage(200);
+  node(3).disconnect();
+  health.checkNodes(300);
+  expect(health.nodes.map(({ isAlive }) => isAlive)).toEqual([false, true, false]);
+  expect(health.deadline()).toBe(500);
+});
+
+test('a suspected node is healthy again when it reports a state without a problem', () => {
+  const follower = trackNodes().node(2);
+  follower.isSuspected = true;
+  expect(follower.isHealthyAs(NodeRole.follower)).toBe(false);
+  follower.recordState(nodeState(2, { problem: 'disk-full' }), 1);
+  expect(follower.isHealthyAs(NodeRole.follower)).toBe(false);
+  follower.recordState(nodeState(2, {}), 2);
+  expect(follower.isHealthyAs(NodeRole.follower)).toBe(true);
+});
 
 test('a proxy that hears no node is cut off within 2 s, and its requests still wait', () => {
   const bench = trio();
@@ -76,7 +96,7 @@ test.each([
   ['follower', []],
   ['learner', ['no-leader']],
 ] as const)('a proxy reaches only a %s that is in touch with the leader', (role, expected) => {
-  const bench = trio({ outOfReachFactor: 100 });
+  const bench = trio({ unreachableFactor: 100 });
   bench.state(2, { role: NodeRole[role], leader: 1 });
   bench.passHeard(10_000, [1, 3]);
   expect(reasons(bench)).toEqual(expected);

@@ -1,64 +1,254 @@
 /**
- * Decides whether this proxy is cut off from the cluster, so that its clients should try another one. An election does not count,
- * however long its timers are.
+ * Health tracking: which nodes are fit to get requests. Write routing and read balancing choose among them.
+ *
+ * Each node reports its state every 100 ms. The proxy knows five signs of trouble:
+ * - The connection has broken.
+ * - The node has sent nothing within its timeout (node-timeout.ts), so it does not count as *alive*.
+ * - The node reports a problem, such as a full disk.
+ * - The node has rejected a request that its last state said it would take. It is then *suspected*.
+ * - The node reports its state, but leaves requests unanswered. Its reads or writes are then *stalled*.
+ *
+ * The proxy also tracks its own health. It is *cut off* if it reaches no node, or sees no leader for longer
+ * than an election takes. Its clients should then try another proxy.
+ *
+ * All times are milliseconds on the router's clock.
  */
-import { NodeRole } from '../../../core/session/frames.js';
 import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
-import type { NodeConnection } from './requests/in-flight.js';
-import type { Routes } from './routes.js';
-import type { CutOffReason } from './types.js';
+import { NodeRole, type NodeState, type Welcome } from '../../../core/session/frames.js';
+import { AdaptiveTimeout, FixedTimeout, type NodeTimeout } from './node-timeout.js';
+import { InFlightRequests } from './requests/in-flight.js';
+import type { LostConnection } from './requests/pending-request.js';
+import type { CutOffReason, Report, RouterConfig, RouterNodeView } from './types.js';
 
-/** It begins when the last node counts as silent. A lease of 10 s has more than 6 s left at any time. */
+/**
+ * The proxy is cut off after this time without a live node. Clients renew a lease of 10 s while it has more
+ * than 6 s left, so they have time to move to another proxy.
+ */
 const NO_NODE_MS = 1_500;
+/**
+ * The proxy is also cut off after this many election timeouts without a leader, as in etcd (`maxNoLeaderCnt`
+ * in v3rpc/interceptor.go), but never before `NO_LEADER_MS_MIN`.
+ */
+const NO_LEADER_ELECTION_TIMEOUTS = 3;
 const NO_LEADER_MS_MIN = 3_000;
-/** As in etcd (`maxNoLeaderCnt` in v3rpc/interceptor.go). */
-const ELECTION_TIMEOUTS = 3;
 
-export class CutOff {
-  #reason: CutOffReason | null = null;
-  /** Null while the proxy reaches a node, or sees a leader. */
-  #withoutNode: Stopwatch | null = null;
-  #withoutLeader: Stopwatch | null = null;
+/** A node with one of these problems can't take over the leadership. */
+const UNFIT_TO_LEAD: ReadonlySet<string> = new Set([
+  'disk-full',
+  'failed',
+  'unreadable-entry',
+  'diverged',
+  'stopping',
+  'disk-stalled',
+]);
 
-  /** Null: the proxy is not cut off. */
-  get reason(): CutOffReason | null {
-    return this.#reason;
+/** One node as the proxy sees it: its health, and the requests that it has. */
+export class TrackedNode implements RouterNodeView {
+  readonly id: number;
+  readonly timeout: NodeTimeout;
+  readonly requests: InFlightRequests;
+  connected = false;
+  state: NodeState | null = null;
+  lastMessageAt: number | null = null;
+  /** Whether the node was connected and within its timeout at the last `Health.checkNodes`. */
+  isAlive = false;
+  /** A suspected node gets no new request until it has reported its state again. */
+  isSuspected = false;
+  /** Other nodes are preferred while these are set. The next reply to a read, or to a write, clears each. */
+  hasStalledReads = false;
+  hasStalledWrites = false;
+  /** How many reads and writes the node has answered, for the metrics. */
+  reads = 0;
+  writes = 0;
+  /** The broken connection, until the next state shows whether the node's process has survived it. */
+  #lostConnection: LostConnection | null = null;
+
+  constructor(id: number, timeout: NodeTimeout) {
+    this.id = id;
+    this.timeout = timeout;
+    this.requests = new InFlightRequests(id);
   }
 
-  /** When `update` is due at the latest. */
-  get deadline(): number {
-    if (this.#withoutNode !== null)
-      return this.#reason === 'no-node' ? Infinity : this.#withoutNode.nextStepAt;
-    return this.#reason === null ? (this.#withoutLeader?.nextStepAt ?? Infinity) : Infinity;
+  get timeoutMs(): number {
+    return this.timeout.timeoutMs;
   }
 
-  /** Due whenever the routes were found again. */
-  update(nodes: readonly NodeConnection[], routes: Routes, now: number): void {
-    this.#withoutNode = nodes.some(isReached) ? null : running(this.#withoutNode, now);
-    this.#withoutLeader = seesLeader(routes) ? null : running(this.#withoutLeader, now);
-    if (this.#withoutNode === null) {
-      this.#reason = this.#withoutLeader?.hasReached(noLeaderMs(nodes)) ? 'no-leader' : null;
-    } else if (this.#withoutNode.hasReached(NO_NODE_MS)) {
-      this.#reason = 'no-node';
-    }
+  /** The number of open requests: the node has got them, and has not answered yet. */
+  get inFlight(): number {
+    return this.requests.calls.unanswered;
+  }
+
+  /** Whether the node's limits for open requests allow another one. */
+  get hasRoom(): boolean {
+    return this.requests.calls.hasRoom(0);
+  }
+
+  /** Whether the node is alive, and its state is known. */
+  get isReachable(): boolean {
+    return this.isAlive && this.state !== null;
+  }
+
+  /** Whether the node has this role, is alive and not suspected, and reports no problem. */
+  isHealthyAs(role: NodeRole): this is { readonly state: NodeState } {
+    return (
+      this.isAlive && !this.isSuspected && this.state?.problem === '' && this.state.role === role
+    );
+  }
+
+  connect(welcome: Welcome, now: number): void {
+    this.connected = true;
+    this.isAlive = true;
+    this.isSuspected = false;
+    this.hasStalledReads = false;
+    this.hasStalledWrites = false;
+    this.lastMessageAt = now;
+    this.timeout.start(now);
+    this.requests.calls.connected(welcome);
+  }
+
+  /** Forgets the node's state, because a new process may answer at its address. */
+  disconnect(): LostConnection {
+    this.#lostConnection ??= { incarnation: this.state?.incarnation, hasNodeSurvived: false };
+    this.connected = false;
+    this.isAlive = false;
+    this.state = null;
+    return this.#lostConnection;
+  }
+
+  recordState(state: NodeState, now: number): void {
+    const lost = this.#lostConnection;
+    if (lost !== null) lost.hasNodeSurvived = lost.incarnation === state.incarnation;
+    this.#lostConnection = null;
+    this.lastMessageAt = now;
+    this.timeout.recordMessage('state', now);
+    this.state = state;
+    this.isSuspected = false;
+  }
+
+  /** Records a message with replies. Any message shows that the node is alive. */
+  recordMessage(now: number): void {
+    this.lastMessageAt = now;
+    this.timeout.recordMessage('replies', now);
+  }
+
+  /** Records one reply. It shows that the node makes progress with this kind of request. */
+  recordReply(kind: 'read' | 'write', now: number): void {
+    if (kind === 'write') this.hasStalledWrites = false;
+    else this.hasStalledReads = false;
+    this.requests.restartWait(kind, now);
   }
 }
 
-function running(stopwatch: Stopwatch | null, now: number): Stopwatch {
+/** The health of all nodes, and of the proxy itself. */
+export class Health {
+  readonly #config: RouterConfig;
+  readonly #report: Report;
+  #nodes: readonly TrackedNode[] = [];
+  #checkAt = -Infinity;
+  #cutOffReason: CutOffReason | null = null;
+  /** These run while no node is reachable, and while no leader is seen. They skip pauses of the proxy. */
+  #withoutNode: Stopwatch | null = null;
+  #withoutLeader: Stopwatch | null = null;
+
+  constructor(config: RouterConfig, report: Report) {
+    this.#config = config;
+    this.#report = report;
+    this.setNodes([...config.nodes].sort((a, b) => a - b));
+  }
+
+  /** All nodes that the proxy dials, ascending by id. */
+  get nodes(): readonly TrackedNode[] {
+    return this.#nodes;
+  }
+
+  /** When the first live node may time out, unless it sends a message. */
+  get checkAt(): number {
+    return this.#checkAt;
+  }
+
+  get isCutOff(): boolean {
+    return this.#cutOffReason !== null;
+  }
+
+  findNode(id: number | undefined): TrackedNode | undefined {
+    return this.#nodes.find((node) => node.id === id);
+  }
+
+  /** Follows a change of the members. The caller must first take back the requests of removed nodes. */
+  setNodes(ids: readonly number[]): void {
+    const { nodeSilenceMs, unreachableFactor } = this.#config;
+    const createTimeout = (): NodeTimeout =>
+      nodeSilenceMs === 'auto'
+        ? new AdaptiveTimeout()
+        : new FixedTimeout(nodeSilenceMs, unreachableFactor);
+    this.#nodes = ids.map((id) => this.findNode(id) ?? new TrackedNode(id, createTimeout()));
+  }
+
+  /** Finds out which nodes are still alive. */
+  checkNodes(now: number): void {
+    this.#checkAt = Infinity;
+    for (const node of this.#nodes) {
+      node.isAlive = node.connected && node.timeout.isAlive(now);
+      if (node.isAlive) this.#checkAt = Math.min(this.#checkAt, node.timeout.checkAt);
+    }
+  }
+
+  /** Finds out whether the proxy is cut off, from the nodes that now get its writes and reads. */
+  checkCutOff(writer: TrackedNode | null, readers: readonly TrackedNode[], now: number): void {
+    const reachable = this.#nodes.filter((node) => node.isReachable);
+    // A follower that serves reads knows a leader, and will soon forward writes. A learner never does.
+    const seesLeader =
+      writer !== null || readers.some(({ state }) => state?.role === NodeRole.follower);
+    this.#withoutNode = reachable.length > 0 ? null : startOrStep(this.#withoutNode, now);
+    this.#withoutLeader = seesLeader ? null : startOrStep(this.#withoutLeader, now);
+    let reason = this.#cutOffReason;
+    if (this.#withoutNode === null) {
+      reason = this.#withoutLeader?.hasReached(noLeaderTimeoutMs(reachable)) ? 'no-leader' : null;
+    } else if (this.#withoutNode.hasReached(NO_NODE_MS)) {
+      reason = 'no-node';
+    }
+    if (reason === this.#cutOffReason) return;
+    this.#cutOffReason = reason;
+    this.#report({ type: 'cut-off', reason });
+  }
+
+  /** Whether another node is reachable and could take over the leadership. */
+  hasSuccessorFor(leader: TrackedNode): boolean {
+    return this.#nodes.some(
+      (node) =>
+        node !== leader && node.isReachable && !UNFIT_TO_LEAD.has(node.state?.problem ?? ''),
+    );
+  }
+
+  /** Returns how long the node may answer no read before its reads count as stalled. */
+  readTimeoutMs(node: TrackedNode): number {
+    return this.#config.readStallMs + node.timeout.slackMs;
+  }
+
+  /** Returns when the router must check the health again, if no message arrives. */
+  deadline(): number {
+    let earliest = Math.min(this.#checkAt, this.#cutOffDeadline());
+    for (const node of this.#nodes) {
+      if (!node.isAlive) continue;
+      earliest = Math.min(earliest, node.requests.readsWaitingSince + this.readTimeoutMs(node));
+    }
+    return earliest;
+  }
+
+  #cutOffDeadline(): number {
+    if (this.#withoutNode !== null) {
+      return this.#cutOffReason === 'no-node' ? Infinity : this.#withoutNode.nextStepAt;
+    }
+    return this.isCutOff ? Infinity : (this.#withoutLeader?.nextStepAt ?? Infinity);
+  }
+}
+
+function startOrStep(stopwatch: Stopwatch | null, now: number): Stopwatch {
   stopwatch?.step(now);
   return stopwatch ?? new Stopwatch(now);
 }
 
-function isReached({ fresh, state }: NodeConnection): boolean {
-  return fresh && state !== null;
-}
-
-/** A follower that is in touch with the leader will soon forward the writes. A learner never does. */
-function seesLeader({ writer, readers }: Routes): boolean {
-  return writer !== null || readers.some(({ state }) => state?.role === NodeRole.follower);
-}
-
-function noLeaderMs(nodes: readonly NodeConnection[]): number {
-  const timeouts = nodes.filter(isReached).map(({ state }) => state?.electionTimeoutMs ?? 0);
-  return Math.max(NO_LEADER_MS_MIN, ELECTION_TIMEOUTS * Math.max(...timeouts));
+function noLeaderTimeoutMs(nodes: readonly TrackedNode[]): number {
+  const electionTimeoutMs = Math.max(...nodes.map(({ state }) => state?.electionTimeoutMs ?? 0));
+  return Math.max(NO_LEADER_MS_MIN, NO_LEADER_ELECTION_TIMEOUTS * electionTimeoutMs);
 }

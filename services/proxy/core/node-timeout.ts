@@ -1,68 +1,83 @@
-/** When a silent node counts as failed: after a fixed time, or after one that follows the measured delays. */
+/**
+ * Decides how long a node may be silent before health tracking counts it as failed. The setting NODE_SILENCE
+ * chooses between a fixed timeout and one that adapts to the measured delays. All times are milliseconds.
+ */
 import { STATE_EVERY_MS } from '../../../core/session/frames.js';
 import * as detection from '../../../core/failure-detector/index.js';
 
-/** All times are in ms. */
-export interface NodeSilence {
-  /** For how long the node may be silent. */
+/** A node sends its state at a fixed interval, and replies at any time. */
+type MessageKind = 'state' | 'replies';
+
+export interface NodeTimeout {
+  /** How long the node may be silent. */
   readonly timeoutMs: number;
-  /** By how much more than on a quiet local network its answers may be late. */
+  /** The extra time that its replies may take, compared with a quiet local network. */
   readonly slackMs: number;
-  /** When `isFresh` may change if no message arrives. */
+  /** When `isAlive` must be called again if no message arrives. */
   readonly checkAt: number;
-  /** A new connection is open. */
-  connected(now: number): void;
-  /** A message has arrived. `isState`: it is the node's state, which it sends regularly. */
-  heard(isState: boolean, now: number): void;
-  /** It has answered a linearizable read after this time. */
-  readTook(ms: number): void;
-  /** Call it at `checkAt` at the latest. */
-  isFresh(now: number): boolean;
-  /** After this silence of a leader, its followers have noticed if it is gone. So writes may go through one of them. */
-  outOfReachMs(patience: number): number;
-  /** Whether this silence is enough to give the node up, if the others have just elected a leader without it. */
-  isGoneAfterElection(silentMs: number): boolean;
+  /** Starts the timeout for a new connection. */
+  start(now: number): void;
+  recordMessage(kind: MessageKind, now: number): void;
+  /** Records how long the node took for a linearizable read. */
+  recordReadLatency(ms: number): void;
+  isAlive(now: number): boolean;
+  /**
+   * Returns how long a leader must be silent before writes go through a follower. If the leader has failed,
+   * its followers have noticed by then. An adaptive timeout ignores `backoffFactor`, because it grows by
+   * itself.
+   */
+  unreachableAfterMs(backoffFactor: number): number;
+  /**
+   * Whether this shorter silence counts as a failure, given that the others have elected a leader without the
+   * node.
+   */
+  hasFailedAfterElection(silentMs: number): boolean;
 }
 
-export class FixedSilence implements NodeSilence {
+export class FixedTimeout implements NodeTimeout {
   readonly timeoutMs: number;
   readonly slackMs = 0;
   checkAt = -Infinity;
-  readonly #outOfReachFactor: number;
+  readonly #unreachableFactor: number;
 
-  constructor(timeoutMs: number, outOfReachFactor: number) {
+  constructor(timeoutMs: number, unreachableFactor: number) {
     this.timeoutMs = timeoutMs;
-    this.#outOfReachFactor = outOfReachFactor;
+    this.#unreachableFactor = unreachableFactor;
   }
 
-  connected(now: number): void {
-    this.heard(false, now);
+  start(now: number): void {
+    this.recordMessage('state', now);
   }
 
-  heard(_: boolean, now: number): void {
+  recordMessage(_kind: MessageKind, now: number): void {
     this.checkAt = now + this.timeoutMs;
   }
 
-  readTook(): void {
-    // Nothing adapts.
+  recordReadLatency(): void {
+    // A fixed timeout does not depend on the latency.
   }
 
-  isFresh(now: number): boolean {
+  isAlive(now: number): boolean {
     return now < this.checkAt;
   }
 
-  outOfReachMs(patience: number): number {
-    return this.#outOfReachFactor * this.timeoutMs * patience;
+  unreachableAfterMs(backoffFactor: number): number {
+    return this.#unreachableFactor * this.timeoutMs * backoffFactor;
   }
 
-  isGoneAfterElection(): boolean {
+  hasFailedAfterElection(): boolean {
     return false;
   }
 }
 
-export class AdaptiveSilence implements NodeSilence {
+/**
+ * Uses the failure detector with which followers watch their leader (docs/decisions/failure-detection.md).
+ */
+export class AdaptiveTimeout implements NodeTimeout {
   readonly #detector = detection.newDetector(STATE_EVERY_MS);
-  /** What a read takes if no process pauses: the way from here to the node, and from there to the leader. */
+  /**
+   * The latency of a read if no process pauses: one round trip to the node, and one from there to the leader.
+   */
   #readMs = 0;
 
   get timeoutMs(): number {
@@ -77,34 +92,35 @@ export class AdaptiveSilence implements NodeSilence {
     return this.#detector.checkAt ?? -Infinity;
   }
 
-  connected(now: number): void {
+  start(now: number): void {
     detection.stopWatching(this.#detector);
     detection.forget(this.#detector);
     detection.settle(this.#detector, now);
-    this.heard(true, now);
+    this.recordMessage('state', now);
   }
 
-  heard(isState: boolean, now: number): void {
-    // A node that has just come back is busy catching up.
+  recordMessage(kind: MessageKind, now: number): void {
+    const isState = kind === 'state';
+    // A node that has just connected is busy catching up, so its first delays are not typical.
     if (now < this.#detector.settledAt) detection.forget(this.#detector);
     detection.acquit(this.#detector, now, detection.DETECTOR_RULES);
     detection.hear(this.#detector, isState ? STATE_EVERY_MS : null, now, detection.DETECTOR_RULES);
   }
 
-  readTook(ms: number): void {
+  recordReadLatency(ms: number): void {
     this.#readMs = detection.nextRoundTrip(this.#readMs, ms);
   }
 
-  isFresh(now: number): boolean {
+  isAlive(now: number): boolean {
     detection.check(this.#detector, now, detection.DETECTOR_RULES);
     return this.#detector.checkAt !== null;
   }
 
-  outOfReachMs(): number {
+  unreachableAfterMs(): number {
     return this.timeoutMs + this.#detector.marginMs / 2;
   }
 
-  isGoneAfterElection(silentMs: number): boolean {
+  hasFailedAfterElection(silentMs: number): boolean {
     return silentMs >= detection.MARGIN_MS_MIN;
   }
 }

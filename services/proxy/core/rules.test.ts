@@ -2,12 +2,13 @@
 import { NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
 import { Bench, codes, read, reply, sequences, write } from '../testing/bench.js';
 import { ROUTER_RULES, type RouterRules } from './rules.js';
+import { LAG_ENTRIES_MAX } from './read-balancing.js';
 
 /** What a rule's scenario came to. */
 type Scenario = (bench: Bench) => unknown;
 
 function trioUnder(rules: Partial<RouterRules>): Bench {
-  const bench = new Bench([1, 2, 3], { maxLagEntries: 5 }, { ...ROUTER_RULES, ...rules });
+  const bench = new Bench([1, 2, 3], {}, { ...ROUTER_RULES, ...rules });
   bench.elect(1);
   bench.handle({ type: 'client-opened', connection: 50 });
   return bench;
@@ -47,8 +48,8 @@ const lateAnswer: Scenario = (bench) => {
 
 /** One follower lags, the other follows nobody. */
 const badReaders: Scenario = (bench) => {
-  bench.state(1, { role: NodeRole.leader, leader: 1, commitIndex: 16 });
-  bench.state(3, { leader: 0, appliedIndex: 16 });
+  bench.state(1, { role: NodeRole.leader, leader: 1, commitIndex: LAG_ENTRIES_MAX + 11 });
+  bench.state(3, { leader: 0, appliedIndex: LAG_ENTRIES_MAX + 11 });
   bench.request(50, read(1), read(2));
   return bench.takeSent(2).length + bench.takeSent(3).length;
 };
@@ -116,17 +117,17 @@ const CASES: readonly {
     broken: 1,
   },
   {
-    rule: 'nextSending',
+    rule: 'nextAttemptId',
     scenario: lateAnswer,
     kept: 0,
-    planted: { nextSending: (_, isFree) => [1, 2, 3].find(isFree) ?? 4 },
+    planted: { nextAttemptId: (_, isFree) => [1, 2, 3].find(isFree) ?? 4 },
     broken: 1,
   },
   {
-    rule: 'readsOnlyFromFresh',
+    rule: 'readsOnlyFromHealthy',
     scenario: badReaders,
     kept: 0,
-    planted: { readsOnlyFromFresh: ({ state }) => state?.role === NodeRole.follower },
+    planted: { readsOnlyFromHealthy: ({ state }) => state?.role === NodeRole.follower },
     broken: 2,
   },
   {

@@ -1,4 +1,8 @@
-/** The router's types: configuration, events, ports, reports and view. */
+/**
+ * The interface of the router to the code that runs it, which is the proxy's process or the simulator. That
+ * code gives the router a configuration and events. The router acts through its ports, and shows its state in
+ * a view.
+ */
 import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/session/frames.js';
 import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
 import type { MeasuredFailover } from './metrics/failover-meter.js';
@@ -9,25 +13,27 @@ export interface RouterConfig {
   /** Ids of the nodes that the proxy dials at first, ascending. */
   readonly nodes: readonly number[];
   /**
-   * A node that has sent nothing for this time gets no new requests. Nodes report their state every 100 ms. `auto`: the time
-   * follows the measured delays, and the other times for nodes grow with them (`node-silence.ts`).
+   * A node that has sent nothing for this time gets no new requests. Nodes report their state every 100 ms.
+   * With `auto`, the time follows the measured delays, and the other timeouts for nodes grow with them
+   * (node-timeout.ts).
    */
   readonly nodeSilenceMs: number | 'auto';
   /**
-   * The leader counts as out of reach after this many times a fixed `nodeSilenceMs`. If it is gone, its followers have noticed by then,
-   * and forward nothing to it.
+   * Writes go through a follower when the leader has been silent for this multiple of a fixed
+   * `nodeSilenceMs`.
    */
-  readonly outOfReachFactor: number;
-  /** When writes begin to go through a follower, it has this time for its first answer. It may not receive them either. */
-  readonly detourPatienceMs: number;
-  /** A node that has answered no read for this time gets no more of them, and other nodes get those that it has. */
-  readonly readPatienceMs: number;
-  /** A follower that is more entries behind gets no linearizable reads. */
-  readonly maxLagEntries: number;
+  readonly unreachableFactor: number;
+  /**
+   * The time that a follower has for its first reply when it begins to forward writes. Then the next one is
+   * tried.
+   */
+  readonly forwarderStallMs: number;
+  /** If a node has answered no read for this time, its reads are retried at other nodes. */
+  readonly readStallMs: number;
   /** If no follower can serve linearizable reads, they go to the leader. */
   readonly readFromLeader: boolean;
-  /** A request is not sent again if its nodes keep failing (`lost-attempts.ts`). */
-  readonly suspectsRequests: boolean;
+  /** Whether the router stops retrying a request whose nodes keep failing (requests/lost-attempts.ts). */
+  readonly limitsLostAttempts: boolean;
   /** How long a request may wait for a node that can take it. */
   readonly queueTimeoutMs: number;
   readonly queueRequestsMax: number;
@@ -42,7 +48,7 @@ export interface RouterConfig {
   readonly sessionsPerConnection: number;
   /** How many watches may be open. */
   readonly watchesMax: number;
-  /** For requests without a timeout of their own. */
+  /** The timeout for requests that name none. */
   readonly requestTimeoutMs: number;
   readonly requestBytesMax: number;
 }
@@ -50,14 +56,13 @@ export interface RouterConfig {
 /** Defaults for everything except the nodes. The settings of a process replace some of them. */
 export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   nodeSilenceMs: 300,
-  outOfReachFactor: 2,
-  // Short enough to try the leader and three followers within 3 s.
-  detourPatienceMs: 400,
+  unreachableFactor: 2,
+  // This is short enough to try the leader and three followers within 3 s.
+  forwarderStallMs: 400,
   // Normal reads take milliseconds.
-  readPatienceMs: 200,
-  maxLagEntries: 20_000,
+  readStallMs: 200,
   readFromLeader: true,
-  suspectsRequests: true,
+  limitsLostAttempts: true,
   queueTimeoutMs: 15_000,
   queueRequestsMax: 100_000,
   queueBytesMax: 64 * 1024 * 1024,
@@ -73,12 +78,12 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
 
 /** The router only reads requests and replies and never changes them, so the caller may keep them. */
 export type RouterEvent =
-  /** Time has passed. Due at `deadline()` at the latest. */
+  /** Time has passed. This event is due at `Router.deadline()` at the latest. */
   | { readonly type: 'tick' }
   | {
       readonly type: 'client-opened';
       readonly connection: number;
-      /** The IP address of the client. Absent: a client that shares no limit with others. */
+      /** The IP address of the client. Without it, the client shares no limit with others. */
       readonly address?: string;
     }
   | { readonly type: 'client-closed'; readonly connection: number }
@@ -98,13 +103,16 @@ export type RouterEvent =
   /** The proxy stops: new requests, and those that were never sent, get `stopping`. Requests in flight are finished. */
   | { readonly type: 'stop' };
 
+/** The outputs of the router. */
 export interface RouterPorts {
-  /** Called at most once per node and event. */
+  /** Sends a batch. The router calls this at most once per node and event. */
   toNode(node: number, requests: Request[]): void;
-  /** Called at most once per connection and event. */
+  /** Sends a batch. The router calls this at most once per connection and event. */
   toClient(connection: number, replies: Reply[]): void;
   report(report: RouterReport): void;
 }
+
+export type Report = (report: RouterReport) => void;
 
 /** How much the router did in one event. All other events wait in the meantime, so this must stay small. */
 export interface RouterWork {
@@ -117,12 +125,12 @@ export interface RouterWork {
 }
 
 /** Why the router takes requests back from a node. */
-export type RedispatchReason = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'deposed';
+export type RetryReason = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'deposed';
 
-/** Why the clients of this proxy should try another one (cut-off.ts). */
+/** Why the clients of this proxy should try another one (health.ts). */
 export type CutOffReason = 'no-node' | 'no-leader';
 
-/** For the log; never reported on the hot path. */
+/** What the router reports for the log. A request that succeeds quickly causes no report. */
 export type RouterReport =
   | { readonly type: 'leader'; readonly node: number; readonly term: number }
   /** The proxy can't reach the leader. `node`, a follower, forwards writes to it. */
@@ -133,16 +141,16 @@ export type RouterReport =
       readonly term: number;
     }
   | { readonly type: 'no-leader'; readonly previous: number }
-  /** Null: the proxy is no longer cut off. */
+  /** The reason is null when the proxy is no longer cut off. */
   | { readonly type: 'cut-off'; readonly reason: CutOffReason | null }
   /** The nodes that get linearizable reads, in turn. */
   | { readonly type: 'readers'; readonly nodes: readonly number[] }
-  /** Requests taken back from a node. Reads, and writes with a session, are sent again. */
+  /** Requests were taken back from a node. Reads, and writes with a session, are retried. */
   | {
       readonly type: 'taken-back';
       readonly node: number;
       readonly requests: number;
-      readonly reason: RedispatchReason;
+      readonly reason: RetryReason;
     }
   | RequestReport
   | MoreRequests;
@@ -156,29 +164,33 @@ export interface RequestReport {
   readonly sequence: number;
   readonly outcome: Outcome;
   readonly code: string;
-  /** The node that gave the answer; 0: the router itself. */
+  /** The node that gave the reply, or 0 if the router did. */
   readonly node: number;
   readonly ms: number;
 }
 
 export interface RouterNodeView {
   readonly id: number;
-  /** The state that it reported last; null before its first report, and after its connection is lost. */
+  /**
+   * The last state that the node has reported. It is null until the first report on the current connection.
+   */
   readonly state: NodeState | null;
   readonly connected: boolean;
-  /** When it last sent something, on the clock of `handle`'s `now`; null: never. */
-  readonly heard: number | null;
-  /** After this silence it counts as failed, ms. */
+  /** When its last message arrived, on the router's clock. It is null if none has. */
+  readonly lastMessageAt: number | null;
+  /** How long it may be silent before it counts as failed. */
   readonly timeoutMs: number;
-  /** Requests that it has answered. */
+  /** How many reads and writes it has answered. */
   readonly reads: number;
   readonly writes: number;
+  /** How many requests it has got and not answered yet. */
   readonly inFlight: number;
 }
 
+/** The state of the router, for metrics, `relevo cluster` and the dashboard. Counts run since the start. */
 export interface RouterView {
   readonly nodes: readonly RouterNodeView[];
-  /** The node that gets writes: the leader, or a follower that forwards them; 0: none. */
+  /** The node that gets writes: the leader, or a follower that forwards them. It is 0 if there is none. */
   readonly leader: number;
   /** The nodes that get linearizable reads. */
   readonly readers: readonly number[];
@@ -188,7 +200,7 @@ export interface RouterView {
   /** The open watches of all clients. They also wait while no node can serve them, without a time limit. */
   readonly watches: number;
   readonly inFlight: number;
-  /** Requests sent again, because their node was lost, silent or deposed, or refused them. */
+  /** The number of retries. */
   readonly resends: number;
   readonly overloaded: number;
   readonly timedOut: number;

@@ -15,9 +15,9 @@ export function clusterView(
   { nodes, queued, lastFailover }: RouterView,
 ): ClusterView {
   const now = performance.now();
-  const heardNodes = nodes.map(({ id, state, connected, heard, reads, writes }) => ({
+  const heardNodes = nodes.map(({ id, state, connected, lastMessageAt, reads, writes }) => ({
     state: state === null ? unheardState(id, known.reportedName(id)) : state,
-    silentMs: heard === null ? 0 : Math.max(0, Math.round(now - heard)),
+    silentMs: lastMessageAt === null ? 0 : Math.max(0, Math.round(now - lastMessageAt)),
     address: known.addressOf(id),
     connected,
     reads,

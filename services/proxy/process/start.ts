@@ -279,7 +279,7 @@ export class RunningProxy {
     if (health.serves) return null;
     const now = performance.now();
     const reachesNode = this.view().nodes.some(
-      ({ heard, timeoutMs }) => heard !== null && now - heard < timeoutMs,
+      ({ lastMessageAt, timeoutMs }) => lastMessageAt !== null && now - lastMessageAt < timeoutMs,
     );
     return reachesNode ? healthText(health) : 'this proxy reaches no node';
   }

@@ -7,7 +7,9 @@ import {
   type NodeState,
   type Reply,
   type Request,
+  type Welcome,
 } from '../../../core/session/frames.js';
+import { Health, type TrackedNode } from '../core/health.js';
 import { Router } from '../core/router.js';
 import type { RouterRules } from '../core/rules.js';
 import {
@@ -50,17 +52,7 @@ export class Bench {
   }
 
   connect(node: number, requestsMax = 0): void {
-    const welcome = {
-      protocol: 1,
-      clusterId: 'c',
-      name: `n${node}`,
-      nodeId: node,
-      requestsMax,
-      bytesMax: 0,
-      sessionTimeoutMs: 60_000,
-      release: '',
-    };
-    this.handle({ type: 'node-connected', node, welcome });
+    this.handle({ type: 'node-connected', node, welcome: createWelcome(node, requestsMax) });
   }
 
   state(node: number, change: Partial<NodeState>): void {
@@ -131,6 +123,30 @@ export class Bench {
     if (view === undefined) throw new Error(`there is no node ${node}`);
     return { reads: view.reads, writes: view.writes, inFlight: view.inFlight };
   }
+}
+
+function createWelcome(node: number, requestsMax = 0): Welcome {
+  return {
+    protocol: 1,
+    clusterId: 'c',
+    name: `n${node}`,
+    nodeId: node,
+    requestsMax,
+    bytesMax: 0,
+    sessionTimeoutMs: 60_000,
+    release: '',
+  };
+}
+
+/** Three healthy nodes at time 0, of which node 1 leads. Tests of a single duty use them without a router. */
+export function trackNodes() {
+  const config: RouterConfig = { ...ROUTER_DEFAULTS, nodes: [1, 2, 3] };
+  const health = new Health(config, () => undefined);
+  for (const node of health.nodes) {
+    node.connect(createWelcome(node.id), 0);
+    node.recordState(nodeState(node.id, { role: roleOf(node.id === 1), leader: 1 }), 0);
+  }
+  return { config, health, node: (id: number) => health.findNode(id) as TrackedNode };
 }
 
 function roleOf(leads: boolean): number {

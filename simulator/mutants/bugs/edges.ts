@@ -41,12 +41,12 @@ export const EDGE_BUGS: readonly Mutant[] = [
   {
     name: 'answer-of-another-request',
     what: 'The proxy reuses the ids of its requests to a node, so a late answer is matched to the wrong request.',
-    rule: 'router nextSending',
+    rule: 'router nextAttemptId',
     source: 'etcd/raft 63903dd (ids reused by retries); grpc and HTTP/1.1 pipelining mix-ups',
     hunt: {
       by: 'simulator',
       rules: worldRules({
-        router: { nextSending: (_, isFree) => lowestFree(isFree) },
+        router: { nextAttemptId: (_, isFree) => lowestFree(isFree) },
       }),
     },
   },

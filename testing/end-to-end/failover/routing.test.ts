@@ -15,7 +15,7 @@ test('R47 R48 300 reads over two followers are 150 and 150, the leader none', as
     const { environment = {} } = cluster.proxies[0]?.process.settings ?? {};
     const config = {
       ...loadProxyConfig([], environment, cluster.logDirectory),
-      readPatienceMs: 60_000,
+      readStallMs: 60_000,
     };
     // That last time is not a setting, so a proxy in this process replaces that of the cluster.
     await cluster.kill('proxy');

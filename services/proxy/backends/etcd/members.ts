@@ -87,12 +87,12 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
       nodes: [...this.#nodes.keys()],
       nodeSilenceMs: SILENCE_MS,
       // etcd answers a large range in one piece.
-      readPatienceMs: 3_000,
+      readStallMs: 3_000,
       // Followers of etcd may need some seconds to notice that their leader is gone.
-      outOfReachFactor: 8,
-      detourPatienceMs: 1_500,
+      unreachableFactor: 8,
+      forwarderStallMs: 1_500,
       // etcd does not say whether a member has restarted, so each broken connection would count as a crash.
-      suspectsRequests: false,
+      limitsLostAttempts: false,
     };
   }
 

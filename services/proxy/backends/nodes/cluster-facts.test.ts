@@ -7,7 +7,7 @@ function factsOf(cluster: { id: string; terms: readonly (number | null)[] }): Cl
     cluster.terms.map((term, id) => ({
       id,
       connected: term !== null,
-      heard: null,
+      lastMessageAt: null,
       timeoutMs: 300,
       reads: 0,
       writes: 0,

@@ -1,6 +1,10 @@
 /**
- * Measures failovers as this proxy sees them, from the states that the nodes report. It decides nothing. A failover
- * ends with a leader in a newer term, so a leader that was only suspected causes none.
+ * Measures each failover as this proxy sees it, for the metrics, `relevo cluster` and the dashboard. The
+ * router feeds it with the states that the nodes report. It has no effect on routing.
+ *
+ * A failover has three phases: *detection* until the first node drops the old leader, *election* until a node
+ * names a leader in a newer term, and *resumption* until the first write is answered. Times are milliseconds
+ * on the router's clock.
  */
 import { NodeRole, type NodeState } from '../../../../core/session/frames.js';
 import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
@@ -10,28 +14,29 @@ const GAP_MS_MAX = 500;
 /** After a pause of the proxy, old reports arrive together. They say nothing about times. */
 const BACKLOG_MS = 100;
 /**
- * If a follower has been content for this time with a leader that the proxy does not hear, only the proxy has lost it.
- * Members of etcd stay content for their election timeout, which is 1 to 2 s.
+ * If a follower is healthy this long after the proxy last saw the leader work, only the proxy has lost the
+ * leader. The time must exceed etcd's election timeout of 1 to 2 s.
  */
-const OUT_OF_TOUCH_MS = 3_000;
+const CONTACT_LOST_MS = 3_000;
 
-/** `electedAt`: when the new leader was reported, on the router's clock, ms. */
+/** A failover, with the time at which its new leader was first reported. */
 export type MeasuredFailover = Readonly<Omit<Failover, 'agoMs'>> & { readonly electedAt: number };
 
-/** The newest term with a known leader. Times are on the router's clock, ms. */
+/** What the proxy knows about the newest term that has a leader. */
 interface Leadership {
   leader: number;
   readonly term: number;
-  /** The last sign that the leader worked; null: the proxy can't tell. */
+  /** The time of the last sign that the leader worked. It is null if the proxy can't tell. */
   workedAt: number | null;
   /** When the leader's connection broke, if that was the first sign of trouble. */
   closedAt: number | null;
   /** The first problem that the leader has reported since it worked. */
   problem: string;
-  /** By node: its first report without this leader. */
+  /** The nodes that no longer follow this leader, by their id. */
   readonly departures: Map<number, Departure>;
 }
 
+/** The first report in which a node names no leader. */
 interface Departure {
   readonly at: number;
   /** The node was still in the leader's term. A transfer of the leadership skips the pre-vote. */
@@ -45,7 +50,7 @@ interface Contact {
 }
 
 export class FailoverMeter {
-  readonly #writesWait: () => boolean;
+  readonly #hasOpenWrites: () => boolean;
   readonly #contacts = new Map<number, Contact>();
   #leadership: Leadership | null = null;
   #last: MeasuredFailover | null = null;
@@ -53,12 +58,12 @@ export class FailoverMeter {
   /** Writes have waited for the new leader, and none is answered yet. */
   #isResuming = false;
 
-  /** `writesWait`: whether any write is in the queue or in flight. */
-  constructor(writesWait: () => boolean) {
-    this.#writesWait = writesWait;
+  /** `hasOpenWrites` tells whether any write is in the queue or in flight. */
+  constructor(hasOpenWrites: () => boolean) {
+    this.#hasOpenWrites = hasOpenWrites;
   }
 
-  /** Null: there was none, or the proxy was cut off during the last one. */
+  /** The last failover. It is null if there was none, or if the proxy was cut off during it. */
   get last(): MeasuredFailover | null {
     return this.#last;
   }
@@ -68,13 +73,14 @@ export class FailoverMeter {
     return this.#count;
   }
 
-  /** A node has reported its state. `writesOwedSince`: since when it has answered no write; Infinity: it has none. */
-  heard(node: number, state: NodeState, writesOwedSince: number, now: number): void {
+  /** Records a node's state. `writesWaitingSince` is Infinity if the node has no unanswered write. */
+  recordState(node: number, state: NodeState, writesWaitingSince: number, now: number): void {
     const contact = this.#contacts.get(node);
     if (contact !== undefined && now - contact.until <= GAP_MS_MAX) contact.until = now;
     else this.#contacts.set(node, { since: now, until: now });
-    this.#isResuming &&= this.#writesWait();
-    if (state.leader !== 0 && state.term > (this.#leadership?.term ?? 0)) this.#elected(state, now);
+    this.#isResuming &&= this.#hasOpenWrites();
+    if (state.leader !== 0 && state.term > (this.#leadership?.term ?? 0))
+      this.#recordElection(state, now);
     const leadership = this.#leadership;
     if (leadership === null || state.term < leadership.term) return;
     // A member of etcd may name a leader whose id the proxy does not know yet.
@@ -82,54 +88,56 @@ export class FailoverMeter {
       leadership.leader = node;
       this.#last &&= { ...this.#last, to: node };
     }
-    if (node === leadership.leader) noteLeader(leadership, state, writesOwedSince, now);
-    noteFollowing(leadership, node, state, now);
+    if (node === leadership.leader) recordLeaderState(leadership, state, writesWaitingSince, now);
+    trackDeparture(leadership, node, state, now);
   }
 
-  /** A node has answered at least one write. */
-  wrote(node: number, now: number): void {
+  /** Records that a node has answered at least one write. */
+  recordWrite(node: number, now: number): void {
     const last = this.#last;
     // The old leader may still answer what it had committed.
     if (last !== null && node === last.from && node !== last.to && this.#isResuming) return;
-    if (this.#leadership !== null) noteWork(this.#leadership, now, now);
+    if (this.#leadership !== null) recordLeaderWork(this.#leadership, now, now);
     if (last === null || !this.#isResuming) return;
     this.#isResuming = false;
     this.#last = { ...last, resumptionMs: Math.round(now - last.electedAt) };
   }
 
-  /** The connection to a node broke. */
-  lost(node: number, now: number): void {
-    const heardAt = this.#contacts.get(node)?.until ?? -Infinity;
+  recordDisconnect(node: number, now: number): void {
+    const lastReportAt = this.#contacts.get(node)?.until ?? -Infinity;
     this.#contacts.delete(node);
     // The connection to a silent host also ends, but much later.
-    if (node === this.#leadership?.leader && now - heardAt <= GAP_MS_MAX) {
+    if (node === this.#leadership?.leader && now - lastReportAt <= GAP_MS_MAX) {
       this.#leadership.closedAt ??= now;
     }
   }
 
-  #elected({ leader, term }: NodeState, now: number): void {
+  #recordElection({ leader, term }: NodeState, now: number): void {
     const old = this.#leadership;
     const departures = new Map<number, Departure>();
     this.#leadership = { leader, term, workedAt: now, closedAt: null, problem: '', departures };
     this.#last = null;
     this.#isResuming = false;
     const workedAt = old?.workedAt ?? null;
-    if (old === null || workedAt === null || !this.#wasInTouch(workedAt, now)) return;
-    const phases = phasesOf(old, workedAt, now);
+    if (old === null || workedAt === null || !this.#hadContact(workedAt, now)) return;
+    const phases = measurePhases(old, workedAt, now);
     this.#last = { from: old.leader, to: leader, term, ...phases, electedAt: now };
     this.#count += 1;
-    this.#isResuming = this.#writesWait();
+    this.#isResuming = this.#hasOpenWrites();
   }
 
-  /** Whether some node has reported all the time. If not, the outage may have been that of this proxy. */
-  #wasInTouch(from: number, now: number): boolean {
+  /**
+   * Whether some node has reported without a gap since `from`. Otherwise the proxy itself may have been cut
+   * off.
+   */
+  #hadContact(from: number, now: number): boolean {
     return [...this.#contacts.values()].some(
       ({ since, until }) => since <= from - BACKLOG_MS && now - until <= GAP_MS_MAX,
     );
   }
 }
 
-/** The failover for `relevo cluster` and the dashboard. `now`: the router's clock, ms. */
+/** Converts a failover to its message in the status of the cluster. */
 export function failoverStatus(
   { electedAt, ...failover }: MeasuredFailover,
   now: number,
@@ -137,33 +145,36 @@ export function failoverStatus(
   return { ...failover, agoMs: Math.round(now - electedAt) };
 }
 
-/** While an election may be running, a leader that comes back does not change when the failover began. */
+/**
+ * Whether an election may be running. Signs of life from the old leader then do not move the start of the
+ * failover.
+ */
 function isContested({ departures }: Leadership, now: number): boolean {
   for (const { at } of departures.values()) if (now - at <= GAP_MS_MAX) return true;
   return false;
 }
 
-function noteWork(leadership: Leadership, at: number, now: number): void {
+function recordLeaderWork(leadership: Leadership, at: number, now: number): void {
   if (isContested(leadership, now)) return;
   leadership.workedAt = Math.max(at, leadership.workedAt ?? at);
   leadership.closedAt = null;
   leadership.problem = '';
 }
 
-function noteLeader(
+function recordLeaderState(
   leadership: Leadership,
   state: NodeState,
-  owedSince: number,
+  writesWaitingSince: number,
   now: number,
 ): void {
   if (state.role !== NodeRole.leader || isContested(leadership, now)) return;
-  // A leader that stops works until it has handed over.
+  // A leader that is stopping still works until it has transferred the leadership.
   if (state.problem === '' || state.problem === 'stopping')
-    noteWork(leadership, Math.min(now, owedSince), now);
+    recordLeaderWork(leadership, Math.min(now, writesWaitingSince), now);
   else leadership.problem ||= state.problem;
 }
 
-function noteFollowing(leadership: Leadership, node: number, state: NodeState, now: number): void {
+function trackDeparture(leadership: Leadership, node: number, state: NodeState, now: number): void {
   const { departures, workedAt } = leadership;
   if (state.leader === 0) {
     const isPreVote = state.term === leadership.term;
@@ -171,12 +182,13 @@ function noteFollowing(leadership: Leadership, node: number, state: NodeState, n
     return;
   }
   departures.delete(node);
-  const isContent = node !== leadership.leader && state.problem === '';
-  if (isContent && workedAt !== null && now - workedAt > OUT_OF_TOUCH_MS)
+  const isHealthyFollower = node !== leadership.leader && state.problem === '';
+  if (isHealthyFollower && workedAt !== null && now - workedAt > CONTACT_LOST_MS)
     leadership.workedAt = null;
 }
 
-function phasesOf(
+/** Finds the cause of a failover that ends now, and the length of its first two phases. */
+function measurePhases(
   old: Leadership,
   workedAt: number,
   now: number,

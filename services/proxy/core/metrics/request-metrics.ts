@@ -1,4 +1,8 @@
-/** Counts of requests by outcome, and histograms of how long they take. */
+/**
+ * Counts the router's requests by type and outcome, and keeps a histogram of their latency. These are plain
+ * numbers, because the router is pure code. The process exports them to Prometheus
+ * (process/proxy-metrics.ts).
+ */
 import {
   addDuration,
   noDurations,
@@ -19,22 +23,28 @@ export interface RequestTypeMetrics extends Durations {
 
 export type RequestMetrics = Readonly<Record<RequestType, RequestTypeMetrics>>;
 
-/** An accepted request was answered `ms` milliseconds after it arrived. */
+/** Counts an accepted request that was answered `ms` milliseconds after its arrival. */
 export function countSettled(metrics: RequestTypeMetrics, outcome: Outcome, ms: number): void {
   countOutcome(metrics, outcome);
   addDuration(metrics, ms);
 }
 
-/** Counts a request by its outcome alone, as one that was refused on arrival. */
+/** Counts a request without a latency, such as a watch. An invalid outcome counts as unknown. */
 export function countOutcome({ outcomes }: RequestTypeMetrics, outcome: Outcome): void {
-  const at = outcome >= Outcome.ok && outcome <= Outcome.unknown ? outcome : Outcome.unknown;
-  outcomes[at] = (outcomes[at] ?? 0) + 1;
+  const index = outcome >= Outcome.ok && outcome <= Outcome.unknown ? outcome : Outcome.unknown;
+  outcomes[index] = (outcomes[index] ?? 0) + 1;
 }
 
+/** Returns metrics in which all counts are zero. */
 export function noMetrics(): RequestMetrics {
-  return { write: nothing(), read: nothing(), stale: nothing(), watch: nothing() };
+  return {
+    write: createCounters(),
+    read: createCounters(),
+    stale: createCounters(),
+    watch: createCounters(),
+  };
 }
 
-function nothing(): RequestTypeMetrics {
+function createCounters(): RequestTypeMetrics {
   return { outcomes: [0, 0, 0, 0, 0], ...noDurations(LATENCY_BOUNDS_MS) };
 }

@@ -1,6 +1,6 @@
 /**
- * The calls of the clients: it keeps each client to its limits, passes messages on, and gives each call exactly one
- * result. Replies of one event go to each client in one batch.
+ * The router's side toward its clients. It enforces the limits of each connection, gives each call exactly
+ * one result, and counts and logs the results. The replies of one event go to each client in one batch.
  */
 import {
   countedBytesOfWatch,
@@ -24,9 +24,9 @@ import {
   tooManyWatches,
 } from './error-replies.js';
 import { FairShare } from './fair-share.js';
-import { ClientLink, isOwed, readdressed, type PendingRequest } from './pending-request.js';
+import { ClientLink, hasCredit, readdress, type PendingRequest } from './pending-request.js';
 import type { RequestType } from './request-type.js';
-import type { RequestLog } from '../../../../core/diagnostics/request-log.js';
+import { RequestLog } from '../../../../core/diagnostics/request-log.js';
 import {
   countOutcome,
   countSettled,
@@ -36,19 +36,20 @@ import {
 import type { RequestReport, RouterConfig, RouterPorts, RouterWork } from '../types.js';
 
 /** Requests that take longer are logged, even if they succeed. */
-export const SLOW_MS = 1_000;
+const SLOW_MS = 1_000;
 
 export class ClientCalls {
+  /** The open connections by their id. */
   readonly links = new Map<number, ClientLink>();
   readonly shares = new FairShare();
-  metrics: RequestMetrics = noMetrics();
-  /** Requests that were refused because of a limit. */
+  readonly metrics: RequestMetrics = noMetrics();
+  /** How many requests were rejected as `overloaded`. */
   overloaded = 0;
-  /** The open watches of all clients. */
+  /** How many watches all clients have open. */
   watches = 0;
   /** The proxy is stopping and refuses new requests. */
-  stopped = false;
-  /** Of the watches with long keys. */
+  isStopping = false;
+  /** The memory of all watches with long keys. It has a limit of its own, because a watch has no end. */
   #longWatchBytes = 0;
   readonly #sessions = new OpenSessions();
   readonly #config: RouterConfig;
@@ -57,18 +58,13 @@ export class ClientCalls {
   readonly #work: RouterWork;
   #replies = new Map<number, Reply[]>();
   /** The connection of the last reply, and its batch. Most replies of an event go to the same connection. */
-  #connection: number | null = null;
-  #batch: Reply[] = [];
+  #lastConnection: number | null = null;
+  #lastBatch: Reply[] = [];
 
-  constructor(
-    config: RouterConfig,
-    ports: RouterPorts,
-    log: RequestLog<RequestReport>,
-    work: RouterWork,
-  ) {
+  constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork) {
     this.#config = config;
     this.#ports = ports;
-    this.#log = log;
+    this.#log = new RequestLog((report) => ports.report(report));
     this.#work = work;
   }
 
@@ -85,12 +81,12 @@ export class ClientCalls {
     this.links.delete(connection);
     this.watches -= client.watches;
     this.#longWatchBytes -= client.longWatchBytes;
-    this.shares.closed(client);
+    this.shares.removeClient(client);
     client.open = false;
     return client;
   }
 
-  /** The error for a request that is refused on arrival; null: it is within the limits. */
+  /** Returns the error for a new request that exceeds a limit, or null if the request may be accepted. */
   checkLimits(client: ClientLink, request: Request, now: number): Reply | null {
     const config = this.#config;
     const { id, payload, position } = request;
@@ -102,18 +98,16 @@ export class ClientCalls {
     if (payload.length > bytesMax || (position?.length ?? 0) > bytesMax) {
       return tooLarge(request, config);
     }
-    if (this.stopped) return stopping(id);
+    if (this.isStopping) return stopping(id);
     if (request.kind === RequestKind.watch) {
-      const fits = this.#longWatchBytes < LONG_WATCHES_BYTES_MAX || longBytesOf(request) === 0;
+      const fits = this.#longWatchBytes < LONG_WATCHES_BYTES_MAX || measureLongWatch(request) === 0;
       if (fits && this.watches < config.watchesMax) return null;
-      this.overloaded += 1;
       return fits ? tooManyWatches(id, this.watches, config) : tooManyLongWatches(id);
     }
     if (
       client.requests >= config.requestsPerConnection ||
       (client.requests > 0 && client.bytes + sizeOf(request) > config.bytesPerConnection)
     ) {
-      this.overloaded += 1;
       return overloadedConnection(id, config);
     }
     const { sessionsPerConnection } = config;
@@ -129,17 +123,17 @@ export class ClientCalls {
       client.requests += 1;
       client.bytes += pending.bytes;
     }
-    if (pending.isPromptWrite) this.shares.accepted(client);
+    if (pending.isPromptWrite) this.shares.addWrite(client);
     else if (type !== 'write') client.reads.set(request.id, pending);
   }
 
   #countWatch(pending: PendingRequest, change: 1 | -1): void {
     pending.client.watches += change;
     this.watches += change;
-    this.#countLong(pending, change > 0 ? longBytesOf(pending.request) : 0);
+    this.#setLongBytes(pending, change > 0 ? measureLongWatch(pending.request) : 0);
   }
 
-  #countLong(pending: PendingRequest, bytes: number): void {
+  #setLongBytes(pending: PendingRequest, bytes: number): void {
     const growth = bytes - pending.longBytes;
     pending.longBytes = bytes;
     pending.client.longWatchBytes += growth;
@@ -147,50 +141,52 @@ export class ClientCalls {
   }
 
   /**
-   * After `pass`. A position may have a long key, and stays here while the client allows no further message. False: there is no
-   * room for it, so the watch must end.
+   * Counts the memory of the position at which a watch would resume. A position may contain a long key, and
+   * stays in the proxy while the client gives no credit. Returns false if there is no room. The watch must
+   * then end.
    */
-  keepsPosition(watch: PendingRequest): boolean {
-    const bytes = isOwed(watch) ? 0 : countedBytesOfWatch(watch.position?.length ?? 0);
-    this.#countLong(watch, longBytesOf(watch.request) + bytes);
+  reservePosition(watch: PendingRequest): boolean {
+    const bytes = hasCredit(watch) ? 0 : countedBytesOfWatch(watch.position?.length ?? 0);
+    this.#setLongBytes(watch, measureLongWatch(watch.request) + bytes);
     return bytes === 0 || this.#longWatchBytes - bytes < LONG_WATCHES_BYTES_MAX;
   }
 
-  /** Answers a request that was refused on arrival. */
-  turnAway(client: ClientLink, request: Request, type: RequestType, reply: Reply): void {
+  /** Answers a new request with an error, without accepting it. */
+  reject(client: ClientLink, request: Request, type: RequestType, reply: Reply): void {
+    if (reply.code === 'overloaded') this.overloaded += 1;
     countOutcome(this.metrics[type], reply.outcome);
-    this.#logIfFailed(request, type, reply, 0);
-    // It may have been a request to open a session.
+    this.#logIfFailedOrSlow(request, type, reply, 0);
+    // If the request was to open a session, this frees its place in the limit.
     this.#sessions.answered(client.sessions, reply);
     this.reply(client.connection, reply);
   }
 
-  /** Passes on a message of a long answer. */
-  pass(pending: PendingRequest, message: Reply): void {
+  /** Forwards one message of a watch or a long range, which uses one credit. */
+  forwardMessage(pending: PendingRequest, message: Reply): void {
     pending.credit -= 1;
     const { client, request } = pending;
-    if (client.open) this.reply(client.connection, readdressed(message, request.id));
+    if (client.open) this.reply(client.connection, readdress(message, request.id));
   }
 
-  /** The result of the call. `reply` has the client's id. */
+  /** Gives a call its result, unless it has one. `reply` must have the id that the client chose. */
   settle(pending: PendingRequest, reply: Reply, now: number): void {
     const { client, request, type } = pending;
-    if (!client.open || pending.isSettled) return;
+    if (!pending.isAwaited) return;
     pending.isSettled = true;
-    const ms = now - pending.arrived;
+    const ms = now - pending.arrivedAt;
     if (pending.isWatch) this.#countWatch(pending, -1);
     else {
       client.requests -= 1;
       client.bytes -= pending.bytes;
     }
     if (type === 'write') {
-      if (pending.isPromptWrite) this.shares.answered(client, now);
+      if (pending.isPromptWrite) this.shares.finishWrite(client, now);
       if (request.kind !== RequestKind.write) this.#sessions.answered(client.sessions, reply);
     } else client.reads.delete(request.id);
     if (pending.isWatch) this.#reportEndOfWatch(request, reply);
     else {
       countSettled(this.metrics[type], reply.outcome, ms);
-      this.#logIfFailed(request, type, reply, ms);
+      this.#logIfFailedOrSlow(request, type, reply, ms);
     }
     this.reply(client.connection, reply);
   }
@@ -199,45 +195,46 @@ export class ClientCalls {
   #reportEndOfWatch(request: Request, reply: Reply): void {
     const isCancelled = reply.code === 'cancelled';
     countOutcome(this.metrics.watch, isCancelled ? Outcome.ok : reply.outcome);
-    if (!isCancelled) this.#logIfFailed(request, 'watch', reply, 0);
+    if (!isCancelled) this.#logIfFailedOrSlow(request, 'watch', reply, 0);
   }
 
   /** Logs the request if it failed or was slow. A refused read is an error of the client, not of the cluster. */
-  #logIfFailed(request: Request, requestType: RequestType, reply: Reply, ms: number): void {
+  #logIfFailedOrSlow(request: Request, requestType: RequestType, reply: Reply, ms: number): void {
     const { outcome, code, servedBy: node } = reply;
-    if (
-      outcome === Outcome.ok
-        ? ms <= SLOW_MS
-        : outcome === Outcome.refused && requestType !== 'write'
-    )
-      return;
+    if (outcome === Outcome.ok && ms <= SLOW_MS) return;
+    if (outcome === Outcome.refused && requestType !== 'write') return;
     const { session, sequence } = request;
     this.#log.add({ type: 'request', requestType, session, sequence, outcome, code, node, ms });
   }
 
+  /** Adds a reply to the connection's batch. */
   reply(connection: number, reply: Reply): void {
     this.#work.sent += 1;
     this.#work.bytes += reply.payload.length;
-    if (connection !== this.#connection) {
+    if (connection !== this.#lastConnection) {
       let batch = this.#replies.get(connection);
       if (batch === undefined) this.#replies.set(connection, (batch = []));
-      this.#connection = connection;
-      this.#batch = batch;
+      this.#lastConnection = connection;
+      this.#lastBatch = batch;
     }
-    this.#batch.push(reply);
+    this.#lastBatch.push(reply);
   }
 
-  flush(): void {
+  /** Sends the batches. The router calls this at the end of each event. */
+  flush(now: number): void {
+    if (now >= this.#log.windowEnd) this.#log.nextWindow(now);
     if (this.#replies.size === 0) return;
     const batches = this.#replies;
-    // Not `clear()`: the old table would refer to the new one, which delays garbage collection (see id-map.ts).
+    // `clear()` would leave an old table that refers to the new one, and delay garbage collection (see
+    // id-map.ts).
     this.#replies = new Map();
-    this.#connection = null;
-    this.#batch = [];
+    this.#lastConnection = null;
+    this.#lastBatch = [];
     for (const [connection, replies] of batches) this.#ports.toClient(connection, replies);
   }
 }
 
-function longBytesOf({ payload, position }: Request): number {
+/** Returns what a watch counts toward `LONG_WATCHES_BYTES_MAX`. A watch with short keys counts 0. */
+function measureLongWatch({ payload, position }: Request): number {
   return countedBytesOfWatch(payload.length + (position?.length ?? 0));
 }

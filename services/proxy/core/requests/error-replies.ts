@@ -1,4 +1,8 @@
-/** Replies that the router gives itself, when no node can answer. */
+/**
+ * The error replies of the router: which errors of a node it retries, and which errors it gives itself when a
+ * limit is reached or no node answers. Each reply has an outcome, which tells the client whether a retry is
+ * safe.
+ */
 import { TOO_MANY_LONG_WATCHES } from '../../../../core/api/sizes.js';
 import {
   emptyReply,
@@ -13,10 +17,10 @@ import { isSafeToRetry } from './request-type.js';
 import type { RouterConfig } from '../types.js';
 
 /**
- * Whether this answer of a node puts the request back into the queue instead of going to the client. `hasOthers`:
- * another node could take over the leadership.
+ * Whether another node may succeed where this one has failed. `hasSuccessor` tells whether another node could
+ * take over the leadership.
  */
-export function shouldRedispatch(reply: Reply, hasOthers: boolean): boolean {
+export function isRetriable(reply: Reply, hasSuccessor: boolean): boolean {
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
   switch (reply.code as ErrorCode) {
     case 'not-leader':
@@ -27,60 +31,71 @@ export function shouldRedispatch(reply: Reply, hasOthers: boolean): boolean {
       return true;
     // Other nodes may have free disk space, and a leader with a full disk gives up the leadership.
     case 'disk-full':
-      return hasOthers;
+      return hasSuccessor;
     default:
       return false;
   }
 }
 
-/** The outcome of a request that no node answered: "not done" if it was never sent or is harmless, else "unknown". */
-export function outcomeUnanswered(pending: PendingRequest): number {
+/**
+ * A request without a reply is "not done" if it was never sent or is safe to retry. Otherwise it is
+ * "unknown".
+ */
+function outcomeWithoutReply(pending: PendingRequest): number {
   const sent = pending.node !== null || pending.mayHaveHappened;
   return sent && !isSafeToRetry(pending.request.kind) ? Outcome.unknown : Outcome.notDone;
 }
 
-/** The reply to a ping. */
+/** The reply to a ping. An error makes the client try another proxy. */
 export function pong(id: number, isCutOff: boolean): Reply {
   return isCutOff
     ? failure(id, Outcome.notDone, 'no-leader', 'the proxy is cut off from the cluster')
     : emptyReply(id, Outcome.ok);
 }
 
-/** The reply to a request whose time is over. */
+/** The reply to a request that has timed out. It says what the request was waiting for. */
 export function timedOut(pending: PendingRequest, hasLeader: boolean, config: RouterConfig): Reply {
-  const outcome = outcomeUnanswered(pending);
+  const outcome = outcomeWithoutReply(pending);
   const { request, type } = pending;
   const { id } = request;
   if (pending.node !== null) {
     const text = `node ${pending.node.id} did not answer before the request timed out; `;
-    return failure(id, outcome, 'timeout', text + remedy(outcome));
+    return failure(id, outcome, 'timeout', text + retryAdvice(outcome));
   }
   if (type === 'write' && hasLeader) {
     return failure(
       id,
       outcome,
       'timeout',
-      `the leader was overloaded until the request timed out; ${remedy(outcome)}`,
+      `the leader was overloaded until the request timed out; ${retryAdvice(outcome)}`,
     );
   }
   if (type === 'read' && hasLeader && !config.readFromLeader) {
     const text = 'no follower could be read from, and READ_FROM_LEADER is off; ';
-    return failure(id, outcome, 'no-follower', text + remedy(outcome));
+    return failure(id, outcome, 'no-follower', text + retryAdvice(outcome));
   }
   if (type === 'stale') {
-    return failure(id, outcome, 'timeout', `no node was reachable in time; ${remedy(outcome)}`);
+    return failure(
+      id,
+      outcome,
+      'timeout',
+      `no node was reachable in time; ${retryAdvice(outcome)}`,
+    );
   }
-  return failure(id, outcome, 'no-leader', `no leader was found in time; ${remedy(outcome)}`);
+  return failure(id, outcome, 'no-leader', `no leader was found in time; ${retryAdvice(outcome)}`);
 }
 
-export function lost(pending: PendingRequest, node: number): Reply {
-  const outcome = outcomeUnanswered(pending);
+export function connectionLost(pending: PendingRequest, node: number): Reply {
+  const outcome = outcomeWithoutReply(pending);
   const text = `the connection to node ${node} broke before its answer was complete; `;
-  return failure(pending.request.id, outcome, 'connection-lost', text + remedy(outcome));
+  return failure(pending.request.id, outcome, 'connection-lost', text + retryAdvice(outcome));
 }
 
-/** A read is refused, because the client library sends a watch again after "not done". */
-export function suspected({ request, losses }: PendingRequest): Reply {
+/**
+ * The reply to a request that may be crashing its nodes (lost-attempts.ts). A read gets the outcome
+ * "refused", because the client library would retry a watch after "not done".
+ */
+export function nodesFailed({ request, losses }: PendingRequest): Reply {
   const isHarmless = isSafeToRetry(request.kind);
   const text =
     `${losses?.length} times, a node or its connection failed while the node had this request, so it is not sent again; ` +
@@ -139,7 +154,7 @@ export function unknownKind(id: number, kind: number): Reply {
   return failure(id, Outcome.refused, 'unimplemented', text);
 }
 
-function remedy(outcome: number): string {
+function retryAdvice(outcome: number): string {
   return outcome === Outcome.unknown
     ? 'it may have happened: repeat it with the same session and sequence'
     : 'nothing happened: try again';

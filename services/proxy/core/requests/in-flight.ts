@@ -1,161 +1,100 @@
-/** One node as the router sees it: its state, and the requests that it has not answered. */
-import type { NodeState, Welcome } from '../../../../core/session/frames.js';
+/**
+ * The requests that one node has got and not answered. The dispatcher adds and removes them. The router uses
+ * their waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the
+ * router's clock.
+ */
 import { OutgoingCalls, type NextId } from '../../../../core/session/outgoing-calls.js';
-import type { NodeSilence } from '../node-timeout.js';
-import { frameFor, type LostConnection, type PendingRequest } from './pending-request.js';
-import type { RouterNodeView } from '../types.js';
+import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
 
-export class NodeConnection implements RouterNodeView {
+export class InFlightRequests implements AssignedNode {
+  /** The id of the node. */
   readonly id: number;
-  readonly silence: NodeSilence;
-  connected = false;
-  /** Updated by `findRoutes`. */
-  fresh = false;
-  doubted = false;
-  /** Another node leads, and this node's writes were already taken back. */
-  deposalSeen = false;
-  /** Since when it has answered none of the reads (or writes) that it has, in ms; Infinity: it has none. */
-  readsOwedSince = Infinity;
-  writesOwedSince = Infinity;
-  /** It has answered no read (or write) for too long, so other nodes are preferred. Its next answer resets this. */
-  leavesReads = false;
-  leavesWrites = false;
-  /** When writes last went to another node, although this one leads; -Infinity: never. */
-  bypassedAt = -Infinity;
-  /** Its time limits for writes are multiplied by this until then. */
-  patience = 1;
-  patientUntil = -Infinity;
-  state: NodeState | null = null;
-  /** When it last sent something; null: never. */
-  heard: number | null = null;
-  /** The requests that it has not answered. */
   readonly calls = new OutgoingCalls<PendingRequest>();
-  /** How many of them are writes. */
-  writesInFlight = 0;
-  /** How many of these it must answer promptly. */
-  #promptWrites = 0;
-  /** How many of them are watches that it serves. It owes no answer to them. */
-  watches = 0;
-  /** How many requests it has answered. */
-  reads = 0;
-  writes = 0;
-  /** Until the node reports its state again. */
-  #lost: LostConnection | null = null;
+  #readsWaitingSince = Infinity;
+  #writesWaitingSince = Infinity;
+  #writeCount = 0;
+  /** The number of writes without the logins, which may be slow (`PendingRequest.isPromptWrite`). */
+  #promptWriteCount = 0;
+  /** The number of watches that have begun. They stay open, and no reply to them is due. */
+  #watchCount = 0;
 
-  constructor(id: number, silence: NodeSilence) {
-    this.id = id;
-    this.silence = silence;
+  constructor(nodeId: number) {
+    this.id = nodeId;
   }
 
-  get timeoutMs(): number {
-    return this.silence.timeoutMs;
+  get writeCount(): number {
+    return this.#writeCount;
   }
 
-  connect(welcome: Welcome, now: number): void {
-    this.connected = true;
-    this.fresh = true;
-    this.doubted = false;
-    this.leavesReads = false;
-    this.leavesWrites = false;
-    this.patience = 1;
-    this.bypassedAt = -Infinity;
-    this.state = null;
-    this.heard = now;
-    this.silence.connected(now);
-    this.calls.connected(welcome);
+  /** Since when the node has answered none of its reads. It is Infinity while the node has none. */
+  get readsWaitingSince(): number {
+    return this.#readsWaitingSince;
   }
 
-  /** Forgets the state that it reported: a new process may answer at its address. */
-  disconnect(): LostConnection {
-    this.#lost ??= { incarnation: this.state?.incarnation, hasNodeSurvived: false };
-    this.connected = false;
-    this.fresh = false;
-    this.state = null;
-    return this.#lost;
+  /** Since when the node has answered none of its writes. It is Infinity while the node has none. */
+  get writesWaitingSince(): number {
+    return this.#writesWaitingSince;
   }
 
-  hear(state: NodeState, now: number): void {
-    if (this.#lost !== null)
-      this.#lost.hasNodeSurvived = this.#lost.incarnation === state.incarnation;
-    this.#lost = null;
-    this.heard = now;
-    this.silence.heard(true, now);
-    this.state = state;
-    this.doubted = false;
-  }
-
-  /** Adds the request to the node's batch, which is sent at the end of the event. */
-  send(pending: PendingRequest, now: number, nextId: NextId): void {
+  /** Starts a new attempt. It joins the node's batch, which the router sends at the end of the event. */
+  add(pending: PendingRequest, now: number, nextId: NextId): void {
     pending.node = this;
     pending.attempts += 1;
-    pending.askedAt = now;
+    pending.waitingSince = now;
     pending.sentAt = now;
-    pending.id = this.calls.start(pending, frameFor(pending, now), now, nextId);
-    if (pending.type === 'write') this.writesInFlight += 1;
-    if (pending.isPromptWrite) {
-      this.#promptWrites += 1;
-      pending.client.writes.sent += 1;
-      pending.client.writes.sentBytes += pending.bytes;
-      this.writesOwedSince = Math.min(this.writesOwedSince, now);
-    } else if (pending.type !== 'write') {
-      this.readsOwedSince = Math.min(this.readsOwedSince, now);
-    }
+    pending.id = this.calls.start(pending, createFrame(pending, now), now, nextId);
+    if (pending.type === 'write') this.#countWrite(pending, 1);
+    else this.#readsWaitingSince = Math.min(this.#readsWaitingSince, now);
+    if (pending.isPromptWrite) this.#writesWaitingSince = Math.min(this.#writesWaitingSince, now);
   }
 
-  /**
-   * The request is no longer in flight here. `isAnswered`: false if it was taken back, cancelled or timed out. Then a node
-   * that has begun its answer is told to stop.
-   */
-  end(pending: PendingRequest, isAnswered = false): void {
-    if (!isAnswered && pending.isServed) this.calls.cancel(pending.id);
-    if (isAnswered) this.calls.end(pending.id, pending);
-    else this.calls.withdraw(pending.id, pending);
-    pending.node = null;
-    if (pending.type === 'write') this.writesInFlight -= 1;
-    if (pending.isPromptWrite) {
-      this.#promptWrites -= 1;
-      pending.client.writes.sent -= 1;
-      pending.client.writes.sentBytes -= pending.bytes;
-    }
-    if (this.#promptWrites === 0) this.writesOwedSince = Infinity;
-    if (pending.isWatch && pending.isServed) this.watches -= 1;
-    if (!this.#owesReads) this.readsOwedSince = Infinity;
+  /** Removes a request that has its final reply. */
+  complete(pending: PendingRequest): void {
+    this.calls.end(pending.id, pending);
+    this.#remove(pending);
   }
 
-  get #owesReads(): boolean {
-    return this.calls.open.size > this.writesInFlight + this.watches;
+  withdraw(pending: PendingRequest): void {
+    if (pending.isServed) this.calls.cancel(pending.id);
+    this.calls.withdraw(pending.id, pending);
+    this.#remove(pending);
   }
 
-  /** It has sent a message of a long answer or of a watch. */
-  serves(pending: PendingRequest, now: number): void {
+  /** Records that the node has sent one message of a watch or of a long range. */
+  recordStreamMessage(pending: PendingRequest, now: number): void {
     if (pending.isWatch && !pending.isServed) {
-      this.watches += 1;
-      if (!this.#owesReads) this.readsOwedSince = Infinity;
+      this.#watchCount += 1;
+      this.#endFinishedWaits();
     }
-    pending.askedAt = pending.isWatch ? Infinity : now;
+    pending.waitingSince = pending.isWatch ? Infinity : now;
     pending.isServed = true;
     pending.losses = null;
   }
 
-  /** It answered a request, or sent a message of an answer, so its other requests are not late yet. */
-  answered(isWrite: boolean, now: number): void {
-    if (isWrite) {
-      this.leavesWrites = false;
-      if (this.writesOwedSince !== Infinity) this.writesOwedSince = now;
-    } else {
-      this.leavesReads = false;
-      if (this.readsOwedSince !== Infinity) this.readsOwedSince = now;
-    }
+  /** Gives the node its full time again for its reads or its writes. */
+  restartWait(kind: 'read' | 'write', now: number): void {
+    if (kind === 'read' && this.#readsWaitingSince !== Infinity) this.#readsWaitingSince = now;
+    if (kind === 'write' && this.#writesWaitingSince !== Infinity) this.#writesWaitingSince = now;
   }
 
-  /** A long message is arriving, and all other answers wait behind it. */
-  receiving(now: number): void {
-    if (this.writesOwedSince !== Infinity) this.writesOwedSince = now;
-    if (this.readsOwedSince !== Infinity) this.readsOwedSince = now;
+  #remove(pending: PendingRequest): void {
+    pending.node = null;
+    if (pending.type === 'write') this.#countWrite(pending, -1);
+    if (pending.isWatch && pending.isServed) this.#watchCount -= 1;
+    this.#endFinishedWaits();
   }
 
-  /** Requests without an answer. The first message answers a watch. */
-  get inFlight(): number {
-    return this.calls.unanswered;
+  #countWrite({ isPromptWrite, client, bytes }: PendingRequest, change: 1 | -1): void {
+    this.#writeCount += change;
+    if (!isPromptWrite) return;
+    this.#promptWriteCount += change;
+    client.writes.sent += change;
+    client.writes.sentBytes += change * bytes;
+  }
+
+  #endFinishedWaits(): void {
+    const readCount = this.calls.open.size - this.#writeCount - this.#watchCount;
+    if (readCount <= 0) this.#readsWaitingSince = Infinity;
+    if (this.#promptWriteCount === 0) this.#writesWaitingSince = Infinity;
   }
 }

@@ -1,36 +1,52 @@
 /**
- * Keeps a request that makes nodes fail from ending them all. The router can't tell such a request from one that was only in
- * flight when its nodes were killed. So the request first waits, and fails only if that goes on
- * (docs/decisions/requests-that-end-nodes.md).
+ * Keeps a poison request, which crashes every node that gets it, from crashing the whole cluster through its
+ * retries.
+ *
+ * The router can't tell such a request from one that was only in flight when its nodes were killed. So the
+ * request first waits until a majority is back, and fails only if its nodes keep crashing. See
+ * docs/decisions/requests-that-end-nodes.md.
  */
 import { NodeRole } from '../../../../core/session/frames.js';
-import type { NodeConnection } from './in-flight.js';
+import type { TrackedNode } from '../health.js';
 import type { LostConnection, PendingRequest } from './pending-request.js';
 
-/** After this many dead nodes, a request waits for a majority. One more ends it, unless it is a watch. */
-const DEATHS_MAX = 2;
-/** Including connections that broke while their node lived on. */
+/**
+ * After this many crashes of its nodes, a request waits for a majority. One more fails it, unless it is a
+ * watch.
+ */
+const CRASHES_MAX = 2;
+/** Any request fails after this many broken connections, even if their nodes have survived. */
 const LOSSES_MAX = 8;
 
+/** Charges a broken connection to each request that its node had not begun to answer. */
+export function recordLostAttempts(node: TrackedNode, connection: LostConnection): void {
+  for (const [, pending] of node.requests.calls.open) {
+    if (!pending.isServed && !pending.isSettled) (pending.losses ??= []).push(connection);
+  }
+}
+
 /**
- * Whether a request must fail instead of being sent again. Ask only when it need not wait any more, because a node that was
- * only cut off counts as dead until it is back. A watch has no deadline, so an honest one may meet more deaths than other requests.
+ * Whether a request must fail instead of being retried. Call this only when `mustWaitForMajority` is false, because a
+ * node that was only cut off counts as crashed until it is back. A watch has no deadline, so a harmless one
+ * may see more crashes than other requests.
  */
 export function hasLostTooOften({ losses, isWatch }: PendingRequest): boolean {
   if (losses === null) return false;
-  return losses.length >= LOSSES_MAX || (!isWatch && deathsIn(losses) > DEATHS_MAX);
+  return losses.length >= LOSSES_MAX || (!isWatch && countCrashes(losses) > CRASHES_MAX);
 }
 
-/** Whether a request must not go to the nodes that are left, because it may have ended the others. */
-export function mustWait(
+/**
+ * Whether a request must not go to the minority that is left, because it may have crashed the other nodes.
+ */
+export function mustWaitForMajority(
   losses: readonly LostConnection[],
-  nodes: readonly NodeConnection[],
+  nodes: readonly TrackedNode[],
 ): boolean {
-  if (deathsIn(losses) < DEATHS_MAX) return false;
+  if (countCrashes(losses) < CRASHES_MAX) return false;
   const voters = nodes.filter(({ state }) => state !== null && state.role !== NodeRole.learner);
   return voters.every(({ state }) => 2 * voters.length <= (state?.voters ?? 0));
 }
 
-function deathsIn(losses: readonly LostConnection[]): number {
+function countCrashes(losses: readonly LostConnection[]): number {
   return losses.filter(({ hasNodeSurvived }) => !hasNodeSurvived).length;
 }

@@ -1,4 +1,11 @@
-/** A client's request without a result: it waits in the queue, or is in flight at a node. */
+/**
+ * What the router remembers about a request until it has a result. A pending request either waits in the
+ * election queue, or is in flight at one node. Each sending to a node is an *attempt*.
+ *
+ * A watch or a long range is a stream: its node sends several messages before the result. The client controls
+ * the flow with *credit*, the number of messages that it will take. Times are milliseconds on the router's
+ * clock.
+ */
 import { RequestKind, sizeOf, type Reply, type Request } from '../../../../core/session/frames.js';
 import { IdMap } from '../../../../core/collections/id-map.js';
 import { SessionOwner } from '../../../../core/session/open-sessions.js';
@@ -8,28 +15,34 @@ import type { RequestType } from './request-type.js';
 
 /** A connection to a node that broke. */
 export interface LostConnection {
-  /** Of the node's process. */
+  /** Identifies the node's process. It changes with each restart. */
   readonly incarnation: string | undefined;
-  /** False until the same process reports its state again. */
+  /** This becomes true when the same process reports its state again. */
   hasNodeSurvived: boolean;
 }
 
 /** A client's connection, and how much of its limits is in use. */
 export class ClientLink {
   open = true;
+  /** The number and the size of its pending requests, without watches. */
   requests = 0;
   bytes = 0;
   readonly writes = new ClientWrites();
   readonly sessions: SessionOwner;
-  /** Its reads by the client's id. The client may allow more messages for them, and cancel them. */
+  /**
+   * Its reads and watches by the id that the client chose, so that it can give them credit or cancel them.
+   */
   readonly reads = new IdMap<PendingRequest>();
   watches = 0;
-  /** Of its watches with long keys. */
+  /** The memory of its watches with long keys. */
   longWatchBytes = 0;
 
   constructor(
     readonly connection: number,
-    /** Without an address, it shares no limit with others. */
+    /**
+     * Connections from one IP address share a limit for sessions. By default, a connection shares it with
+     * none.
+     */
     address = `connection ${connection}`,
   ) {
     this.sessions = new SessionOwner(address);
@@ -37,75 +50,89 @@ export class ClientLink {
 }
 
 /** The node at which a request is in flight. */
-export interface AskedNode {
+export interface AssignedNode {
   readonly id: number;
   readonly calls: OutgoingCalls<PendingRequest>;
-  /** The request is no longer in flight here. */
-  end(pending: PendingRequest): void;
+  /** Abandons the attempt before its result. If the node has begun a stream, this cancels the stream. */
+  withdraw(pending: PendingRequest): void;
 }
 
 export class PendingRequest implements OutgoingCall {
   readonly bytes: number;
   readonly isWatch: boolean;
   /**
-   * It goes to the leader, which answers it promptly. A login may wait there for long, so it counts neither for the share of
-   * its client nor as a sign that the leader does not answer.
+   * Whether this is a write other than a login. A login may wait long for its password check. So it counts
+   * neither toward the fair share of its client, nor as a sign of a stalled leader.
    */
   readonly isPromptWrite: boolean;
-  /** When the router must check this request: at its deadline, or at the end of its time in the queue. */
-  expires: number;
-  /** Since when the node owes a reply: since the request, the last message, or the last grant; Infinity: it owes none. */
-  askedAt = 0;
-  /** When it was sent to this node. */
+  /** When the request times out: at its deadline, or at the end of its time in the queue. */
+  expiresAt: number;
+  /** Since when the next message of the node is due. It is Infinity for a watch that has begun. */
+  waitingSince = 0;
+  /** When the current attempt was sent. */
   sentAt = 0;
-  /** Null while it waits. */
-  node: AskedNode | null = null;
-  /** Its id at that node. Each attempt has its own, so that replies to earlier ones are ignored. */
+  /** The node of the current attempt. It is null while the request waits in the queue. */
+  node: AssignedNode | null = null;
+  /** The id of the current attempt. Each attempt has its own, so that replies to earlier ones are ignored. */
   id = 0;
   attempts = 0;
-  /** The connections that broke while their node had not begun to answer, since its last message. Null: none. */
+  /**
+   * The connections that broke during its attempts since its last message (lost-attempts.ts), or null if none
+   * did.
+   */
   losses: LostConnection[] | null = null;
-  /** An earlier attempt may have been carried out: its answer was lost or was "unknown". */
+  /** An earlier attempt may have been applied: its reply was lost or was "unknown". */
   mayHaveHappened = false;
   /** How many more messages the client takes. It counts only if the client set a limit. */
   credit: number;
   /** The client has got a message, in this attempt or an earlier one. */
   begun = false;
-  /** The node has sent a message in this attempt. Before that, it can't cancel the rest. */
+  /** The node has sent a message in this attempt. Before that, it would ignore credit and cancellation. */
   isServed = false;
+  /** Credit that `OutgoingCalls` holds back until `isServed`. */
   heldCredit = 0;
   /** The client has its result, or does not want it any more. */
   isSettled = false;
+  /** Whether `OutgoingCalls` counts the request toward the limits of its node. */
   counts = false;
-  /** It is a watch, and this attempt goes to a node that has no leader to ask. */
+  /** Whether this attempt of a watch begins without ReadIndex, because the cluster has no leader. */
   skipsLeader = false;
+  /** The place after the last message of a stream, from which any node can resume it. */
   position: Uint8Array | undefined;
-  /** What a watch counts for `LONG_WATCHES_BYTES_MAX`. */
+  /** The bytes that a watch counts toward `LONG_WATCHES_BYTES_MAX`. */
   longBytes = 0;
 
   /**
-   * `request`: as the client sent it, with the client's own id. `order`: of arrival; requests that are sent again keep
-   * it. `deadline`: when the client's timeout ends.
+   * `request` is what the client has sent, with the client's own id. `order` numbers the requests by their
+   * arrival, and stays the same in a retry. `deadline` is the end of the client's timeout.
    */
   constructor(
     readonly client: ClientLink,
     readonly request: Request,
     readonly type: RequestType,
     readonly order: number,
-    readonly arrived: number,
+    readonly arrivedAt: number,
     readonly deadline: number,
   ) {
     this.bytes = sizeOf(request);
     this.position = request.position;
     this.isWatch = type === 'watch';
     this.isPromptWrite = type === 'write' && request.kind !== RequestKind.login;
-    this.expires = deadline;
+    this.expiresAt = deadline;
     this.credit = request.credit;
+  }
+
+  /** Whether the client is still connected, and waits for the result. */
+  get isAwaited(): boolean {
+    return this.client.open && !this.isSettled;
   }
 }
 
-/** The request as the node gets it, with the time that is left. A long answer continues after its last message. */
-export function frameFor(pending: PendingRequest, now: number): Request {
+/**
+ * Builds the request for the next attempt, with the time that is left. A stream resumes after its last
+ * message.
+ */
+export function createFrame(pending: PendingRequest, now: number): Request {
   const { request, position, credit } = pending;
   return {
     id: 0,
@@ -118,7 +145,7 @@ export function frameFor(pending: PendingRequest, now: number): Request {
     timeoutMs: pending.isWatch ? 0 : Math.max(1, Math.ceil(pending.deadline - now)),
     minRevision: pending.isWatch && !pending.skipsLeader ? 0 : request.minRevision,
     payload: request.payload,
-    // 0 would mean: without a limit.
+    // On the wire, a credit of 0 means that there is no limit.
     credit: request.credit === 0 ? 0 : Math.max(1, credit),
     caller: request.caller,
     position,
@@ -126,13 +153,13 @@ export function frameFor(pending: PendingRequest, now: number): Request {
   };
 }
 
-/** Whether the node can send something: it has not sent all the messages that the client takes. */
-export function isOwed({ request, credit }: PendingRequest): boolean {
+/** Whether flow control allows the node to send another message. */
+export function hasCredit({ request, credit }: PendingRequest): boolean {
   return request.credit === 0 || credit > 0;
 }
 
-/** A node's reply with the client's id. */
-export function readdressed(reply: Reply, id: number): Reply {
+/** Copies a node's reply, and gives the copy the id that the client chose. */
+export function readdress(reply: Reply, id: number): Reply {
   return {
     id,
     outcome: reply.outcome,

@@ -1,14 +1,21 @@
-/** The types of requests, by the nodes that may answer them. */
+/**
+ * Sorts the many kinds of requests of the session protocol into four types, by the nodes that may answer
+ * them. The router routes, queues and counts requests by these types.
+ */
 import { RequestKind } from '../../../../core/session/frames.js';
 
 /**
- * Where a request goes: `write` to the leader, `read` and `watch` to followers, `stale` to any node. In the order of service.
+ * A `write` goes to the leader. A linearizable `read` and a `watch` go to a follower. A `stale` read goes to
+ * any node. The election queue serves the types in this order.
  */
 export const REQUEST_TYPES = ['write', 'read', 'stale', 'watch'] as const;
 export type RequestType = (typeof REQUEST_TYPES)[number];
 
-/** The type for this kind of request; null if the kind is unknown. Requests about sessions, leases and logins count as writes. */
-export function typeOf(kind: number): RequestType | null {
+/**
+ * Returns the type for a `RequestKind`. Everything that needs the leader counts as a write. Returns null for
+ * kinds that are not routed, such as a ping, and for unknown kinds.
+ */
+export function classifyRequest(kind: number): RequestType | null {
   switch (kind) {
     case RequestKind.read:
       return 'read';
@@ -28,7 +35,7 @@ export function typeOf(kind: number): RequestType | null {
   }
 }
 
-/** Whether the request can be carried out any number of times without harm. If it gets no answer, it is "not done". */
+/** Whether a request of this kind does no harm if it is executed several times. */
 export function isSafeToRetry(kind: number): boolean {
   switch (kind) {
     case RequestKind.read:

@@ -1,160 +1,133 @@
-/** Takes requests back from a node that will not answer them. They go back into the queue, or fail. */
+/**
+ * Decides which requests are taken back from a node that is still connected, but will probably not answer
+ * them. The router checks each node after every update of the routes. The dispatcher then retries the
+ * requests at other nodes.
+ */
 import { METHODS } from '../../../../core/api/methods.js';
-import { lost } from './error-replies.js';
-import type { ClientCalls } from './client-calls.js';
-import type { NodeConnection } from './in-flight.js';
-import type { NodePool } from '../node-pool.js';
-import { isOwed, type LostConnection, type PendingRequest } from './pending-request.js';
+import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
-import type { RouterConfig, RouterReport, RedispatchReason } from '../types.js';
+import type { RetryReason } from '../types.js';
+import type { Dispatcher, Duties } from './dispatcher.js';
+import { hasCredit, type PendingRequest } from './pending-request.js';
 
-/** What it uses of the router. */
-interface RouterDependencies {
-  readonly config: RouterConfig;
-  readonly rules: RouterRules;
-  readonly nodePool: NodePool;
-  readonly clients: ClientCalls;
-  /** Puts the request into the queue. */
-  wait(pending: PendingRequest, now: number): void;
-  report(report: RouterReport): void;
-}
+/** How often the minimum stay of a read at a node doubles, and how often its timeout does. */
+const STAY_DOUBLINGS_MAX = 4;
+const TIMEOUT_DOUBLINGS_MAX = 16;
 
-export class Redispatcher {
-  readonly #dependencies: RouterDependencies;
+export class Retries {
+  readonly #rules: RouterRules;
+  readonly #duties: Duties;
+  readonly #dispatcher: Dispatcher;
+  readonly #updateRoutes: (now: number) => void;
 
-  constructor(dependencies: RouterDependencies) {
-    this.#dependencies = dependencies;
+  /** `updateRoutes` chooses the writer and the readers again, after the health of a node has changed. */
+  constructor(
+    rules: RouterRules,
+    duties: Duties,
+    dispatcher: Dispatcher,
+    updateRoutes: (now: number) => void,
+  ) {
+    this.#rules = rules;
+    this.#duties = duties;
+    this.#dispatcher = dispatcher;
+    this.#updateRoutes = updateRoutes;
   }
 
-  mayGoAgain(pending: PendingRequest): boolean {
-    const { kind, session } = pending.request;
-    return (
-      !pending.mayHaveHappened || this.#dependencies.rules.resendsOnlyWithSession(kind, session)
-    );
+  checkNode(node: TrackedNode, now: number): void {
+    const { requests } = node;
+    if (!node.connected || requests.calls.open.size === 0) return;
+    this.#checkWrites(node, now);
+    if (requests.calls.open.size > requests.writeCount) this.#checkReads(node, now);
   }
 
-  fromLost(node: NodeConnection, connection: LostConnection, now: number): void {
-    for (const [, pending] of this.#dependencies.config.suspectsRequests ? node.calls.open : []) {
-      if (pending.isServed || pending.isSettled) continue;
-      (pending.losses ??= []).push(connection);
-    }
-    this.#takeBack(node, 'lost', now, () => true);
+  /** A write that can't be retried safely stays at the former writer, which may still answer it. */
+  #checkWrites(node: TrackedNode, now: number): void {
+    const isAbandoned = this.#duties.writes.abandonFormerWriter(node, now);
+    if (!isAbandoned || node.requests.writeCount === 0) return;
+    const isRetriableWrite = ({ type, request }: PendingRequest): boolean =>
+      type === 'write' && this.#rules.resendsOnlyWithSession(request.kind, request.session);
+    this.#dispatcher.takeBack(node, 'deposed', now, isRetriableWrite);
+  }
+
+  #checkReads(node: TrackedNode, now: number): void {
+    const { health, writes } = this.#duties;
+    const waitedMs = now - node.requests.readsWaitingSince;
+    const timeoutMs = health.readTimeoutMs(node);
+    // Reads that stay at the node are checked again after another timeout.
+    if (waitedMs >= timeoutMs) node.requests.restartWait('read', now);
+    const reason = this.#rules.takesReadsBack(node, waitedMs, timeoutMs);
+    if (writes.hasMissedElection(node, now)) this.#moveReads(node, 'deposed', now);
+    else if (reason === 'unanswered') this.#moveStalledReads(node, now);
+    else if (reason !== null) this.#moveReads(node, reason, now);
   }
 
   /**
-   * Takes reads back from a node that will not answer them, if another node can. Takes writes back from a deposed
-   * leader.
+   * If a read is overdue, the node's reads count as stalled. The node loses its overdue reads, and those in
+   * their first attempt that have no message yet.
    */
-  fromDoubtful(node: NodeConnection, now: number): void {
-    const { nodePool, rules } = this.#dependencies;
-    if (nodePool.isDeposed(node, now)) this.#fromDeposed(node, now);
-    if (node.calls.open.size === node.writesInFlight) return;
-    const unansweredMs = now - node.readsOwedSince;
-    const patienceMs = nodePool.readPatienceMs(node);
-    if (unansweredMs >= patienceMs) node.readsOwedSince = now;
-    const reason = rules.takesReadsBack(node, unansweredMs, patienceMs);
-    if (nodePool.isGone(node, now)) this.#takeReads(node, 'deposed', now, () => true);
-    else if (reason === 'unanswered') this.#fromUnanswering(node, now);
-    else if (reason !== null) this.#takeReads(node, reason, now, () => true);
-  }
-
-  /**
-   * If a read is overdue, other nodes are preferred from now on. The node loses its overdue reads, and those that were
-   * sent only once and have no message yet.
-   */
-  #fromUnanswering(node: NodeConnection, now: number): void {
-    const { nodePool } = this.#dependencies;
+  #moveStalledReads(node: TrackedNode, now: number): void {
     const isLate = (pending: PendingRequest): boolean =>
-      isOverdue(pending, now, nodePool.readPatienceMs(node));
-    if (!node.calls.open.values().some(isLate)) return;
-    const before = node.leavesReads;
-    node.leavesReads = true;
-    nodePool.reroute(now);
-    const goes = (pending: PendingRequest): boolean =>
+      isOverdue(pending, now, this.#duties.health.readTimeoutMs(node));
+    if (!node.requests.calls.open.values().some(isLate)) return;
+    const wasStalled = node.hasStalledReads;
+    node.hasStalledReads = true;
+    this.#updateRoutes(now);
+    const shouldMove = (pending: PendingRequest): boolean =>
       isLate(pending) || (pending.attempts === 1 && !pending.begun);
-    if (this.#takeReads(node, 'unanswered', now, goes) > 0 || before) return;
-    node.leavesReads = false;
-    nodePool.reroute(now);
+    if (this.#moveReads(node, 'unanswered', now, shouldMove) > 0 || wasStalled) return;
+    // No read could move, so the node remains a normal candidate.
+    node.hasStalledReads = false;
+    this.#updateRoutes(now);
   }
 
-  #takeReads(
-    node: NodeConnection,
-    reason: RedispatchReason,
+  /** Takes back the reads that another node can serve, and returns their number. */
+  #moveReads(
+    node: TrackedNode,
+    reason: RetryReason,
     now: number,
-    which: (pending: PendingRequest) => boolean,
+    shouldMove: (pending: PendingRequest) => boolean = () => true,
   ): number {
-    const { nodePool } = this.#dependencies;
-    const { readers, staleReaders } = nodePool.routes;
-    const isOther = (other: NodeConnection): boolean => other !== node;
-    const hasOther = {
-      write: false,
-      read: readers.some(isOther),
-      stale: staleReaders.some(isOther),
-      watch: readers.some(isOther),
-    };
-    const goes = (pending: PendingRequest): boolean =>
-      hasOther[pending.type] &&
-      canContinue(pending) &&
-      (reason === 'deposed' || mayMove(pending, now, nodePool.readPatienceMs(node))) &&
-      which(pending);
-    return this.#takeBack(node, reason, now, goes);
-  }
-
-  #fromDeposed(node: NodeConnection, now: number): void {
-    const { rules } = this.#dependencies;
-    node.deposalSeen = true;
-    if (node.writesInFlight === 0) return;
-    this.#takeBack(node, 'deposed', now, ({ type, request: { kind, session } }) => {
-      return type === 'write' && rules.resendsOnlyWithSession(kind, session);
-    });
-  }
-
-  #takeBack(
-    node: NodeConnection,
-    reason: RedispatchReason,
-    now: number,
-    which: (pending: PendingRequest) => boolean,
-  ): number {
-    const { clients } = this.#dependencies;
-    let requests = 0;
-    for (const [, pending] of node.calls.open) {
-      if (!which(pending)) continue;
-      node.end(pending);
-      if (!pending.client.open || pending.isSettled) continue;
-      requests += 1;
-      pending.mayHaveHappened = true;
-      if (this.mayGoAgain(pending)) this.#dependencies.wait(pending, now);
-      else clients.settle(pending, lost(pending, node.id), now);
-    }
-    if (requests > 0)
-      this.#dependencies.report({ type: 'taken-back', node: node.id, requests, reason });
-    return requests;
+    const { health, reads } = this.#duties;
+    const isOtherNode = (candidate: TrackedNode): boolean => candidate !== node;
+    const moves = (pending: PendingRequest): boolean =>
+      pending.type !== 'write' &&
+      reads.candidates(pending.type).some(isOtherNode) &&
+      canResumeElsewhere(pending) &&
+      (reason === 'deposed' || hasStayedLongEnough(pending, now, health.readTimeoutMs(node))) &&
+      shouldMove(pending);
+    return this.#dispatcher.takeBack(node, reason, now, moves);
   }
 }
 
-/** A snapshot would have to begin again, and its client has the beginning already. So it stays until its node is lost. */
-function canContinue({ request, isServed }: PendingRequest): boolean {
+/** Another node would send a snapshot from its start, although the client already has a part of it. */
+function canResumeElsewhere({ request, isServed }: PendingRequest): boolean {
   return !isServed || request.method !== METHODS.Snapshot.number;
 }
 
 /**
- * Requests that were moved must stay for a while, longer each time. If all nodes are too busy to be heard in time, many
- * requests would otherwise go from one to the other, and make them even busier.
+ * A read that was moved must stay for a while, and longer each time (exponential backoff). Otherwise reads
+ * would circle among overloaded nodes, and add to their load.
  */
-function mayMove({ attempts, sentAt }: PendingRequest, now: number, patienceMs: number): boolean {
-  return attempts === 1 || now - sentAt >= patienceMs * 2 ** Math.min(attempts - 1, 4);
+function hasStayedLongEnough(
+  { attempts, sentAt }: PendingRequest,
+  now: number,
+  timeoutMs: number,
+): boolean {
+  return (
+    attempts === 1 || now - sentAt >= timeoutMs * 2 ** Math.min(attempts - 1, STAY_DOUBLINGS_MAX)
+  );
 }
 
 /**
- * Whether a read has waited too long for this node. The time limit doubles with each attempt, so that a read that is
- * slow on every node does not move forever. A node is not late while the client is slow to take its messages.
+ * Whether a read has waited too long for its node. The timeout doubles with each attempt, so that a read that
+ * is slow on every node can finish. A node is not late while it waits for a slow client.
  */
-function isOverdue(pending: PendingRequest, now: number, patienceMs: number): boolean {
-  const { type, askedAt, attempts, deadline } = pending;
+function isOverdue(pending: PendingRequest, now: number, timeoutMs: number): boolean {
+  const { type, waitingSince, attempts, deadline } = pending;
   return (
     type !== 'write' &&
-    isOwed(pending) &&
+    hasCredit(pending) &&
     now < deadline &&
-    now - askedAt >= patienceMs * 2 ** Math.min(attempts - 1, 16)
+    now - waitingSince >= timeoutMs * 2 ** Math.min(attempts - 1, TIMEOUT_DOUBLINGS_MAX)
   );
 }

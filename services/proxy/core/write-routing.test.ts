@@ -1,71 +1,67 @@
-/** Nodes that are heard and answer nothing, leaders that can't be reached from here. */
-import { Outcome, RequestKind } from '../../../core/session/frames.js';
-import { Bench, read, reply, trio, write } from '../testing/bench.js';
+import { NO_BYTES, NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
+import { type Bench, nodeState, reply, trackNodes, trio, write } from '../testing/bench.js';
+import { WRITE_RULES, WriteRouting } from './write-routing.js';
 
 const count = (bench: Bench, node: number): number => bench.takeSent(node).length;
 
-describe('reads that a node leaves unanswered', () => {
-  test('go to another after 200 ms, and the node gets no more of them', () => {
+describe('on its own', () => {
+  function route() {
+    const { config, health, node } = trackNodes();
+    const writes = new WriteRouting(config, WRITE_RULES, health, () => undefined);
+    const pickAt = (now: number) => {
+      writes.update(now);
+      return writes.pickNode()?.id;
+    };
+    return { node, writes, pickAt };
+  }
+
+  test('a follower forwards writes only after it had time to notice a failure of the leader', () => {
+    const { node, pickAt } = route();
+    expect(pickAt(0)).toBe(1);
+    node(1).disconnect();
+    expect([pickAt(599), pickAt(600)]).toEqual([undefined, 2]);
+  });
+
+  test('a former leader that still works has its timeout to answer its writes', () => {
+    const { node, writes, pickAt } = route();
+    node(2).recordState(nodeState(2, { role: NodeRole.leader, leader: 2, term: 2 }), 10);
+    expect(pickAt(10)).toBe(2);
+    expect(writes.abandonFormerWriter(node(1), 309)).toBe(false);
+    expect(writes.abandonFormerWriter(node(1), 310)).toBe(true);
+  });
+});
+
+describe('in the router', () => {
+  test('R46 writes and session housekeeping go to the leader', () => {
     const bench = trio();
-    bench.request(50, read(1));
-    expect(count(bench, 2)).toBe(1);
-    bench.passHeard(190);
-    expect(count(bench, 3)).toBe(0);
-    bench.passHeard(20);
-    expect(count(bench, 3)).toBe(1);
-    bench.request(50, read(2), read(3), read(4));
-    expect([count(bench, 2), count(bench, 3)]).toEqual([0, 3]);
+    bench.request(
+      50,
+      write(1),
+      write(2, 0, { kind: RequestKind.openSession, session: 0, payload: NO_BYTES }),
+      write(3, 0, { kind: RequestKind.keepAlive }),
+      write(4, 0, { kind: RequestKind.closeSession }),
+    );
+    expect(bench.takeSent(1).map(({ kind }) => kind)).toEqual([1, 4, 5, 6]);
+    expect(bench.takeSent(2)).toEqual([]);
+    expect(bench.takeSent(3)).toEqual([]);
   });
 
-  test('the node is asked again once it answers anything', () => {
+  test('R53 the leader is found from what the nodes say, the newest term wins', () => {
     const bench = trio();
-    bench.request(50, read(1));
-    const [sent] = bench.takeSent(2);
-    bench.passHeard(210);
-    bench.answerAll(3);
-    bench.handle({ type: 'node-replies', node: 2, replies: [reply(sent?.id ?? 0)] });
-    bench.request(50, read(2), read(3));
-    expect([count(bench, 2), count(bench, 3)]).toEqual([1, 1]);
-    expect(bench.takeAnswers(50)).toHaveLength(1);
+    bench.state(2, { role: NodeRole.leader, term: 2, leader: 2 });
+    bench.request(50, write(1));
+    expect(bench.takeSent(1)).toEqual([]);
+    expect(bench.takeSent(2)).toHaveLength(1);
+    expect(bench.reports).toContainEqual({ type: 'leader', node: 2, term: 2 });
   });
 
-  test('a node that goes on answering keeps what takes long', () => {
+  test('R53 nobody is written to who leads in an older term than one that had a leader', () => {
     const bench = trio();
-    bench.request(50, read(1));
-    bench.takeSent(2);
-    for (let id = 2; id < 20; id += 2) {
-      bench.request(50, read(id), read(id + 1));
-      bench.passHeard(50);
-      for (const node of [2, 3]) bench.answerAll(node);
-    }
-    expect(bench.router.view().resends).toBe(0);
-  });
-
-  test('what nobody answers goes round less and less often', () => {
-    const bench = trio();
-    bench.request(50, read(1));
-    bench.passHeard(10_000);
-    expect(bench.router.view().resends).toBeLessThanOrEqual(6);
-  });
-
-  test('the leader takes them where no other follower is there', () => {
-    const bench = new Bench([1, 2]);
-    bench.elect(1);
-    bench.handle({ type: 'client-opened', connection: 50 });
-    bench.request(50, read(1));
-    bench.passHeard(210);
-    expect(count(bench, 1)).toBe(1);
-  });
-
-  test('without anybody else they stay', () => {
-    const bench = new Bench([1]);
-    bench.elect(1);
-    bench.handle({ type: 'client-opened', connection: 50 });
-    bench.request(50, read(1), write(2));
-    bench.passHeard(5_000);
-    bench.answerAll(1);
-    expect(bench.takeAnswers(50)).toHaveLength(2);
-    expect(bench.router.view().resends).toBe(0);
+    bench.state(3, { term: 5, leader: 2 });
+    bench.request(50, write(1));
+    for (const node of [1, 2, 3]) expect(bench.takeSent(node)).toEqual([]);
+    bench.state(2, { role: NodeRole.leader, term: 5, leader: 2 });
+    expect(bench.takeSent(2)).toHaveLength(1);
   });
 });
 

@@ -1,0 +1,182 @@
+import { NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
+import { Bench, codes, read, reply, trackNodes, trio, write } from '../testing/bench.js';
+import { LAG_ENTRIES_MAX, READ_RULES, ReadBalancing } from './read-balancing.js';
+
+const count = (bench: Bench, node: number): number => bench.takeSent(node).length;
+
+describe('on its own', () => {
+  function balance() {
+    const { config, health, node } = trackNodes();
+    const reads = new ReadBalancing(config, READ_RULES, () => undefined);
+    const pick = (type: 'read' | 'watch' = 'read') => {
+      reads.update(health.nodes, node(1));
+      return reads.pickNode(type)?.id;
+    };
+    return { node, pick };
+  }
+
+  test('reads and watches each go round-robin over the followers', () => {
+    const { pick } = balance();
+    expect([pick(), pick('watch'), pick(), pick('watch'), pick()]).toEqual([2, 2, 3, 3, 2]);
+  });
+
+  test('a stalled follower is the last choice, after the leader', () => {
+    const { node, pick } = balance();
+    node(2).hasStalledReads = true;
+    expect([pick(), pick()]).toEqual([3, 3]);
+    node(3).disconnect();
+    expect(pick()).toBe(1);
+    node(1).hasStalledReads = true;
+    expect(pick()).toBe(2);
+  });
+});
+
+describe('in the router', () => {
+  test('R47 300 reads over two followers are 150, 150 and 0, one by one', () => {
+    const bench = trio();
+    for (let id = 1; id <= 300; id += 1) {
+      bench.request(50, read(id));
+      for (const node of [1, 2, 3]) bench.answerAll(node);
+    }
+    expect([1, 2, 3].map((node) => bench.counters(node).reads)).toEqual([0, 150, 150]);
+    expect(bench.takeAnswers(50)).toHaveLength(300);
+  });
+
+  test('R47 300 reads in one batch, or in odd batches, are 150, 150 and 0 as well', () => {
+    for (const size of [300, 7, 1, 100]) {
+      const bench = trio();
+      const reads = Array.from({ length: 300 }, (_, at) => read(at + 1));
+      for (let at = 0; at < 300; at += size) bench.request(50, ...reads.slice(at, at + size));
+      for (const node of [1, 2, 3]) bench.answerAll(node);
+      expect([1, 2, 3].map((node) => bench.counters(node).reads)).toEqual([0, 150, 150]);
+    }
+  });
+
+  test('R47 state pushes between the reads do not disturb the turn', () => {
+    const bench = trio();
+    for (let id = 1; id <= 300; id += 1) {
+      bench.request(50, read(id));
+      bench.state(2 + (id % 2), { leader: 1 });
+      for (const node of [1, 2, 3]) bench.answerAll(node);
+    }
+    expect([1, 2, 3].map((node) => bench.counters(node).reads)).toEqual([0, 150, 150]);
+  });
+
+  test('R49 a node that is lost, silent, unhealthy or leaderless gets no more reads', () => {
+    const changes: ((bench: Bench) => void)[] = [
+      (bench) => bench.handle({ type: 'node-lost', node: 2 }),
+      (bench) => bench.passHeard(400, [2]),
+      (bench) => bench.state(2, { leader: 1, problem: 'stopping' }),
+      (bench) => bench.state(2, { leader: 0 }),
+    ];
+    for (const change of changes) {
+      const bench = trio();
+      change(bench);
+      bench.request(50, read(1), read(2), read(3));
+      expect(bench.takeSent(2)).toEqual([]);
+      expect(bench.takeSent(3)).toHaveLength(3);
+      expect(bench.router.view().readers).toEqual([3]);
+    }
+  });
+
+  test('R49 a follower that lags leaves the rotation at once and comes back when caught up', () => {
+    const bench = trio();
+    bench.state(1, { role: NodeRole.leader, leader: 1, commitIndex: LAG_ENTRIES_MAX + 11 });
+    bench.state(3, { leader: 1, appliedIndex: LAG_ENTRIES_MAX + 11 });
+    expect(bench.router.view().readers).toEqual([3]);
+    bench.state(2, { leader: 1, appliedIndex: 11 });
+    expect(bench.router.view().readers).toEqual([2, 3]);
+  });
+
+  test('R52 without a follower reads go to the leader if so configured, and else wait', () => {
+    for (const readFromLeader of [true, false]) {
+      const bench = trio({ readFromLeader });
+      bench.handle({ type: 'node-lost', node: 2 });
+      bench.handle({ type: 'node-lost', node: 3 });
+      bench.request(50, read(1));
+      expect(bench.takeSent(1)).toHaveLength(readFromLeader ? 1 : 0);
+      if (readFromLeader) continue;
+      bench.passHeard(15_100);
+      expect(codes(bench.takeAnswers(50))).toEqual([
+        { id: 1, outcome: Outcome.notDone, code: 'no-follower' },
+      ]);
+    }
+  });
+
+  test('stale reads take turns among followers, and go to the leader when it is alone', () => {
+    const bench = trio();
+    const stale = (id: number) => read(id, { kind: RequestKind.staleRead });
+    bench.request(50, ...[1, 2, 3, 4].map(stale));
+    expect([1, 2, 3].map((node) => bench.takeSent(node).length)).toEqual([0, 2, 2]);
+    bench.handle({ type: 'node-lost', node: 2 });
+    bench.handle({ type: 'node-lost', node: 3 });
+    bench.takeSent(1);
+    bench.request(50, stale(5));
+    expect(bench.takeSent(1).map(({ kind }) => kind)).toEqual([RequestKind.staleRead]);
+  });
+});
+
+describe('reads that a node leaves unanswered', () => {
+  test('go to another after 200 ms, and the node gets no more of them', () => {
+    const bench = trio();
+    bench.request(50, read(1));
+    expect(count(bench, 2)).toBe(1);
+    bench.passHeard(190);
+    expect(count(bench, 3)).toBe(0);
+    bench.passHeard(20);
+    expect(count(bench, 3)).toBe(1);
+    bench.request(50, read(2), read(3), read(4));
+    expect([count(bench, 2), count(bench, 3)]).toEqual([0, 3]);
+  });
+
+  test('the node is asked again once it answers anything', () => {
+    const bench = trio();
+    bench.request(50, read(1));
+    const [sent] = bench.takeSent(2);
+    bench.passHeard(210);
+    bench.answerAll(3);
+    bench.handle({ type: 'node-replies', node: 2, replies: [reply(sent?.id ?? 0)] });
+    bench.request(50, read(2), read(3));
+    expect([count(bench, 2), count(bench, 3)]).toEqual([1, 1]);
+    expect(bench.takeAnswers(50)).toHaveLength(1);
+  });
+
+  test('a node that goes on answering keeps what takes long', () => {
+    const bench = trio();
+    bench.request(50, read(1));
+    bench.takeSent(2);
+    for (let id = 2; id < 20; id += 2) {
+      bench.request(50, read(id), read(id + 1));
+      bench.passHeard(50);
+      for (const node of [2, 3]) bench.answerAll(node);
+    }
+    expect(bench.router.view().resends).toBe(0);
+  });
+
+  test('what nobody answers goes round less and less often', () => {
+    const bench = trio();
+    bench.request(50, read(1));
+    bench.passHeard(10_000);
+    expect(bench.router.view().resends).toBeLessThanOrEqual(6);
+  });
+
+  test('the leader takes them where no other follower is there', () => {
+    const bench = new Bench([1, 2]);
+    bench.elect(1);
+    bench.handle({ type: 'client-opened', connection: 50 });
+    bench.request(50, read(1));
+    bench.passHeard(210);
+    expect(count(bench, 1)).toBe(1);
+  });
+
+  test('without anybody else they stay', () => {
+    const bench = new Bench([1]);
+    bench.elect(1);
+    bench.handle({ type: 'client-opened', connection: 50 });
+    bench.request(50, read(1), write(2));
+    bench.passHeard(5_000);
+    bench.answerAll(1);
+    expect(bench.takeAnswers(50)).toHaveLength(2);
+    expect(bench.router.view().resends).toBe(0);
+  });
+});

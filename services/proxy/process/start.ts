@@ -244,10 +244,10 @@ export class RunningProxy {
       const notReady = this.notReady.bind(this);
       const limit = new ConnectionLimit(this.#limits.http);
       const secure = chooseHttpIdentity(this.#identities.server, host, this.#config.plaintext);
-      const others: HttpPortOptions['handleOtherPath'] = (request, response, keepOpen) =>
+      const handleOtherPath: HttpPortOptions['handleOtherPath'] = (request, response, keepOpen) =>
         answerEtcdPage(request, response, this.#pages) ||
         this.#dashboard.answer(request, response, keepOpen);
-      const options = { host, port: httpPort, metrics, notReady, limit, secure, others };
+      const options = { host, port: httpPort, metrics, notReady, limit, secure, handleOtherPath };
       this.#http = await startHttpPort(options);
     } catch (error) {
       await this.stop();

@@ -7,7 +7,7 @@ import { execPath } from 'node:process';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { CertificateDirectory } from '../../runtime/tls/authority/index.js';
-import { tlsFolder } from '../../tools/cluster/certificates.js';
+import { certificateDirectory } from '../../tools/cluster/certificates.js';
 import { Cluster, type ClusterNode, type ClusterProcess } from '../../tools/cluster/index.js';
 import { tailOfLog } from '../../tools/cluster/log-reader.js';
 import { until, untilLive } from '../end-to-end/temporary.js';
@@ -106,7 +106,7 @@ export class Target {
 
   certificate(name: ClientName): SecureContext {
     const read = (file: string): Buffer =>
-      readFileSync(join(tlsFolder(this.cluster.dataDirectory, 'client', name), file));
+      readFileSync(join(certificateDirectory(this.cluster.dataDirectory, 'client', name), file));
     const context =
       this.#certificates.get(name) ??
       createSecureContext({ cert: read('client.pem'), key: read('client.key') });
@@ -156,7 +156,7 @@ export class Target {
     ];
     await promisify(execFile)(execPath, [program, ...words], {
       cwd: dataDirectory,
-      env: { ...environment, TLS_DIR: tlsFolder(dataDirectory, 'client', 'root') },
+      env: { ...environment, TLS_DIR: certificateDirectory(dataDirectory, 'client', 'root') },
       timeout: START_MS_MAX,
     });
     await this.#untilReady();

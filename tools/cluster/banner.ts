@@ -39,7 +39,7 @@ export function startLines(cluster: Cluster): readonly string[] {
   }
   return [
     ...lines,
-    `starting ${counted(nodes.length, 'node', 'nodes')} and ${counted(proxies.length, 'proxy', 'proxies')}`,
+    `starting ${formatCount(nodes.length, 'node', 'nodes')} and ${formatCount(proxies.length, 'proxy', 'proxies')}`,
   ];
 }
 
@@ -49,19 +49,19 @@ export function bannerLines(
   leader: string | null,
   { token }: Pick<Control, 'token'>,
 ): readonly string[] {
-  const here = (path: string): string => relative(process.cwd(), path) || '.';
+  const relativePath = (path: string): string => relative(process.cwd(), path) || '.';
   return [
     ...cluster.nodes.map((node) =>
-      row(
+      formatRow(
         node.name,
         node.address,
         `pid ${node.process.pid}`,
-        here(node.dataDirectory),
+        relativePath(node.dataDirectory),
         node.name === leader ? 'leader' : 'follower',
       ),
     ),
     ...cluster.proxies.map((proxy) =>
-      row(
+      formatRow(
         proxy.name,
         proxy.address,
         `pid ${proxy.process.pid}`,
@@ -72,15 +72,21 @@ export function bannerLines(
     ...cluster.proxies.map(
       (proxy) => `dashboard: http://127.0.0.1:${proxy.httpPort}/#token=${token}`,
     ),
-    `logs: ${here(cluster.logDirectory)}; data: ${here(cluster.dataDirectory)} (text files; each node's keys are in its keys.txt)`,
+    `logs: ${relativePath(cluster.logDirectory)}; data: ${relativePath(cluster.dataDirectory)} (text files; each node's keys are in its keys.txt)`,
     'try: set 1 1 | get 1 | cluster | kill leader | files ada | help',
   ];
 }
 
-function row(name: string, address: string, pid: string, place: string, role: string): string {
-  return [name.padEnd(9), address.padEnd(16), role.padEnd(9), pid.padEnd(11), place].join(' ');
+function formatRow(
+  name: string,
+  address: string,
+  pid: string,
+  location: string,
+  role: string,
+): string {
+  return [name.padEnd(9), address.padEnd(16), role.padEnd(9), pid.padEnd(11), location].join(' ');
 }
 
-function counted(count: number, one: string, many: string): string {
-  return `${count} ${count === 1 ? one : many}`;
+function formatCount(count: number, singular: string, plural: string): string {
+  return `${count} ${count === 1 ? singular : plural}`;
 }

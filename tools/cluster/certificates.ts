@@ -4,10 +4,10 @@
 import { join } from 'node:path';
 import type { NodeRecord } from './record.js';
 
-const TLS_FOLDER = 'tls';
+const TLS_DIRECTORY = 'tls';
 /** The client certificate for the prompt and the smoke test. */
-const CLIENT = 'prompt';
-const DAYS = 90;
+const CLIENT_NAME = 'prompt';
+const VALIDITY_DAYS = 90;
 const RENEW_DAYS = 30;
 const AUTHORITY_DAYS = 3_650;
 
@@ -19,13 +19,13 @@ interface Members {
 }
 
 /** Returns the TLS_DIR of one process. */
-export function tlsFolder(
+export function certificateDirectory(
   dataDirectory: string,
   kind: 'node' | 'proxy' | 'client',
-  name = CLIENT,
+  name = CLIENT_NAME,
 ): string {
   const group = { node: 'nodes', proxy: 'proxies', client: 'clients' }[kind];
-  return join(dataDirectory, TLS_FOLDER, group, name);
+  return join(dataDirectory, TLS_DIRECTORY, group, name);
 }
 
 /** Creates missing certificates, and renews those that expire soon. */
@@ -36,15 +36,15 @@ export async function ensureCertificates({
 }: Members): Promise<void> {
   // Load the certificate library only if it is needed.
   const { CertificateDirectory } = await import('../../runtime/tls/authority/index.js');
-  const terms = { days: DAYS, renewDays: RENEW_DAYS, authorityDays: AUTHORITY_DAYS };
-  const folder = new CertificateDirectory(join(dataDirectory, TLS_FOLDER), {
-    ...terms,
+  const validity = { days: VALIDITY_DAYS, renewDays: RENEW_DAYS, authorityDays: AUTHORITY_DAYS };
+  const store = new CertificateDirectory(join(dataDirectory, TLS_DIRECTORY), {
+    ...validity,
     now: Date.now(),
   });
   const hosts = [record.host];
-  await folder.ensure([
+  await store.ensure([
     ...record.nodes.map(({ id, name }) => ({ kind: 'node' as const, nodeId: id, name, hosts })),
     ...proxies.map(({ name }) => ({ kind: 'proxy' as const, name, hosts })),
-    { kind: 'client', name: CLIENT, hosts: [] },
+    { kind: 'client', name: CLIENT_NAME, hosts: [] },
   ]);
 }

@@ -5,15 +5,15 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
 import { type LocalCluster } from '../../runtime/config/index.js';
-import { profileOf } from '../../services/client/library/security.js';
-import { StatusClient, leaderOf, type ClusterView } from '../../services/client/cli/index.js';
+import { toTlsProfile } from '../../services/client/library/security.js';
+import { StatusClient, findLeader, type ClusterView } from '../../services/client/cli/index.js';
 import { Relevo, type ConnectOptions } from '../../services/client/index.js';
-import { ensureCertificates, tlsFolder } from './certificates.js';
+import { ensureCertificates, certificateDirectory } from './certificates.js';
 import { ClusterError } from './error.js';
 import {
   draftLayout,
-  hostOf,
-  nameOfNode,
+  processHost,
+  chooseNodeName,
   nodeDirectory,
   nodeSettings,
   nodesSetting,
@@ -26,17 +26,17 @@ import {
 } from './layout.js';
 import { chooseNodePorts, type NodePorts } from './ports.js';
 import { ClusterProcess, type ProcessSettings } from './process.js';
-import { readyProblem, readyProblemOverHttp } from './readiness.js';
-import { LOG_FOLDER, wipe, writeRecord, type NodeRecord } from './record.js';
+import { findReadinessProblem, findReadinessProblemOverHttp } from './readiness.js';
+import { LOG_DIRECTORY, wipe, writeRecord, type NodeRecord } from './record.js';
 import { refuseWrongSettings } from './settings-check.js';
-import { lastLines } from './log-reader.js';
+import { explainExit } from './log-reader.js';
 
 /** Time limit for a change of leaders, in addition to the elections. */
-const PATIENCE_MS = 20_000;
+const FAILOVER_BASE_MS = 20_000;
 /** How many elections to allow for, because votes may be split. */
 const ELECTIONS = 3;
 const POLL_MS = 20;
-const STATUS_MS_MAX = 1_000;
+const STATUS_TIMEOUT_MS = 1_000;
 
 export interface ClusterOptions extends LayoutOptions {
   /** Remove the data of an earlier run first. */
@@ -74,10 +74,10 @@ export class Cluster {
     this.#layout = layout;
     this.wiped = wiped;
     this.reused = layout.reused;
-    this.nodes = layout.record.nodes.map((node) => this.#nodeOf(node));
+    this.nodes = layout.record.nodes.map((node) => this.#createNode(node));
     this.proxies = layout.proxies.map((proxy) => ({
       ...proxy,
-      address: `${reachedAt(proxy.host, hostOf(layout, proxy.name))}:${String(proxy.port)}`,
+      address: `${connectableHost(proxy.host, processHost(layout, proxy.name))}:${String(proxy.port)}`,
       process: this.#newProcess(proxySettings(layout, proxy)),
     }));
   }
@@ -108,13 +108,13 @@ export class Cluster {
   }
 
   get logDirectory(): string {
-    return join(this.dataDirectory, LOG_FOLDER);
+    return join(this.dataDirectory, LOG_DIRECTORY);
   }
 
   /** The TLS_DIR for clients of this cluster, or undefined if connections are plaintext. */
   get tlsDirectory(): string | undefined {
     const { options, dataDirectory } = this.#layout;
-    return options.tls === true ? tlsFolder(dataDirectory, 'client') : undefined;
+    return options.tls === true ? certificateDirectory(dataDirectory, 'client') : undefined;
   }
 
   get #security(): Pick<ConnectOptions, 'tls'> {
@@ -137,8 +137,8 @@ export class Cluster {
   }
 
   /** How long to wait for a failover, in milliseconds. It grows with the election timeout. */
-  get patienceMs(): number {
-    return PATIENCE_MS + ELECTIONS * slowestElectionMs(this.#layout);
+  get failoverTimeoutMs(): number {
+    return FAILOVER_BASE_MS + ELECTIONS * slowestElectionMs(this.#layout);
   }
 
   /** The addresses for clients: the proxies, as `host:port`. */
@@ -150,15 +150,17 @@ export class Cluster {
   node(name: string): ClusterNode {
     const found = this.nodes.find((node) => node.name === name || String(node.id) === name);
     if (found !== undefined) return found;
-    throw this.#unknown(name, this.nodes);
+    throw this.#unknownProcessError(name, this.nodes);
   }
 
   /** Finds a node or a proxy by name, or a node by id. */
   process(name: string): ClusterProcess {
     const all = [...this.nodes, ...this.proxies];
-    const found = all.find((one) => one.name === name || ('id' in one && String(one.id) === name));
+    const found = all.find(
+      (entry) => entry.name === name || ('id' in entry && String(entry.id) === name),
+    );
     if (found !== undefined) return found.process;
-    throw this.#unknown(name, all);
+    throw this.#unknownProcessError(name, all);
   }
 
   async startAll(): Promise<void> {
@@ -193,32 +195,32 @@ export class Cluster {
     const directory = this.tlsDirectory;
     this.#admin ??= new StatusClient(
       this.endpoints,
-      directory === undefined ? null : profileOf({ directory }),
+      directory === undefined ? null : toTlsProfile({ directory }),
     );
     return this.#admin;
   }
 
   /** The status of all nodes, as the proxy knows it. */
-  async status(timeoutMs = STATUS_MS_MAX): Promise<ClusterView> {
+  async status(timeoutMs = STATUS_TIMEOUT_MS): Promise<ClusterView> {
     return this.admin.read(timeoutMs);
   }
 
   /** The leader's name, as the proxy knows it; null if there is none. */
   async leader(): Promise<string | null> {
-    return leaderOf(await this.status())?.name ?? null;
+    return findLeader(await this.status())?.name ?? null;
   }
 
   /**
    * Resolves when every started process serves and the nodes agree on a leader. Rejects at once if a process dies, with
    * the end of its log.
    */
-  async waitUntilReady(timeoutMs = this.patienceMs): Promise<void> {
-    const end = performance.now() + timeoutMs;
+  async waitUntilReady(timeoutMs = this.failoverTimeoutMs): Promise<void> {
+    const deadline = performance.now() + timeoutMs;
     for (;;) {
-      this.#refuseDead();
+      this.#throwIfAnyDied();
       const problem = await this.#readyProblem();
       if (problem === null) break;
-      if (performance.now() > end) {
+      if (performance.now() > deadline) {
         throw new ClusterError(
           'not-ready',
           `the cluster is not ready after ${String(timeoutMs / 1_000)} s: ${problem}; ` +
@@ -227,39 +229,46 @@ export class Cluster {
       }
       await pause(POLL_MS);
     }
-    if (this.nodes.every((node) => node.process.state === 'running')) this.#noteFormed();
+    if (this.nodes.every((node) => node.process.state === 'running')) this.#markFormed();
   }
 
   /** Chooses id, name and ports of a further node. It does not run yet, and is not a member yet. */
   async addNode(idMin = 0): Promise<ClusterNode> {
     const { nodes } = this.#layout.record;
     const id = Math.max(idMin, ...nodes.map((node) => node.id + 1));
-    const node = this.#nodeOf({ id, name: nameOfNode(id, nodes), ...(await this.#freePorts()) });
-    this.#keep([...this.nodes, node]);
+    const node = this.#createNode({
+      id,
+      name: chooseNodeName(id, nodes),
+      ...(await this.#findFreePorts()),
+    });
+    this.#saveNodes([...this.nodes, node]);
     if (this.#layout.options.tls === true) await ensureCertificates(this.#layout);
     return node;
   }
 
   /** Forgets a node that was removed and has ended. Its data stays. */
   forgetNode(name: string): void {
-    this.#keep(this.nodes.filter((node) => node !== this.node(name)));
+    this.#saveNodes(this.nodes.filter((node) => node !== this.node(name)));
   }
 
   /** Assigns new ports to a stopped node. */
   async moveNode(name: string): Promise<void> {
     const old = this.node(name);
-    const { process, ...moved } = this.#nodeOf({ ...recordOf(old), ...(await this.#freePorts()) });
+    const { process, ...moved } = this.#createNode({
+      ...toNodeRecord(old),
+      ...(await this.#findFreePorts()),
+    });
     old.process.settings = process.settings;
-    this.#keep(
+    this.#saveNodes(
       this.nodes.map((node) => (node === old ? { ...moved, process: old.process } : node)),
     );
   }
 
-  #nodeOf(node: NodeRecord): ClusterNode {
+  #createNode(node: NodeRecord): ClusterNode {
     const layout = this.#layout;
     return {
       ...node,
-      address: `${hostOf(layout, node.name)}:${String(node.port)}`,
+      address: `${processHost(layout, node.name)}:${String(node.port)}`,
       dataDirectory: nodeDirectory(layout, node),
       process: this.#newProcess(nodeSettings(layout, node)),
     };
@@ -268,30 +277,32 @@ export class Cluster {
   #newProcess(settings: ProcessSettings): ClusterProcess {
     const process = new ClusterProcess(settings);
     process.onExit(() => {
-      if (process.died) for (const say of this.#deathListeners) say(describeDeath(process));
+      if (process.died)
+        for (const listener of this.#deathListeners) listener(describeDeath(process));
     });
     return process;
   }
 
-  async #freePorts(): Promise<NodePorts> {
+  async #findFreePorts(): Promise<NodePorts> {
     const [ports] = await chooseNodePorts(1, this.#layout.options.ports ?? 'standard');
     if (ports === undefined) throw new Error('there are no free ports');
     return ports;
   }
 
   /** Saves the nodes, for the next start. */
-  #keep(nodes: readonly ClusterNode[]): void {
+  #saveNodes(nodes: readonly ClusterNode[]): void {
     this.nodes = nodes;
-    const record = { ...this.#layout.record, nodes: nodes.map(recordOf) };
+    const record = { ...this.#layout.record, nodes: nodes.map(toNodeRecord) };
     this.#layout = { ...this.#layout, record };
     writeRecord(this.#layout.dataDirectory, record);
-    for (const node of nodes) node.process.settings = nodeSettings(this.#layout, recordOf(node));
+    for (const node of nodes)
+      node.process.settings = nodeSettings(this.#layout, toNodeRecord(node));
   }
 
   /** Calls `listener` with a message when a process ends unexpectedly. Returns a function that unsubscribes it. */
-  onDeath(say: (text: string) => void): () => void {
-    this.#deathListeners.add(say);
-    return () => this.#deathListeners.delete(say);
+  onDeath(listener: (text: string) => void): () => void {
+    this.#deathListeners.add(listener);
+    return () => this.#deathListeners.delete(listener);
   }
 
   /** Connects a client to the proxies. */
@@ -316,7 +327,9 @@ export class Cluster {
     const last = this.nodes.filter((node) => node.name === leader);
     const followers = this.nodes.filter((node) => node.name !== leader);
     for (const stage of [this.proxies, followers, last]) {
-      const running = stage.map((one) => one.process).filter((one) => one.state !== 'stopped');
+      const running = stage
+        .map((entry) => entry.process)
+        .filter((entry) => entry.state !== 'stopped');
       await Promise.all(running.map((process) => process.stop()));
     }
     process.off('exit', this.#killAll);
@@ -332,12 +345,12 @@ export class Cluster {
     const nodes = this.nodes.filter((node) => node.process.state === 'running');
     if (this.proxies.some((proxy) => proxy.process.state === 'running')) {
       try {
-        return readyProblem(await this.status(), nodes);
+        return findReadinessProblem(await this.status(), nodes);
       } catch (error) {
         return `the proxy does not answer (${error instanceof Error ? error.message : String(error)})`;
       }
     }
-    return readyProblemOverHttp(this.#layout.record.host, nodes);
+    return findReadinessProblemOverHttp(this.#layout.record.host, nodes);
   }
 
   async #leaderIfKnown(): Promise<string | null> {
@@ -345,16 +358,16 @@ export class Cluster {
     return this.leader().catch(() => null);
   }
 
-  #refuseDead(): void {
+  #throwIfAnyDied(): void {
     const dead = this.#processes().find((process) => process.died);
     if (dead === undefined) return;
     // Processes exit with status 2 if their settings or their data directory can't be used.
     const code = dead.exit?.code === 2 ? 'wrong-settings' : 'ended-early';
-    throw new ClusterError(code, `${describeDeath(dead)}:\n${lastLines(dead.settings.logFile)}`);
+    throw new ClusterError(code, `${describeDeath(dead)}:\n${explainExit(dead.settings.logFile)}`);
   }
 
   /** Records that the cluster has run. From now on, even a node that lost its data starts as `existing`. */
-  #noteFormed(): void {
+  #markFormed(): void {
     const { record, dataDirectory } = this.#layout;
     if (record.formed) return;
     this.#layout = { ...this.#layout, record: { ...record, formed: true } };
@@ -363,11 +376,11 @@ export class Cluster {
   }
 
   #processes(): readonly ClusterProcess[] {
-    return [...this.nodes, ...this.proxies].map((one) => one.process);
+    return [...this.nodes, ...this.proxies].map((entry) => entry.process);
   }
 
-  #unknown(name: string, known: readonly { readonly name: string }[]): ClusterError {
-    const names = known.map((one) => one.name).join(', ');
+  #unknownProcessError(name: string, known: readonly { readonly name: string }[]): ClusterError {
+    const names = known.map((entry) => entry.name).join(', ');
     return new ClusterError(
       'unknown-process',
       `there is no process "${name}"; the processes are ${names}`,
@@ -375,16 +388,16 @@ export class Cluster {
   }
 }
 
-function recordOf({ id, name, port, peerPort, httpPort }: NodeRecord): NodeRecord {
+function toNodeRecord({ id, name, port, peerPort, httpPort }: NodeRecord): NodeRecord {
   return { id, name, port, peerPort, httpPort };
 }
 
 /** The host to connect to. A process that listens on all addresses is reachable on this host's own address. */
-function reachedAt(host: string | null, own: string): string {
-  return host === null || host === '0.0.0.0' || host === '::' ? own : host;
+function connectableHost(host: string | null, hostAddress: string): string {
+  return host === null || host === '0.0.0.0' || host === '::' ? hostAddress : host;
 }
 
 function describeDeath({ name, exit, settings }: ClusterProcess): string {
-  const how = exit?.signal ?? `exit code ${String(exit?.code)}`;
-  return `${name} stopped unexpectedly (${how}); its log is ${settings.logFile}`;
+  const cause = exit?.signal ?? `exit code ${String(exit?.code)}`;
+  return `${name} stopped unexpectedly (${cause}); its log is ${settings.logFile}`;
 }

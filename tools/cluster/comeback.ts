@@ -5,12 +5,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
-import { lastLines, LogReader, messageOf } from './log-reader.js';
-import { readyProblem } from './readiness.js';
+import { explainExit, LogReader, findMessage } from './log-reader.js';
+import { findReadinessProblem } from './readiness.js';
 
 const POLL_MS = 20;
 
-export type Comeback =
+export type RejoinResult =
   /** The node follows or leads. Times are in milliseconds since it was started or resumed. */
   | {
       readonly type: 'back';
@@ -32,25 +32,26 @@ export type Comeback =
  * Calls `start`, which must start or resume the node, and waits for the result. Rejects with a ClusterError after a
  * timeout.
  */
-export async function comeBack(
+export async function rejoin(
   cluster: Cluster,
   name: string,
   start: () => Promise<void>,
   signal: AbortSignal,
-): Promise<Comeback> {
+): Promise<RejoinResult> {
   const node = cluster.node(name);
   const log = new LogReader(node.process.settings.logFile);
   const startedMs = performance.now();
-  const { patienceMs } = cluster;
+  const { failoverTimeoutMs } = cluster;
   await start();
   for (;;) {
-    const known = outcomeOf(cluster, node, log) ?? (await readinessOf(cluster, node, startedMs));
-    if (typeof known !== 'string') return known;
-    if (signal.aborted) return { type: 'unwatched', problem: known };
-    if (performance.now() - startedMs > patienceMs) {
+    const result =
+      detectFailure(cluster, node, log) ?? (await checkReadiness(cluster, node, startedMs));
+    if (typeof result !== 'string') return result;
+    if (signal.aborted) return { type: 'unwatched', problem: result };
+    if (performance.now() - startedMs > failoverTimeoutMs) {
       throw new ClusterError(
         'not-ready',
-        `${name} is running, but is not ready after ${Math.round(patienceMs / 1_000)} s: ${known}; ` +
+        `${name} is running, but is not ready after ${Math.round(failoverTimeoutMs / 1_000)} s: ${result}; ` +
           `its log is ${node.process.settings.logFile}`,
       );
     }
@@ -59,44 +60,44 @@ export async function comeBack(
 }
 
 /** Describes the result in one line, with the next step if there is one. */
-export function describeComeback(name: string, cluster: Cluster, comeback: Comeback): string {
+export function describeRejoin(name: string, cluster: Cluster, result: RejoinResult): string {
   const { pid, settings } = cluster.node(name).process;
-  switch (comeback.type) {
+  switch (result.type) {
     case 'back': {
-      const { role, term, appliedIndex, tookMs } = comeback;
+      const { role, term, appliedIndex, tookMs } = result;
       const took = `after ${Math.round(tookMs)} ms (pid ${pid})`;
       return `${name} is back ${took}: ${role}, term ${term}, applied ${appliedIndex}`;
     }
     case 'refused':
       return (
-        `${name} is running (pid ${pid}), but the other nodes reject it: ${comeback.message}\n` +
+        `${name} is running (pid ${pid}), but the other nodes reject it: ${result.message}\n` +
         `To solve this: stop ${name}, restore its old data in ${cluster.node(name).dataDirectory}, and start ${name}. ` +
         'Or delete all data with npm start -- --fresh.'
       );
     case 'no-majority': {
-      const all = cluster.nodes.length;
+      const total = cluster.nodes.length;
       const others = cluster.nodes
         .filter((node) => node.process.state !== 'running')
         .map((node) => `${node.process.state === 'paused' ? 'resume' : 'start'} ${node.name}`);
       return (
-        `${name} is running (pid ${pid}), but ${comeback.running} of ${all} nodes are not a majority, so there is no leader; ` +
+        `${name} is running (pid ${pid}), but ${result.running} of ${total} nodes are not a majority, so there is no leader; ` +
         `next: ${others.join(', or ')}`
       );
     }
     case 'ended':
-      return `${name} stopped unexpectedly: ${comeback.message}\nIts log is ${settings.logFile}`;
+      return `${name} stopped unexpectedly: ${result.message}\nIts log is ${settings.logFile}`;
     case 'unwatched':
-      return `${name} is still running (pid ${pid}), but is not ready: ${comeback.problem}`;
+      return `${name} is still running (pid ${pid}), but is not ready: ${result.problem}`;
   }
 }
 
 /** Looks for a failure in the states of the processes and in the node's new log lines. Returns null if there is none so far. */
-function outcomeOf(cluster: Cluster, node: ClusterNode, log: LogReader): Comeback | null {
+function detectFailure(cluster: Cluster, node: ClusterNode, log: LogReader): RejoinResult | null {
   if (node.process.state === 'stopped') {
-    return { type: 'ended', message: lastLines(node.process.settings.logFile) };
+    return { type: 'ended', message: explainExit(node.process.settings.logFile) };
   }
   for (const { event, fields } of log.lines().toReversed()) {
-    const message = messageOf(fields);
+    const message = findMessage(fields);
     if (event === 'refused by peer' && message !== null) return { type: 'refused', message };
   }
   const running = cluster.nodes.filter(({ process }) => process.state === 'running').length;
@@ -104,18 +105,18 @@ function outcomeOf(cluster: Cluster, node: ClusterNode, log: LogReader): Comebac
 }
 
 /** Asks the proxy whether the node is ready. Returns the result, or a text that says what is still missing. */
-async function readinessOf(
+async function checkReadiness(
   cluster: Cluster,
   node: ClusterNode,
   startedMs: number,
-): Promise<Comeback | string> {
+): Promise<RejoinResult | string> {
   let response;
   try {
     response = await cluster.status();
   } catch (error) {
     return `the proxy does not answer (${error instanceof Error ? error.message : String(error)})`;
   }
-  const problem = readyProblem(response, [node]);
+  const problem = findReadinessProblem(response, [node]);
   if (problem !== null) return problem;
   const state = response.nodes.find((view) => view.state?.nodeId === node.id)?.state;
   if (state === undefined) return `the proxy does not know ${node.name}`;

@@ -26,23 +26,23 @@ export class ControlSocket implements Control {
   readonly token = randomBytes(18).toString('base64url');
   readonly socketPath: string;
   /** The temporary directory of the socket. It is null on Windows, where the socket is a named pipe. */
-  readonly #folder: string | null;
+  readonly #directory: string | null;
   #server: Server | null = null;
 
   constructor() {
     // Socket paths must be short, but the path of a data folder may be long. Only this user can open a folder of
     // mkdtemp.
-    this.#folder = process.platform === 'win32' ? null : mkdtempSync(join(tmpdir(), 'relevo-'));
+    this.#directory = process.platform === 'win32' ? null : mkdtempSync(join(tmpdir(), 'relevo-'));
     this.socketPath =
-      this.#folder === null
+      this.#directory === null
         ? `\\\\.\\pipe\\relevo-${randomBytes(8).toString('hex')}`
-        : join(this.#folder, 'control.sock');
+        : join(this.#directory, 'control.sock');
   }
 
   /** Starts the server. A request that fails gets the status 409 with the error message. */
   serve(cluster: Cluster): Promise<void> {
     const listener = guardedHttp('the control socket', (request, response) =>
-      answer(cluster, request, response).catch((error: unknown) => {
+      handleRequest(cluster, request, response).catch((error: unknown) => {
         send(response, 409, error instanceof Error ? error.message : String(error));
       }),
     );
@@ -57,44 +57,44 @@ export class ControlSocket implements Control {
   close(): void {
     this.#server?.close();
     this.#server?.closeAllConnections();
-    if (this.#folder !== null) rmSync(this.#folder, { recursive: true, force: true });
+    if (this.#directory !== null) rmSync(this.#directory, { recursive: true, force: true });
   }
 }
 
-async function answer(
+async function handleRequest(
   cluster: Cluster,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   if (request.method === 'GET' && request.url === '/processes') {
-    send(response, 200, JSON.stringify(processesOf(cluster)));
+    send(response, 200, JSON.stringify(listProcesses(cluster)));
     return;
   }
   const [, node, path] = /^\/files\/(\d+)\/(.*)$/.exec(request.url ?? '') ?? [];
   if (request.method === 'GET' && node !== undefined && path !== undefined) {
-    send(response, 200, JSON.stringify(await filesOf(cluster.node(node), path)));
+    send(response, 200, JSON.stringify(await readFiles(cluster.node(node), path)));
     return;
   }
   if (request.method !== 'POST' || request.url !== '/act') {
     send(response, 404, 'unknown request; expected GET /processes, GET /files/NODE/ or POST /act');
     return;
   }
-  const order = JSON.parse(await bodyOf(request)) as { type: string; node: number };
-  if (order.type === 'add-node') await grow(cluster);
-  else await act(cluster, order.type, cluster.node(String(order.node)));
+  const action = JSON.parse(await readBody(request)) as { type: string; node: number };
+  if (action.type === 'add-node') await addNode(cluster);
+  else await runAction(cluster, action.type, cluster.node(String(action.node)));
   send(response, 200, '');
 }
 
-async function filesOf({ dataDirectory }: ClusterNode, path: string) {
+async function readFiles({ dataDirectory }: ClusterNode, path: string) {
   if (path === '') return { files: await listShownFiles(dataDirectory) };
   return beginningOf(async (offset) => {
-    const piece = await readShownFile(dataDirectory, path, offset, 0);
-    if (piece === null) throw new Error('the file does not exist');
-    return piece;
+    const chunk = await readShownFile(dataDirectory, path, offset, 0);
+    if (chunk === null) throw new Error('the file does not exist');
+    return chunk;
   });
 }
 
-function processesOf({ nodes, proxies }: Cluster) {
+function listProcesses({ nodes, proxies }: Cluster) {
   return [
     ...nodes.map(({ id, name, process }) => ({ node: id, name, state: STATES[process.state] })),
     ...proxies.map(({ name, process }) => ({ node: 0, name, state: STATES[process.state] })),
@@ -102,14 +102,18 @@ function processesOf({ nodes, proxies }: Cluster) {
 }
 
 /** Adds a node as a learner, and promotes it in the background when it has the log. */
-async function grow(cluster: Cluster): Promise<void> {
+async function addNode(cluster: Cluster): Promise<void> {
   const name = await addMember(cluster);
   promote(cluster, name).catch((error: unknown) => {
     console.error(`${name} is still a learner: ${(error as Error).message}`);
   });
 }
 
-async function act(cluster: Cluster, type: string, { name, process }: ClusterNode): Promise<void> {
+async function runAction(
+  cluster: Cluster,
+  type: string,
+  { name, process }: ClusterNode,
+): Promise<void> {
   const { state } = process;
   switch (type) {
     case 'kill':
@@ -139,13 +143,13 @@ async function act(cluster: Cluster, type: string, { name, process }: ClusterNod
   }
 }
 
-function bodyOf(request: IncomingMessage): Promise<string> {
+function readBody(request: IncomingMessage): Promise<string> {
   return new Promise((resolve, reject) => {
     let text = '';
     request.setEncoding('utf8');
-    request.on('data', (piece: string) => {
-      if (text.length + piece.length > BODY_BYTES_MAX) reject(new Error('the request is too long'));
-      else text += piece;
+    request.on('data', (chunk: string) => {
+      if (text.length + chunk.length > BODY_BYTES_MAX) reject(new Error('the request is too long'));
+      else text += chunk;
     });
     request.on('end', () => {
       resolve(text);

@@ -27,11 +27,11 @@ export class ClusterError extends Error {
 
   /** True for wrong options or a wrong environment, false for a failure. */
   get isUsage(): boolean {
-    return USAGE.has(this.code);
+    return USAGE_CODES.has(this.code);
   }
 }
 
-const USAGE: ReadonlySet<ClusterErrorCode> = new Set([
+const USAGE_CODES: ReadonlySet<ClusterErrorCode> = new Set([
   'bad-record',
   'foreign-folder',
   'unwritable',
@@ -41,16 +41,16 @@ const USAGE: ReadonlySet<ClusterErrorCode> = new Set([
 ]);
 
 /** Explains an error of the file system about a folder. Returns null for other errors. */
-export function unwritable(error: unknown): ClusterError | null {
+export function explainFileError(error: unknown): ClusterError | null {
   if (!(error instanceof Error)) return null;
   const { code, path } = error as NodeJS.ErrnoException;
-  const why = WHY[code ?? ''];
-  if (why === undefined || path === undefined) return null;
+  const reason = FILE_ERROR_REASONS[code ?? ''];
+  if (reason === undefined || path === undefined) return null;
   const remedy = `correct this, or use another folder with --data DIR`;
-  return new ClusterError('unwritable', `cannot use ${path} (${code}): ${why}; ${remedy}.`);
+  return new ClusterError('unwritable', `cannot use ${path} (${code}): ${reason}; ${remedy}.`);
 }
 
-const WHY: Readonly<Record<string, string>> = {
+const FILE_ERROR_REASONS: Readonly<Record<string, string>> = {
   EACCES: 'this user has no permission',
   EPERM: 'this user has no permission',
   EROFS: 'the file system is read-only',

@@ -3,7 +3,7 @@
  * start` and the smoke test use it to show how long clients had to wait.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { leaderOf, type ClusterResponse } from '../../services/client/cli/index.js';
+import { findLeader, type ClusterResponse } from '../../services/client/cli/index.js';
 import { RelevoError, type RelevoClient } from '../../services/client/index.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
@@ -13,16 +13,16 @@ const POLL_MS = 3;
 const NOT_MEASURED = 'the measurement was stopped';
 
 /** SIGSTOP pauses the node: its connections stay open, but it answers nothing. */
-export type How = 'SIGKILL' | 'SIGTERM' | 'SIGSTOP';
+export type StopSignal = 'SIGKILL' | 'SIGTERM' | 'SIGSTOP';
 
 /** What happened after the signal. Times are in milliseconds since it was sent. */
 export interface EndReport {
   readonly name: string;
   readonly pid: number;
-  readonly how: How;
+  readonly stopSignal: StopSignal;
   /** When the process had exited, or null if it is only paused. */
-  readonly goneMs: number | null;
-  readonly led: boolean;
+  readonly exitedMs: number | null;
+  readonly wasLeader: boolean;
   /** Whether the cluster had a leader before. It is null if no proxy answered. */
   readonly hadLeader: boolean | null;
   /**
@@ -32,7 +32,7 @@ export interface EndReport {
   readonly takeover: Takeover | null;
   readonly majorityLeft: boolean;
   /** Why an expected takeover was not observed. It is null in all other cases. */
-  readonly missing: string | null;
+  readonly measurementProblem: string | null;
 }
 
 export interface Takeover {
@@ -51,61 +51,73 @@ export interface Takeover {
 export async function endNode(
   cluster: Cluster,
   name: string,
-  how: How,
+  stopSignal: StopSignal,
   connect: () => Promise<RelevoClient>,
   signal?: AbortSignal,
 ): Promise<EndReport> {
   const node = cluster.node(name);
   const pid = node.process.pid ?? 0;
   const response = await cluster.status().catch(() => null);
-  const before = response === null ? null : leaderOf(response);
-  const led = before?.nodeId === node.id;
-  const client = led ? await connect() : null;
+  const before = response === null ? null : findLeader(response);
+  const wasLeader = before?.nodeId === node.id;
+  const client = wasLeader ? await connect() : null;
   const logs = new Map(
     cluster.nodes.map((each) => [each.name, new LogReader(each.process.settings.logFile)]),
   );
   const sent = { atMs: performance.now(), wallMs: Date.now() };
-  const goneMs = await struck(node, how, sent.atMs);
-  const majorityLeft = isMajority(cluster, response);
+  const exitedMs = await sendSignal(node, stopSignal, sent.atMs);
+  const majorityLeft = hasMajority(cluster, response);
   const hadLeader = response === null ? null : before !== null;
-  const report = { name: node.name, pid, how, goneMs, led, hadLeader };
-  const expected = { ...report, majorityLeft, takeover: null, missing: null };
-  if (client === null || !majorityLeft) return expected;
+  const report = { name: node.name, pid, stopSignal, exitedMs, wasLeader, hadLeader };
+  const baseReport = { ...report, majorityLeft, takeover: null, measurementProblem: null };
+  if (client === null || !majorityLeft) return baseReport;
   try {
-    const endMs = sent.atMs + cluster.patienceMs;
-    const watch = { cluster, oldTerm: before?.term ?? 0, sent, endMs, logs, client, signal };
-    const takeover = await watchTakeover(watch);
-    return { ...expected, takeover, missing: takeover === null ? NOT_MEASURED : null };
+    const deadlineMs = sent.atMs + cluster.failoverTimeoutMs;
+    const measurement = {
+      cluster,
+      oldTerm: before?.term ?? 0,
+      sent,
+      deadlineMs,
+      logs,
+      client,
+      signal,
+    };
+    const takeover = await measureTakeover(measurement);
+    return { ...baseReport, takeover, measurementProblem: takeover === null ? NOT_MEASURED : null };
   } catch (error) {
     if (!(error instanceof RelevoError || error instanceof ClusterError)) throw error;
-    return { ...expected, missing: error.message };
+    return { ...baseReport, measurementProblem: error.message };
   }
 }
 
 /** Whether the running nodes can elect a leader. */
-function isMajority({ nodes }: Cluster, before: ClusterResponse | null): boolean {
-  const leader = before === null ? null : leaderOf(before);
-  const able = nodes.filter(({ id, process }) => {
+function hasMajority({ nodes }: Cluster, before: ClusterResponse | null): boolean {
+  const leader = before === null ? null : findLeader(before);
+  const voters = nodes.filter(({ id, process }) => {
     if (process.state !== 'running') return false;
     const state = before?.nodes.find((view) => view.state?.nodeId === id)?.state;
     // A node with an older term, or without a status, was rejected by the others or is still starting.
-    const knows = state !== undefined && state.term >= (leader?.term ?? 0);
-    return leader === null || knows;
+    const hasCurrentTerm = state !== undefined && state.term >= (leader?.term ?? 0);
+    return leader === null || hasCurrentTerm;
   });
-  return able.length > nodes.length / 2;
+  return voters.length > nodes.length / 2;
 }
 
 /** Lists the events in order: `ada killed (SIGKILL, pid 4121) · gone 3 ms · bob elected 62 ms, term 2 · ...` */
 export function describeEnd(report: EndReport): string {
-  const { name, pid, how, goneMs, takeover, majorityLeft, led, missing } = report;
-  const frozen = how === 'SIGSTOP';
-  const back = frozen ? `resume ${name}` : `start ${name}`;
-  const gone = goneMs === null ? [] : [{ ms: goneMs, text: led ? 'leader gone' : 'gone' }];
-  const parts = [`${name} ${COMMANDS[how]} (${how}, pid ${pid})`];
+  const { name, pid, stopSignal, exitedMs, takeover, majorityLeft, wasLeader, measurementProblem } =
+    report;
+  const isPaused = stopSignal === 'SIGSTOP';
+  const restartCommand = isPaused ? `resume ${name}` : `start ${name}`;
+  const gone =
+    exitedMs === null ? [] : [{ ms: exitedMs, text: wasLeader ? 'leader gone' : 'gone' }];
+  const parts = [`${name} ${SIGNAL_EFFECTS[stopSignal]} (${stopSignal}, pid ${pid})`];
   if (takeover === null) {
-    parts.push(...gone.map(({ ms, text }) => `${text} ${rounded(ms)}`));
-    if (!majorityLeft) parts.push(`no majority is left, so writes wait; to continue: ${back}`);
-    else if (missing !== null) parts.push(`${missing}; to see the leader: cluster`);
+    parts.push(...gone.map(({ ms, text }) => `${text} ${formatMs(ms)}`));
+    if (!majorityLeft)
+      parts.push(`no majority is left, so writes wait; to continue: ${restartCommand}`);
+    else if (measurementProblem !== null)
+      parts.push(`${measurementProblem}; to see the leader: cluster`);
     else if (report.hadLeader === null)
       parts.push('the proxy does not answer, so the leader is unknown');
     else if (!report.hadLeader) parts.push('there is no leader yet, so writes wait');
@@ -114,36 +126,40 @@ export function describeEnd(report: EndReport): string {
   }
   const { leader, term, electedMs, firstWriteMs } = takeover;
   const times = [
-    ...gone.map(({ ms, text }) => ({ ms, text: `${text} ${rounded(ms)}` })),
-    { ms: electedMs, text: `${leader} elected ${rounded(electedMs)}, term ${term}` },
-    { ms: firstWriteMs, text: `first write acknowledged ${rounded(firstWriteMs)}` },
+    ...gone.map(({ ms, text }) => ({ ms, text: `${text} ${formatMs(ms)}` })),
+    { ms: electedMs, text: `${leader} elected ${formatMs(electedMs)}, term ${term}` },
+    { ms: firstWriteMs, text: `first write acknowledged ${formatMs(firstWriteMs)}` },
   ];
-  times.sort((one, other) => one.ms - other.ms);
+  times.sort((a, b) => a.ms - b.ms);
   return [...parts, ...times.map(({ text }) => text)].join(' · ');
 }
 
-const COMMANDS: Readonly<Record<How, string>> = {
+const SIGNAL_EFFECTS: Readonly<Record<StopSignal, string>> = {
   SIGKILL: 'killed',
   SIGTERM: 'stopped',
   SIGSTOP: 'paused',
 };
 
 /** Returns how many milliseconds after `sentMs` the process exited, or null if it was paused. */
-async function struck(node: ClusterNode, how: How, sentMs: number): Promise<number | null> {
-  if (how === 'SIGSTOP') {
+async function sendSignal(
+  node: ClusterNode,
+  stopSignal: StopSignal,
+  sentMs: number,
+): Promise<number | null> {
+  if (stopSignal === 'SIGSTOP') {
     node.process.pause();
     return null;
   }
-  const exit = await (how === 'SIGKILL' ? node.process.kill() : node.process.stop());
+  const exit = await (stopSignal === 'SIGKILL' ? node.process.kill() : node.process.stop());
   return exit.atMs - sentMs;
 }
 
-interface Watch {
+interface Measurement {
   readonly cluster: Cluster;
   readonly oldTerm: number;
   readonly sent: { readonly atMs: number; readonly wallMs: number };
   /** The time limit of the measurement. */
-  readonly endMs: number;
+  readonly deadlineMs: number;
   /** The logs by node name, read from before the signal. */
   readonly logs: ReadonlyMap<string, LogReader>;
   readonly client: RelevoClient;
@@ -151,16 +167,16 @@ interface Watch {
 }
 
 /** Returns null if `signal` was aborted first. */
-async function watchTakeover(watch: Watch): Promise<Takeover | null> {
-  const { sent, logs } = watch;
+async function measureTakeover(measurement: Measurement): Promise<Takeover | null> {
+  const { sent, logs } = measurement;
   const [elected, firstWriteMs] = await Promise.all([
-    watchElection(watch),
-    probe(watch).then((atMs) => (atMs === null ? null : atMs - sent.atMs)),
+    waitForElection(measurement),
+    waitForFirstWrite(measurement).then((atMs) => (atMs === null ? null : atMs - sent.atMs)),
   ]);
   if (elected === null || firstWriteMs === null) return null;
-  const { leader, term, seenMs } = elected;
-  const wonAtMs = electionIn(logs.get(leader), term);
-  const wonMs = wonAtMs === null ? seenMs : Math.max(0, wonAtMs - sent.wallMs);
+  const { leader, term, reportedMs } = elected;
+  const wonAtMs = findElectionTime(logs.get(leader), term);
+  const wonMs = wonAtMs === null ? reportedMs : Math.max(0, wonAtMs - sent.wallMs);
   // The proxy is polled, so it may report the election late. The leader was certainly elected before the first write.
   return { leader, term, electedMs: Math.min(wonMs, firstWriteMs), firstWriteMs };
 }
@@ -169,32 +185,32 @@ interface Election {
   readonly leader: string;
   readonly term: number;
   /** When the proxy reported it. */
-  readonly seenMs: number;
+  readonly reportedMs: number;
 }
 
-async function watchElection({
+async function waitForElection({
   cluster,
   oldTerm,
   sent,
-  endMs,
+  deadlineMs,
   signal,
-}: Watch): Promise<Election | null> {
-  while (performance.now() < endMs) {
+}: Measurement): Promise<Election | null> {
+  while (performance.now() < deadlineMs) {
     if (signal?.aborted === true) return null;
-    const leader = await cluster.status().then(leaderOf, () => null);
+    const leader = await cluster.status().then(findLeader, () => null);
     if (leader !== null && leader.term > oldTerm) {
-      return { leader: leader.name, term: leader.term, seenMs: performance.now() - sent.atMs };
+      return { leader: leader.name, term: leader.term, reportedMs: performance.now() - sent.atMs };
     }
     await pause(POLL_MS);
   }
   throw new ClusterError(
     'not-ready',
-    `no new leader after ${Math.round((endMs - sent.atMs) / 1_000)} s; the logs are in ${cluster.logDirectory}`,
+    `no new leader after ${Math.round((deadlineMs - sent.atMs) / 1_000)} s; the logs are in ${cluster.logDirectory}`,
   );
 }
 
 /** The wall-clock time at which the node logged its election; null if it did not. */
-function electionIn(log: LogReader | undefined, wonTerm: number): number | null {
+function findElectionTime(log: LogReader | undefined, wonTerm: number): number | null {
   const won = log?.lines().find(({ event, fields: { role, term } }) => {
     return event === 'role' && role === 'leader' && term === wonTerm;
   });
@@ -206,21 +222,25 @@ function electionIn(log: LogReader | undefined, wonTerm: number): number | null 
  * goes through the log but changes nothing. The loop is needed because an election may take longer than the proxy keeps
  * a write in its queue.
  */
-async function probe({ client, endMs, signal }: Watch): Promise<number | null> {
+async function waitForFirstWrite({
+  client,
+  deadlineMs,
+  signal,
+}: Measurement): Promise<number | null> {
   for (;;) {
-    const timeoutMs = Math.max(1, Math.round(endMs - performance.now()));
+    const timeoutMs = Math.max(1, Math.round(deadlineMs - performance.now()));
     try {
       await client.delete('\0relevo\0probe', { timeoutMs, ...(signal && { signal }) });
       return performance.now();
     } catch (error) {
       if (signal?.aborted === true) return null;
-      const isWaiting = error instanceof RelevoError && error.outcome !== 'refused';
-      if (!isWaiting || performance.now() > endMs) throw error;
+      const isRetryable = error instanceof RelevoError && error.outcome !== 'refused';
+      if (!isRetryable || performance.now() > deadlineMs) throw error;
     }
     await pause(POLL_MS);
   }
 }
 
-function rounded(ms: number): string {
+function formatMs(ms: number): string {
   return `${Math.round(ms)} ms`;
 }

@@ -16,7 +16,7 @@ import {
   type LocalCluster,
   type NodeAddress,
 } from '../../runtime/config/index.js';
-import { tlsFolder } from './certificates.js';
+import { certificateDirectory } from './certificates.js';
 import type { Control } from './control.js';
 import { ClusterError } from './error.js';
 import {
@@ -31,7 +31,7 @@ import {
 } from './ports.js';
 import type { Placement, ProcessSettings } from './process.js';
 import {
-  LOG_FOLDER,
+  LOG_DIRECTORY,
   newRecord,
   readRecord,
   writeRecord,
@@ -40,7 +40,7 @@ import {
 } from './record.js';
 
 const NODE_NAMES = ['ada', 'bob', 'cy', 'dan', 'eve', 'fay', 'gus'];
-const NODES = 3;
+const DEFAULT_NODE_COUNT = 3;
 const HOST = '127.0.0.1';
 export const PROXY_PORT = 2379;
 export const PROXY_HTTP_PORT = 8080;
@@ -101,18 +101,18 @@ export async function planLayout(
   isFree: IsFree = isPortFree,
 ): Promise<Layout> {
   const dataDirectory = resolve(options.dataDirectory);
-  const found = readRecord(dataDirectory);
+  const saved = readRecord(dataDirectory);
   const local = localCluster(options);
-  const record = found ?? (await chooseRecord(options, local, isFree));
-  if (found === null) {
-    if (nodesGiven(options, local) !== null) await refuseBusyPorts(record, isFree);
+  const record = saved ?? (await chooseRecord(options, local, isFree));
+  if (saved === null) {
+    if (configuredNodes(options, local) !== null) await refuseBusyPorts(record, isFree);
     writeRecord(dataDirectory, record);
   } else {
-    checkReuse(found, dataDirectory, options, local);
-    await refuseBusyPorts(found, isFree);
+    checkReuse(saved, dataDirectory, options, local);
+    await refuseBusyPorts(saved, isFree);
   }
   const proxies = await chooseProxies(record, options, local, isFree);
-  return { dataDirectory, record, proxies, local, reused: found !== null, options };
+  return { dataDirectory, record, proxies, local, reused: saved !== null, options };
 }
 
 /**
@@ -121,15 +121,15 @@ export async function planLayout(
  */
 export function draftLayout(options: LayoutOptions, isFresh: boolean): Layout {
   const dataDirectory = resolve(options.dataDirectory);
-  const found = isFresh ? null : readRecord(dataDirectory);
+  const saved = isFresh ? null : readRecord(dataDirectory);
   const local = localCluster(options);
-  const count = options.nodes ?? found?.nodes.length ?? NODES;
+  const count = options.nodes ?? saved?.nodes.length ?? DEFAULT_NODE_COUNT;
   const ports = Array.from({ length: count }, (_, at) => portsFrom(FIRST_NODE_PORT + at));
-  const record = found?.nodes.length === count ? found : recordFor(options, local, ports);
+  const record = saved?.nodes.length === count ? saved : buildRecord(options, local, ports);
   const { proxyHost: host, proxyPort, proxyHttpPort } = local;
   const port = proxyPort ?? PROXY_PORT;
   const proxy = { name: 'proxy', host, port, httpPort: proxyHttpPort ?? PROXY_HTTP_PORT };
-  return { dataDirectory, record, proxies: [proxy], local, reused: found !== null, options };
+  return { dataDirectory, record, proxies: [proxy], local, reused: saved !== null, options };
 }
 
 export function nodeDirectory(layout: Layout, node: NodeRecord): string {
@@ -138,7 +138,7 @@ export function nodeDirectory(layout: Layout, node: NodeRecord): string {
 }
 
 /** The address of the host of a node or proxy. */
-export function hostOf(
+export function processHost(
   { record, options }: Pick<Layout, 'record' | 'options'>,
   name: string,
 ): string {
@@ -159,20 +159,20 @@ export function slowestElectionMs(layout: Layout): number {
  * first start.
  */
 export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings {
-  const { electionTimeout, leaderBorn: mayBe = true } = layout.options;
-  const leaderBorn = mayBe && node === layout.record.nodes[0];
+  const { electionTimeout, leaderBorn: firstCampaigns = true } = layout.options;
+  const leaderBorn = firstCampaigns && node === layout.record.nodes[0];
   const timeout =
     typeof electionTimeout === 'object'
       ? (electionTimeout[node.id] ?? electionTimeout[node.name])
       : electionTimeout;
   const { control, breakable = control !== undefined } = layout.options;
-  const folder = breakable ? join('services', 'node', 'faults') : 'services';
-  const program = join(folder, leaderBorn ? 'leader' : 'follower');
-  return settings(layout, 'node', node.name, program, {
+  const programDirectory = breakable ? join('services', 'node', 'faults') : 'services';
+  const program = join(programDirectory, leaderBorn ? 'leader' : 'follower');
+  return buildProcessSettings(layout, 'node', node.name, program, {
     NODE_ID: String(node.id),
     NODE_NAME: node.name,
     CLUSTER_STATE: layout.record.formed ? 'existing' : 'new',
-    HOST: hostOf(layout, node.name),
+    HOST: processHost(layout, node.name),
     PORT: String(node.port),
     PEER_PORT: String(node.peerPort),
     HTTP_PORT: String(node.httpPort),
@@ -183,7 +183,7 @@ export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings 
 
 export function proxySettings(layout: Layout, proxy: ProxyPorts): ProcessSettings {
   const { control } = layout.options;
-  return settings(layout, 'proxy', proxy.name, join('services', 'proxy'), {
+  return buildProcessSettings(layout, 'proxy', proxy.name, join('services', 'proxy'), {
     ...(control !== undefined && {
       CONTROL: 'true',
       DASHBOARD_TOKEN: control.token,
@@ -191,11 +191,11 @@ export function proxySettings(layout: Layout, proxy: ProxyPorts): ProcessSetting
     }),
     BACKEND: 'relevo',
     PROXY_NAME: proxy.name,
-    PROXY_HOST: proxy.host ?? hostOf(layout, proxy.name),
+    PROXY_HOST: proxy.host ?? processHost(layout, proxy.name),
     PROXY_PORT: String(proxy.port),
     PROXY_HTTP_PORT: String(proxy.httpPort),
     PROXY_ENDPOINTS: layout.proxies
-      .map(({ name, host, port }) => proxyEndpoint(host ?? hostOf(layout, name), port))
+      .map(({ name, host, port }) => proxyEndpoint(host ?? processHost(layout, name), port))
       .join(','),
   });
 }
@@ -205,7 +205,7 @@ export function nodesSetting(layout: Pick<Layout, 'record' | 'options'>): string
   return formatNodeList(
     layout.record.nodes.map(({ id, name, port, peerPort }) => ({
       id,
-      host: hostOf(layout, name),
+      host: processHost(layout, name),
       port,
       peerPort,
     })),
@@ -213,7 +213,7 @@ export function nodesSetting(layout: Pick<Layout, 'record' | 'options'>): string
 }
 
 /** The first name that no other node has. */
-export function nameOfNode(id: number, others: readonly NodeRecord[]): string {
+export function chooseNodeName(id: number, others: readonly NodeRecord[]): string {
   const free = NODE_NAMES.find((name) => others.every((other) => other.name !== name));
   return free ?? `node-${String(id)}`;
 }
@@ -226,18 +226,18 @@ function localCluster({ environment = {}, workingDirectory, dataDirectory }: Lay
  * Returns the nodes of the setting NODES. Returns null if it is not set, or if the option `nodes` asks for another
  * number.
  */
-function nodesGiven(
+function configuredNodes(
   { nodes: count }: LayoutOptions,
   { nodes }: LocalCluster,
 ): readonly NodeAddress[] | null {
   return count === undefined || count === nodes?.length ? nodes : null;
 }
 
-function settings(
+function buildProcessSettings(
   layout: Layout,
   kind: 'node' | 'proxy',
   name: string,
-  folder: string,
+  programDirectory: string,
   environment: Readonly<Record<string, string>>,
 ): ProcessSettings {
   const { tls, placements } = layout.options;
@@ -246,22 +246,22 @@ function settings(
     LOG_FORMAT: 'json',
     CLUSTER_NAME: layout.record.clusterName,
     NODES: nodesSetting(layout),
-    ...(tls === true && { TLS_DIR: tlsFolder(layout.dataDirectory, kind, name) }),
+    ...(tls === true && { TLS_DIR: certificateDirectory(layout.dataDirectory, kind, name) }),
     ...environment,
   };
-  const overruled = new Set(Object.keys(own).map(prefixedName));
+  const overridden = new Set(Object.keys(own).map(prefixedName));
   return {
     name,
     kind,
     launcher: placement?.launcher ?? [],
-    program: join(programRoot(), folder, 'main.js'),
+    program: join(programRoot(), programDirectory, 'main.js'),
     environment: {
-      ...given(layout.options.environment ?? {}, overruled),
+      ...filterEnvironment(layout.options.environment ?? {}, overridden),
       ...placement?.environment,
       ...own,
     },
     workingDirectory: layout.options.workingDirectory ?? layout.dataDirectory,
-    logFile: join(layout.dataDirectory, LOG_FOLDER, `${name}.log`),
+    logFile: join(layout.dataDirectory, LOG_DIRECTORY, `${name}.log`),
   };
 }
 
@@ -270,26 +270,26 @@ async function chooseRecord(
   local: LocalCluster,
   isFree: IsFree,
 ): Promise<ClusterRecord> {
-  if (nodesGiven(options, local) !== null) return recordFor(options, local, []);
-  const count = options.nodes ?? NODES;
+  if (configuredNodes(options, local) !== null) return buildRecord(options, local, []);
+  const count = options.nodes ?? DEFAULT_NODE_COUNT;
   const ports = await chooseNodePorts(count, options.ports ?? 'standard', isFree);
-  return recordFor(options, local, ports);
+  return buildRecord(options, local, ports);
 }
 
 /** Describes a new cluster. It uses `ports` only if the settings do not name the nodes. */
-function recordFor(
+function buildRecord(
   options: LayoutOptions,
   local: LocalCluster,
   ports: readonly NodePorts[],
 ): ClusterRecord {
   const clusterName = options.clusterName ?? local.clusterName ?? 'relevo';
-  const named = nodesGiven(options, local);
-  if (named !== null) {
-    const nodes = named.map(({ id, port, peerPort }, position): NodeRecord => {
+  const configured = configuredNodes(options, local);
+  if (configured !== null) {
+    const nodes = configured.map(({ id, port, peerPort }, position): NodeRecord => {
       const name = NODE_NAMES[position] ?? `node-${String(id)}`;
       return { id, name, ...portsFrom(port), peerPort };
     });
-    return newRecord(clusterName, named[0]?.host ?? HOST, nodes);
+    return newRecord(clusterName, configured[0]?.host ?? HOST, nodes);
   }
   const nodes = ports.map((chosen, position): NodeRecord => {
     const id = FIRST_NODE_PORT + position;
@@ -314,11 +314,11 @@ function checkReuse(
     );
   }
   const { clusterName } = local;
-  const nodes = nodesGiven(options, local);
-  const made = nodesSetting({ record, options });
+  const nodes = configuredNodes(options, local);
+  const savedNodes = nodesSetting({ record, options });
   let problem: string;
-  if (nodes !== null && formatNodeList(nodes) !== made) {
-    problem = `the nodes ${made}, but NODES is ${formatNodeList(nodes)}`;
+  if (nodes !== null && formatNodeList(nodes) !== savedNodes) {
+    problem = `the nodes ${savedNodes}, but NODES is ${formatNodeList(nodes)}`;
   } else if (clusterName !== null && clusterName !== record.clusterName) {
     problem = `the cluster ${record.clusterName}, but CLUSTER_NAME is ${clusterName}`;
   } else return;
@@ -352,15 +352,15 @@ async function chooseProxies(
   const taken = new Set(record.nodes.flatMap((node) => [node.port, node.peerPort, node.httpPort]));
   const proxies: ProxyPorts[] = [];
   for (let position = 0; position < (options.proxies ?? 1); position += 1) {
-    const isNamed = position === 0;
+    const isFirst = position === 0;
     const port =
-      isNamed && proxyPort !== null
-        ? await asSet('PROXY_PORT', proxyPort, isFree)
+      isFirst && proxyPort !== null
+        ? await requireFreePort('PROXY_PORT', proxyPort, isFree)
         : await choosePort(proxyPort ?? PROXY_PORT, choice, taken, isFree);
     taken.add(port);
     const httpPort =
-      isNamed && proxyHttpPort !== null
-        ? await asSet('PROXY_HTTP_PORT', proxyHttpPort, isFree)
+      isFirst && proxyHttpPort !== null
+        ? await requireFreePort('PROXY_HTTP_PORT', proxyHttpPort, isFree)
         : await choosePort(proxyHttpPort ?? PROXY_HTTP_PORT, choice, taken, isFree);
     taken.add(httpPort);
     proxies.push({
@@ -374,7 +374,7 @@ async function chooseProxies(
 }
 
 /** Returns the port that a setting names. Throws if it is in use, because the user expects exactly this one. */
-async function asSet(setting: string, port: number, isFree: IsFree): Promise<number> {
+async function requireFreePort(setting: string, port: number, isFree: IsFree): Promise<number> {
   if (await isFree(port)) return port;
   throw new ClusterError(
     'port-busy',
@@ -382,11 +382,11 @@ async function asSet(setting: string, port: number, isFree: IsFree): Promise<num
   );
 }
 
-function given(
+function filterEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
-  without: ReadonlySet<string>,
+  excluded: ReadonlySet<string>,
 ): Record<string, string> {
-  const entries = Object.entries(environment).filter(([name]) => !without.has(name));
+  const entries = Object.entries(environment).filter(([name]) => !excluded.has(name));
   return Object.fromEntries(
     entries.filter((entry): entry is [string, string] => entry[1] !== undefined),
   );

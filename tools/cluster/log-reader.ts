@@ -14,27 +14,27 @@ export interface LogLine {
 /** Follows a log from the end that it has when the reader is created. */
 export class LogReader {
   readonly #file: string;
-  #at: number;
+  #offset: number;
   /** The beginning of a line that is not complete yet. */
-  #begun = Buffer.alloc(0);
+  #partialLine = Buffer.alloc(0);
 
   constructor(file: string) {
     this.#file = file;
-    this.#at = fileSize(file);
+    this.#offset = fileSize(file);
   }
 
   /** Returns the log lines since the last call. Skips other text. */
   lines(): readonly LogLine[] {
-    const data = Buffer.concat([this.#begun, this.#read()]);
+    const data = Buffer.concat([this.#partialLine, this.#read()]);
     const end = data.lastIndexOf('\n') + 1;
-    this.#begun = data.subarray(end);
+    this.#partialLine = data.subarray(end);
     const texts = data.toString('utf8', 0, end).split('\n');
-    return texts.map(logLineOf).filter((line) => line !== null);
+    return texts.map(parseLogLine).filter((line) => line !== null);
   }
 
   #read(): Buffer {
-    const data = readFrom(this.#file, this.#at);
-    this.#at += data.length;
+    const data = readFrom(this.#file, this.#offset);
+    this.#offset += data.length;
     return data;
   }
 }
@@ -54,7 +54,7 @@ function readFrom(file: string, offset: number): Buffer {
 }
 
 /** Returns null if the text is not a log line. */
-function logLineOf(text: string): LogLine | null {
+function parseLogLine(text: string): LogLine | null {
   if (!text.startsWith('{')) return null;
   try {
     const { time, event, ...fields } = JSON.parse(text) as Record<string, unknown>;
@@ -66,33 +66,33 @@ function logLineOf(text: string): LogLine | null {
 }
 
 /** Returns the message of a line or of its error, or null if it has none. */
-export function messageOf({ message, error }: LogLine['fields']): string | null {
+export function findMessage({ message, error }: LogLine['fields']): string | null {
   if (typeof message === 'string') return message;
   const inner = typeof error === 'object' && error !== null ? (error as { message?: unknown }) : {};
   return typeof inner.message === 'string' ? inner.message : null;
 }
 
-const BYTES_MAX = 8_192;
+const TAIL_BYTES_MAX = 8_192;
 
 /**
  * Returns why a process ended: its last logged error, or else the end of its log. Text that is not a log line, such as
  * the message about a wrong setting, is returned unchanged.
  */
-export function lastLines(file: string): string {
+export function explainExit(file: string): string {
   const lines = tailOfLog(file).split('\n');
-  const said = lines.map(logLineOf);
-  const error = said.findLast((line) => line?.fields['level'] === 'error');
+  const parsed = lines.map(parseLogLine);
+  const error = parsed.findLast((line) => line?.fields['level'] === 'error');
   if (error !== undefined && error !== null) {
-    const message = messageOf(error.fields);
+    const message = findMessage(error.fields);
     return message === null ? error.event : `${error.event}: ${message}`;
   }
-  const foreign = lines.filter((_, at) => said[at] === null);
-  return (foreign.length > 0 ? foreign : lines).join('\n');
+  const plainText = lines.filter((_, at) => parsed[at] === null);
+  return (plainText.length > 0 ? plainText : lines).join('\n');
 }
 
 /** Returns the last complete lines, at most `lines`; empty if there is no file. */
 export function tailOfLog(file: string, lines = 10): string {
-  const start = Math.max(0, fileSize(file) - BYTES_MAX);
+  const start = Math.max(0, fileSize(file) - TAIL_BYTES_MAX);
   const found = readFrom(file, start).toString('utf8').trimEnd().split('\n');
   // The size limit has cut the first line, unless the file begins here.
   if (start > 0) found.shift();

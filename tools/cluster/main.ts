@@ -16,14 +16,14 @@ import {
 import {
   ExitCode,
   Prompt,
-  settingsFor,
+  settingsForEndpoints,
   terminalEnvironment,
 } from '../../services/client/cli/index.js';
 import { bannerLines, startLines } from './banner.js';
 import { Cluster } from './cluster.js';
 import { ControlSocket } from './control-socket.js';
 import type { Control } from './control.js';
-import { ClusterError, unwritable } from './error.js';
+import { ClusterError, explainFileError } from './error.js';
 import { parseStartOptions, type StartOptions } from './options.js';
 import { promptCommands } from './prompt-commands.js';
 import { smoke } from './smoke/smoke.js';
@@ -35,13 +35,13 @@ import { onSignals } from '../../runtime/lifecycle/signals.js';
 const workingDirectory = settingsDirectory(process.env, process.cwd());
 process.chdir(invocationDirectory(process.env, process.cwd()));
 
-const say = (text: string): void => {
+const printLine = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
 
-const sayAll = (lines: readonly string[]): void => {
+const printWrapped = (lines: readonly string[]): void => {
   const columns = process.stdout.isTTY ? process.stdout.columns || Infinity : Infinity;
-  for (const line of lines.flatMap((each) => wrapLines(each, columns))) say(line);
+  for (const line of lines.flatMap((each) => wrapLines(each, columns))) printLine(line);
 };
 
 process.exit(await main());
@@ -54,10 +54,10 @@ async function main(): Promise<number> {
     return options.smoke ? await runSmoke(options) : await runCluster(options);
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
-    const known = error instanceof ClusterError ? error : unwritable(error);
-    if (known === null) throw error;
-    process.stderr.write(`relevo: ${escapeLines(known.message)}\n`);
-    return known.isUsage ? ExitCode.usage : ExitCode.negative;
+    const expected = error instanceof ClusterError ? error : explainFileError(error);
+    if (expected === null) throw error;
+    process.stderr.write(`relevo: ${escapeLines(expected.message)}\n`);
+    return expected.isUsage ? ExitCode.usage : ExitCode.negative;
   }
 }
 
@@ -73,15 +73,15 @@ async function runCluster(options: StartOptions): Promise<number> {
       control,
     });
     await control.serve(cluster);
-    return await runUntilEnd(cluster, control);
+    return await runUntilShutdown(cluster, control);
   } finally {
     control.close();
   }
 }
 
-async function runUntilEnd(cluster: Cluster, control: Control): Promise<number> {
-  const ending = endingSignal();
-  sayAll(startLines(cluster));
+async function runUntilShutdown(cluster: Cluster, control: Control): Promise<number> {
+  const shutdown = listenForShutdown();
+  printWrapped(startLines(cluster));
   // Commands in this folder find the cluster through this file, wherever its data is.
   process.on(
     'exit',
@@ -94,24 +94,24 @@ async function runUntilEnd(cluster: Cluster, control: Control): Promise<number> 
   );
   try {
     await cluster.startAll();
-    await Promise.race([cluster.waitUntilReady(), ending.fired]);
-    if (!ending.signal.aborted) {
-      sayAll(bannerLines(cluster, await cluster.leader(), control));
-      await stayUp(cluster, ending);
+    await Promise.race([cluster.waitUntilReady(), shutdown.requested]);
+    if (!shutdown.signal.aborted) {
+      printWrapped(bannerLines(cluster, await cluster.leader(), control));
+      await runPrompt(cluster, shutdown);
     }
   } finally {
-    say('stopping the proxy, the followers and the leader');
+    printLine('stopping the proxy, the followers and the leader');
     await cluster.stopAll();
   }
-  say(`stopped; the data is still in ${cluster.dataDirectory}`);
+  printLine(`stopped; the data is still in ${cluster.dataDirectory}`);
   return ExitCode.ok;
 }
 
 /** Runs until the prompt ends or a signal arrives. Without a terminal there is no prompt. */
-async function stayUp(cluster: Cluster, ending: Ending): Promise<void> {
+async function runPrompt(cluster: Cluster, shutdown: Shutdown): Promise<void> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) {
-    const stopWatching = cluster.onDeath(say);
-    await ending.fired;
+    const stopWatching = cluster.onDeath(printLine);
+    await shutdown.requested;
     stopWatching();
     return;
   }
@@ -119,7 +119,7 @@ async function stayUp(cluster: Cluster, ending: Ending): Promise<void> {
   const cli = { ...terminal, environment: { ...terminal.environment, ...cluster.environment } };
   const prompt = new Prompt({
     cli,
-    settings: settingsFor(cluster.endpoints, cli, cluster.tlsDirectory),
+    settings: settingsForEndpoints(cluster.endpoints, cli, cluster.tlsDirectory),
     commands: promptCommands(cluster),
     historyFile: join(cluster.dataDirectory, '.prompt-history'),
     input: process.stdin,
@@ -128,7 +128,7 @@ async function stayUp(cluster: Cluster, ending: Ending): Promise<void> {
   const stopWatching = cluster.onDeath((text) => {
     prompt.note(text);
   });
-  void ending.fired.then(() => {
+  void shutdown.requested.then(() => {
     prompt.close();
   });
   await prompt.run();
@@ -136,40 +136,43 @@ async function stayUp(cluster: Cluster, ending: Ending): Promise<void> {
 }
 
 async function runSmoke(options: StartOptions): Promise<number> {
-  const own = options.dataDirectory === null;
+  const isTemporary = options.dataDirectory === null;
   const dataDirectory = options.dataDirectory ?? mkdtempSync(join(tmpdir(), 'relevo-smoke-'));
   const startedMs = performance.now();
-  const ending = endingSignal();
-  const run = smoke({ ...options, dataDirectory, ports: own ? 'random' : 'standard' }, (text) => {
-    say(`${((performance.now() - startedMs) / 1_000).toFixed(1).padStart(6)} s  ${text}`);
-  });
-  const report = await Promise.race([run, ending.fired]);
+  const shutdown = listenForShutdown();
+  const run = smoke(
+    { ...options, dataDirectory, ports: isTemporary ? 'random' : 'standard' },
+    (text) => {
+      printLine(`${((performance.now() - startedMs) / 1_000).toFixed(1).padStart(6)} s  ${text}`);
+    },
+  );
+  const report = await Promise.race([run, shutdown.requested]);
   // The child processes end with this one (ClusterProcess).
   if (report === undefined) return ExitCode.interrupted;
-  for (const line of smokeLines(report)) say(line);
+  for (const line of smokeLines(report)) printLine(line);
   const passed = report.reasons.length === 0;
-  if (own && passed) rmSync(dataDirectory, { recursive: true, force: true });
-  else say(`data and logs: ${dataDirectory}`);
+  if (isTemporary && passed) rmSync(dataDirectory, { recursive: true, force: true });
+  else printLine(`data and logs: ${dataDirectory}`);
   return passed ? ExitCode.ok : ExitCode.negative;
 }
 
-interface Ending {
+interface Shutdown {
   readonly signal: AbortSignal;
-  readonly fired: Promise<undefined>;
+  readonly requested: Promise<undefined>;
 }
 
 /** The first signal requests a clean stop. The second one ends the process at once. */
-function endingSignal(): Ending {
+function listenForShutdown(): Shutdown {
   const controller = new AbortController();
   const { signal } = controller;
   onSignals(['SIGINT', 'SIGTERM', 'SIGHUP'], () => {
     if (signal.aborted) process.exit(ExitCode.interrupted);
     controller.abort();
   });
-  const fired = new Promise<undefined>((resolve) => {
+  const requested = new Promise<undefined>((resolve) => {
     signal.addEventListener('abort', () => {
       resolve(undefined);
     });
   });
-  return { signal, fired };
+  return { signal, requested };
 }

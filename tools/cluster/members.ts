@@ -10,22 +10,22 @@ import { ClusterError } from './error.js';
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;
 const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE } = MemberChangeType;
 
-const ASK_MS_MAX = 10_000;
-const LOOK_MS = 200;
+const REQUEST_TIMEOUT_MS = 10_000;
+const POLL_MS = 200;
 /** A change is retried for this time, because the previous one may not be committed yet, or the leader may die. */
-const RETRY_MS = 5_000;
+const CHANGE_TIMEOUT_MS = 5_000;
 /** How long a new node may take to get the log, and a removed one to end. */
-const PATIENCE_MS = 120_000;
+const NODE_TIMEOUT_MS = 120_000;
 
 /**
  * Starts one more node, and adds it as a learner: it gets the log and answers reads, but does not vote. Returns its name.
  * Call `promote` next.
  */
 export async function addMember(cluster: Cluster): Promise<string> {
-  const { nextId } = await cluster.admin.members(RETRY_MS);
+  const { nextId } = await cluster.admin.members(CHANGE_TIMEOUT_MS);
   const node = await cluster.addNode(nextId);
   try {
-    await change(cluster, ADD, node, RETRY_MS, (member) => member !== undefined);
+    await changeWithRetry(cluster, ADD, node, CHANGE_TIMEOUT_MS, (member) => member !== undefined);
   } catch (error) {
     cluster.forgetNode(node.name);
     throw error;
@@ -37,7 +37,7 @@ export async function addMember(cluster: Cluster): Promise<string> {
 /** Makes the node a voter as soon as the leader agrees that it has the log. */
 export async function promote(cluster: Cluster, name: string): Promise<void> {
   const isVoter = (member?: Member): boolean => member?.learner === false;
-  await change(cluster, PROMOTE, cluster.node(name), PATIENCE_MS, isVoter);
+  await changeWithRetry(cluster, PROMOTE, cluster.node(name), NODE_TIMEOUT_MS, isVoter);
 }
 
 /**
@@ -47,15 +47,15 @@ export async function promote(cluster: Cluster, name: string): Promise<void> {
 export async function removeMember(cluster: Cluster, name: string): Promise<void> {
   const node = cluster.node(name);
   const { process } = node;
-  if ((await cluster.leader()) === name) await cluster.admin.transfer(0, ASK_MS_MAX);
-  await change(cluster, REMOVE, node, RETRY_MS, (member) => member === undefined);
+  if ((await cluster.leader()) === name) await cluster.admin.transfer(0, REQUEST_TIMEOUT_MS);
+  await changeWithRetry(cluster, REMOVE, node, CHANGE_TIMEOUT_MS, (member) => member === undefined);
   process.expectEnd();
-  const end = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + NODE_TIMEOUT_MS;
   while (process.state === 'running') {
-    if (performance.now() > end) {
+    if (performance.now() > deadline) {
       throw new ClusterError('not-ready', `${name} was removed, but its process still runs.`);
     }
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
   }
   if (process.state === 'paused') await cluster.kill(name);
   cluster.forgetNode(name);
@@ -65,23 +65,23 @@ export async function removeMember(cluster: Cluster, name: string): Promise<void
  * Retries for `timeoutMs`, unless `isDone` shows that the change was applied without an answer. Rejects with the last
  * error.
  */
-async function change(
+async function changeWithRetry(
   { admin }: Cluster,
   type: MemberChangeType,
   { id, address }: ClusterNode,
-  patienceMs: number,
+  timeoutMs: number,
   isDone: (member: Member | undefined) => boolean,
 ): Promise<void> {
-  const end = performance.now() + patienceMs;
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
     try {
-      await admin.changeMember({ type, id, address }, ASK_MS_MAX);
+      await admin.changeMember({ type, id, address }, REQUEST_TIMEOUT_MS);
       return;
     } catch (error) {
-      const list = await admin.members(ASK_MS_MAX).catch(() => null);
+      const list = await admin.members(REQUEST_TIMEOUT_MS).catch(() => null);
       if (list !== null && isDone(list.members.find((member) => member.id === id))) return;
-      if (performance.now() > end) throw error;
-      await pause(LOOK_MS);
+      if (performance.now() > deadline) throw error;
+      await pause(POLL_MS);
     }
   }
 }

@@ -17,7 +17,7 @@ export interface StartOptions {
 }
 
 const DEFAULT_DATA = 'data';
-const NODES_MAX = 9;
+const COUNT_MAX = 9;
 
 interface Flags {
   readonly nodes?: number;
@@ -55,7 +55,7 @@ export function parseStartOptions(
     .option(
       '--election <times>',
       'election timeout, for all nodes (300-600ms) or for each (6787=10s,6788=30s)',
-      electionTimes,
+      parseElectionTimes,
     )
     .option('--tls', 'use TLS for all connections, with new certificates')
     .option('--smoke', 'test: kill the leader under load, check the data, and stop');
@@ -74,7 +74,7 @@ export function parseStartOptions(
 }
 
 /** Parses `node=time` pairs. Invalid parts are kept without a time, so that the check of all settings reports them. */
-function electionTimes(text: string): string | Readonly<Record<string, string>> {
+function parseElectionTimes(text: string): string | Readonly<Record<string, string>> {
   if (!text.includes('=')) return text;
   const times: Record<string, string> = {};
   for (const part of text.split(',').map((each) => each.trim())) {
@@ -91,6 +91,6 @@ function electionTimes(text: string): string | Readonly<Record<string, string>> 
 
 function parseCount(text: string): number {
   const count = Number(text);
-  if (/^\d+$/.test(text) && count >= 1 && count <= NODES_MAX) return count;
-  throw new InvalidArgumentError(`Expected a number from 1 to ${NODES_MAX}.`);
+  if (/^\d+$/.test(text) && count >= 1 && count <= COUNT_MAX) return count;
+  throw new InvalidArgumentError(`Expected a number from 1 to ${COUNT_MAX}.`);
 }

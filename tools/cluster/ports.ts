@@ -53,7 +53,7 @@ export async function chooseNodePorts(
   choice: PortChoice,
   isFree: IsFree = isPortFree,
 ): Promise<readonly NodePorts[]> {
-  for (const first of firstPorts(choice, count)) {
+  for (const first of blockStarts(choice, count)) {
     const block = Array.from({ length: count }, (_, position) => portsFrom(first + position));
     if (await allFree(block, isFree)) return block;
   }
@@ -68,12 +68,12 @@ export async function chooseNodePorts(
  * browsers block.
  */
 export async function choosePort(
-  wanted: number,
+  preferred: number,
   choice: PortChoice,
   taken: ReadonlySet<number>,
   isFree: IsFree = isPortFree,
 ): Promise<number> {
-  const { first, end } = rangeOf(choice) ?? { first: wanted, end: wanted + SEARCH_WIDTH };
+  const { first, end } = searchRange(choice) ?? { first: preferred, end: preferred + SEARCH_WIDTH };
   const offset = choice === 'standard' ? 0 : randomInt(end - first);
   for (let i = 0; i < end - first; i += 1) {
     const port = first + ((offset + i) % (end - first));
@@ -100,26 +100,27 @@ export function isPortFree(port: number, host = '127.0.0.1'): Promise<boolean> {
   });
 }
 
-function* firstPorts(choice: PortChoice, count: number): Generator<number> {
+function* blockStarts(choice: PortChoice, count: number): Generator<number> {
   if (choice === 'standard') {
     for (let port = FIRST_NODE_PORT; port < BLOCK_LAST; port += BLOCK_STEP) yield port;
     return;
   }
-  const { first, end } = rangeOf(choice) ?? ANY;
+  const { first, end } = searchRange(choice) ?? FULL_RANGE;
   for (let tries = 0; tries < RANDOM_TRIES; tries += 1) yield randomInt(first, end - count + 1);
 }
 
-const ANY: PortRange = { first: RANDOM_FIRST, end: BLOCK_LAST };
+const FULL_RANGE: PortRange = { first: RANDOM_FIRST, end: BLOCK_LAST };
 
 /** Returns the range to search, or null for the standard ports. */
-function rangeOf(choice: PortChoice): PortRange | null {
+function searchRange(choice: PortChoice): PortRange | null {
   if (choice === 'standard') return null;
-  return choice === 'random' ? ANY : choice;
+  return choice === 'random' ? FULL_RANGE : choice;
 }
 
 async function allFree(block: readonly NodePorts[], isFree: IsFree): Promise<boolean> {
   for (const { port, peerPort, httpPort } of block) {
-    for (const one of [port, peerPort, httpPort]) if (!(await isFree(one))) return false;
+    for (const candidate of [port, peerPort, httpPort])
+      if (!(await isFree(candidate))) return false;
   }
   return true;
 }

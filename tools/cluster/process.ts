@@ -13,7 +13,7 @@ import { YOUNG_GENERATION_FLAG } from '../../runtime/lifecycle/young-generation.
 const PARENT_PIPE = 'RELEVO_PARENT_PIPE';
 
 /** Time limit for a clean stop. Nodes and proxies normally need less. */
-const STOP_MS_MAX = 5_000;
+const STOP_TIMEOUT_MS = 5_000;
 
 /** Where a process runs, if it has its own network, clock or disk. */
 export interface Placement {
@@ -56,10 +56,10 @@ export class ClusterProcess {
   #child: ChildProcess | null = null;
   #paused = false;
   #exit: ProcessExit | null = null;
-  #gone: Promise<ProcessExit> | null = null;
-  #guard: ChildProcess | null = null;
+  #exitPromise: Promise<ProcessExit> | null = null;
+  #watchdog: ChildProcess | null = null;
   /** Whether the parent requested the end. Otherwise the process died unexpectedly. */
-  #endAsked = false;
+  #isExitExpected = false;
   readonly #exitListeners = new Set<() => void>();
 
   constructor(settings: ProcessSettings) {
@@ -86,7 +86,7 @@ export class ClusterProcess {
 
   /** Whether the process ended unexpectedly. */
   get died(): boolean {
-    return this.exit !== null && !this.#endAsked;
+    return this.exit !== null && !this.#isExitExpected;
   }
 
   /** Resolves when the process exists, which is before it accepts requests. */
@@ -100,10 +100,10 @@ export class ClusterProcess {
     const child = this.#spawn();
     this.#child = child;
     this.#exit = null;
-    this.#endAsked = false;
-    this.#gone = new Promise((resolve) => {
+    this.#isExitExpected = false;
+    this.#exitPromise = new Promise((resolve) => {
       child.once('exit', (code, signal) => {
-        resolve(this.#ended(code, signal));
+        resolve(this.#handleExit(code, signal));
       });
     });
     await new Promise<void>((resolve, reject) => {
@@ -117,28 +117,28 @@ export class ClusterProcess {
 
   /** Announces that the process will end by itself, so that its exit does not count as a failure. */
   expectEnd(): void {
-    this.#endAsked = true;
+    this.#isExitExpected = true;
   }
 
   /** Sends SIGKILL. Resolves when the process has ended. */
   kill(): Promise<ProcessExit> {
-    const child = this.#running();
-    this.#endAsked = true;
+    const child = this.#requireChild();
+    this.#isExitExpected = true;
     child.kill('SIGKILL');
-    return this.#whenGone();
+    return this.#waitForExit();
   }
 
   /** Sends SIGTERM, and SIGKILL after `graceMs`. */
-  async stop(graceMs = STOP_MS_MAX): Promise<ProcessExit> {
-    const child = this.#running();
-    this.#endAsked = true;
+  async stop(graceMs = STOP_TIMEOUT_MS): Promise<ProcessExit> {
+    const child = this.#requireChild();
+    this.#isExitExpected = true;
     // Windows has no SIGTERM. There, closing the pipe requests the same.
     if (process.platform === 'win32') child.stdin?.end();
     else child.kill('SIGTERM');
     if (this.#paused) this.resume();
     const timer = setTimeout(() => child.kill('SIGKILL'), graceMs);
     try {
-      return await this.#whenGone();
+      return await this.#waitForExit();
     } finally {
       clearTimeout(timer);
     }
@@ -146,22 +146,22 @@ export class ClusterProcess {
 
   /** Sends SIGSTOP: the process stops running, but its connections stay open. */
   pause(): void {
-    const child = this.#running();
+    const child = this.#requireChild();
     if (process.platform === 'win32') {
       throw new ClusterError('unsupported', 'Windows cannot pause a process; use kill.');
     }
     if (this.#paused) return;
-    this.#guard = guardFrozen(this.#pidOf(child));
+    this.#watchdog = startResumeWatchdog(this.#requirePid(child));
     this.#paused = true;
     child.kill('SIGSTOP');
   }
 
   resume(): void {
-    const child = this.#running();
+    const child = this.#requireChild();
     if (!this.#paused) return;
     this.#paused = false;
     child.kill('SIGCONT');
-    this.#dismissGuard();
+    this.#stopWatchdog();
   }
 
   /** Calls `listener` after each end. Returns a function that unsubscribes it. */
@@ -172,18 +172,18 @@ export class ClusterProcess {
 
   /** Kills without waiting. Use it while this process exits, when promises no longer run. */
   killNow(): void {
-    this.#endAsked = true;
+    this.#isExitExpected = true;
     this.#child?.kill('SIGKILL');
   }
 
   #spawn(): ChildProcess {
     const { program, launcher = [], environment, workingDirectory, logFile } = this.settings;
     const { nativeArguments: native } = this.settings;
-    const own =
+    const programLine =
       native === undefined
         ? [process.execPath, YOUNG_GENERATION_FLAG, program]
         : [program, ...native];
-    const [command = '', ...args] = [...launcher, ...own];
+    const [command = '', ...args] = [...launcher, ...programLine];
     mkdirSync(dirname(logFile), { recursive: true, mode: DIRECTORY_MODE });
     const log = openSync(logFile, 'a', FILE_MODE);
     try {
@@ -199,16 +199,16 @@ export class ClusterProcess {
     }
   }
 
-  #ended(code: number | null, signal: NodeJS.Signals | null): ProcessExit {
+  #handleExit(code: number | null, signal: NodeJS.Signals | null): ProcessExit {
     this.#child = null;
     this.#paused = false;
-    this.#dismissGuard();
+    this.#stopWatchdog();
     this.#exit = { code, signal, atMs: performance.now() };
     for (const listener of this.#exitListeners) listener();
     return this.#exit;
   }
 
-  #running(): ChildProcess {
+  #requireChild(): ChildProcess {
     if (this.#child !== null) return this.#child;
     throw new ClusterError(
       'not-running',
@@ -216,19 +216,19 @@ export class ClusterProcess {
     );
   }
 
-  #whenGone(): Promise<ProcessExit> {
-    if (this.#gone === null) throw new Error(`${this.name} was never started`);
-    return this.#gone;
+  #waitForExit(): Promise<ProcessExit> {
+    if (this.#exitPromise === null) throw new Error(`${this.name} was never started`);
+    return this.#exitPromise;
   }
 
-  #pidOf(child: ChildProcess): number {
+  #requirePid(child: ChildProcess): number {
     if (child.pid === undefined) throw new Error(`${this.name} has no process id`);
     return child.pid;
   }
 
-  #dismissGuard(): void {
-    this.#guard?.kill('SIGKILL');
-    this.#guard = null;
+  #stopWatchdog(): void {
+    this.#watchdog?.kill('SIGKILL');
+    this.#watchdog = null;
   }
 }
 
@@ -236,7 +236,7 @@ export class ClusterProcess {
  * A paused process can't notice that its pipe is closed. So this small process watches its own pipe. If the parent is
  * gone, it resumes the paused process, which then stops.
  */
-function guardFrozen(pid: number): ChildProcess {
+function startResumeWatchdog(pid: number): ChildProcess {
   return spawn('/bin/sh', ['-c', 'read nothing; kill -CONT "$1"', 'guard', String(pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,

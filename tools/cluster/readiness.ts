@@ -2,19 +2,22 @@
  * Checks whether the nodes of a local cluster are ready. The callers poll these functions after a start. Each returns
  * null on success, and otherwise a text for the timeout message.
  */
-import { leaderOf, type ClusterView } from '../../services/client/cli/index.js';
+import { findLeader, type ClusterView } from '../../services/client/cli/index.js';
 
-interface Expected {
+interface ExpectedNode {
   readonly id: number;
   readonly name: string;
   readonly httpPort: number;
 }
 
-const HTTP_MS_MAX = 500;
+const HTTP_TIMEOUT_MS = 500;
 
 /** Checks that there is a leader and every expected node is healthy. */
-export function readyProblem(response: ClusterView, expected: readonly Expected[]): string | null {
-  if (leaderOf(response) === null) return 'there is no leader';
+export function findReadinessProblem(
+  response: ClusterView,
+  expected: readonly ExpectedNode[],
+): string | null {
+  if (findLeader(response) === null) return 'there is no leader';
   for (const { id, name } of expected) {
     const view = response.nodes.find(({ state }) => state?.nodeId === id);
     if (view === undefined) return `the proxy does not know ${name}`;
@@ -24,14 +27,14 @@ export function readyProblem(response: ClusterView, expected: readonly Expected[
 }
 
 /** Checks the /readyz of each node, for clusters without a proxy. */
-export async function readyProblemOverHttp(
+export async function findReadinessProblemOverHttp(
   host: string,
-  expected: readonly Expected[],
+  expected: readonly ExpectedNode[],
 ): Promise<string | null> {
   for (const { name, httpPort } of expected) {
     try {
       const url = `http://${host}:${String(httpPort)}/readyz`;
-      const response = await fetch(url, { signal: AbortSignal.timeout(HTTP_MS_MAX) });
+      const response = await fetch(url, { signal: AbortSignal.timeout(HTTP_TIMEOUT_MS) });
       const text = await response.text();
       if (!response.ok) return `${name} is not ready (${text.trim()})`;
     } catch {

@@ -11,7 +11,7 @@ import { writeAtomically } from '../../runtime/lifecycle/atomic-file.js';
 import { ClusterError } from './error.js';
 
 const RECORD_FILE = 'cluster.json';
-export const LOG_FOLDER = 'logs';
+export const LOG_DIRECTORY = 'logs';
 const FORMAT = 1;
 
 export interface NodeRecord extends NodePorts {
@@ -38,12 +38,12 @@ export interface ClusterRecord {
 export function readRecord(dataDirectory: string): ClusterRecord | null {
   const file = join(dataDirectory, RECORD_FILE);
   if (!existsSync(file)) {
-    const record = recordOfDefaults(dataDirectory);
-    if (record === null) refuseForeignFolder(dataDirectory);
+    const record = inferDefaultRecord(dataDirectory);
+    if (record === null) refuseForeignDirectory(dataDirectory);
     return record;
   }
   try {
-    return checkedRecord(JSON.parse(readFileSync(file, 'utf8')));
+    return validateRecord(JSON.parse(readFileSync(file, 'utf8')));
   } catch (error) {
     throw new ClusterError(
       'bad-record',
@@ -57,7 +57,7 @@ export function readRecord(dataDirectory: string): ClusterRecord | null {
  * Recognises a cluster that `npm run leader` and `npm run follower` have created with the default settings, because
  * they write no record. Returns null otherwise.
  */
-function recordOfDefaults(dataDirectory: string): ClusterRecord | null {
+function inferDefaultRecord(dataDirectory: string): ClusterRecord | null {
   const host = '127.0.0.1';
   const nodes = ['ada', 'bob', 'cy'].map((name, at) => ({
     id: FIRST_NODE_PORT + at,
@@ -107,13 +107,13 @@ export async function wipe(dataDirectory: string): Promise<boolean> {
         `${portHolder(port)}; stop that process first, or use another folder with --data DIR.`,
     );
   }
-  const names = [...record.nodes.map((node) => node.name), LOG_FOLDER, RECORD_FILE];
+  const names = [...record.nodes.map((node) => node.name), LOG_DIRECTORY, RECORD_FILE];
   for (const name of names) rmSync(join(dataDirectory, name), { recursive: true, force: true });
   return true;
 }
 
 /** Throws if the folder has files but no record, because it then belongs to another program. */
-function refuseForeignFolder(dataDirectory: string): void {
+function refuseForeignDirectory(dataDirectory: string): void {
   if (!existsSync(dataDirectory)) return;
   if (!statSync(dataDirectory).isDirectory()) {
     throw new ClusterError(
@@ -130,19 +130,19 @@ function refuseForeignFolder(dataDirectory: string): void {
   );
 }
 
-function checkedRecord(value: unknown): ClusterRecord {
+function validateRecord(value: unknown): ClusterRecord {
   const record = value as ClusterRecord;
   if (typeof value !== 'object' || value === null || record.format !== FORMAT) {
     throw new Error(`the format is not ${String(FORMAT)}`);
   }
-  const sound =
+  const isValid =
     typeof record.clusterName === 'string' &&
     typeof record.host === 'string' &&
     typeof record.formed === 'boolean' &&
     Array.isArray(record.nodes) &&
     record.nodes.length > 0 &&
     record.nodes.every(isNodeRecord);
-  if (!sound) throw new Error('a field is missing or has the wrong type');
+  if (!isValid) throw new Error('a field is missing or has the wrong type');
   return record;
 }
 

@@ -14,7 +14,7 @@ import { ClusterError } from './error.js';
 import { nodeSettings, proxySettings, type Layout } from './layout.js';
 import type { ProcessSettings } from './process.js';
 
-const ELECTION = '--election';
+const ELECTION_FLAG = '--election';
 const ELECTION_FORM =
   'expected one time for all nodes, or node=time for each, such as 6787=10s,6788=30s';
 
@@ -22,16 +22,16 @@ const ELECTION_FORM =
 export function refuseWrongSettings(layout: Layout): void {
   const problems = [
     ...layout.local.problems,
-    ...placeProblems(layout),
-    ...electionProblems(layout),
-    ...processProblems(layout),
+    ...checkSingleHost(layout),
+    ...checkElectionTimes(layout),
+    ...checkProcesses(layout),
   ];
   if (problems.length === 0) return;
   throw new ClusterError('wrong-settings', new ConfigError(problems).message);
 }
 
 /** Checks settings that do not fit a cluster on one host with its own certificates. */
-function placeProblems({ local, options }: Layout): readonly Problem[] {
+function checkSingleHost({ local, options }: Layout): readonly Problem[] {
   const { nodes, ignored: unread } = local;
   const problems: Problem[] = [];
   const hosts = new Set(nodes?.map(({ host }) => host));
@@ -39,7 +39,7 @@ function placeProblems({ local, options }: Layout): readonly Problem[] {
     const expected =
       'npm start runs all nodes on this machine, so all must have the same address, such as 127.0.0.1; to use several ' +
       'machines, start each node on its own with npm run follower';
-    problems.push(problem('NODES', quoted([...hosts].join(', ')), expected));
+    problems.push(problem('NODES', quote([...hosts].join(', ')), expected));
   }
   const tls = unread.find((each) => each.startsWith('TLS_DIR '));
   if (tls !== undefined && options.tls !== true) {
@@ -48,63 +48,67 @@ function placeProblems({ local, options }: Layout): readonly Problem[] {
       'folder for each';
     problems.push(problem(tls, '', expected));
   }
-  const own = unread.find((each) =>
+  const certificateSetting = unread.find((each) =>
     OWN_CERTIFICATES.some(({ name }) => each.startsWith(`${name} `)),
   );
-  if (own !== undefined) {
+  if (certificateSetting !== undefined) {
     const expected =
       'npm start makes its own certificates with --tls; to use yours, start the services with npm run follower and npm run proxy';
-    problems.push(problem(own, '', expected));
+    problems.push(problem(certificateSetting, '', expected));
   }
   return problems;
 }
 
 /** Finds times for unknown nodes. Otherwise a typing error would have no visible effect. */
-function electionProblems({ record, options }: Layout): readonly Problem[] {
+function checkElectionTimes({ record, options }: Layout): readonly Problem[] {
   const times = options.electionTimeout;
   if (times === undefined) return [];
   if (typeof times === 'string') {
-    return times.trim() === '' ? [problem(ELECTION, 'empty', ELECTION_FORM)] : [];
+    return times.trim() === '' ? [problem(ELECTION_FLAG, 'empty', ELECTION_FORM)] : [];
   }
   const known = record.nodes.flatMap(({ id, name }) => [String(id), name]);
   const nodes = record.nodes.map(({ id, name }) => `${String(id)} (${name})`).join(', ');
   return Object.entries(times).flatMap(([key, time]) => {
-    if (key.includes('=')) return [problem(ELECTION, quoted(key), 'this node appears twice')];
-    if (time === '') return [problem(ELECTION, quoted(key), ELECTION_FORM)];
+    if (key.includes('=')) return [problem(ELECTION_FLAG, quote(key), 'this node appears twice')];
+    if (time === '') return [problem(ELECTION_FLAG, quote(key), ELECTION_FORM)];
     if (known.includes(key)) return [];
     return [
-      problem(ELECTION, quoted(`${key}=${time}`), `there is no such node; the nodes are ${nodes}`),
+      problem(
+        ELECTION_FLAG,
+        quote(`${key}=${time}`),
+        `there is no such node; the nodes are ${nodes}`,
+      ),
     ];
   });
 }
 
 /** Checks the settings of each process. A problem of several processes is listed once. */
-function processProblems(layout: Layout): readonly Problem[] {
+function checkProcesses(layout: Layout): readonly Problem[] {
   const processes: (readonly [ProcessSettings, readonly Problem[]])[] = [
-    ...layout.record.nodes.map((node) => judged(nodeSettings(layout, node), loadNodeConfig)),
-    ...layout.proxies.map((proxy) => judged(proxySettings(layout, proxy), loadProxyConfig)),
+    ...layout.record.nodes.map((node) => tryLoad(nodeSettings(layout, node), loadNodeConfig)),
+    ...layout.proxies.map((proxy) => tryLoad(proxySettings(layout, proxy), loadProxyConfig)),
   ];
   const found = new Map<string, { readonly problem: Problem; readonly names: string[] }>();
   for (const [{ name, environment }, problems] of processes) {
     for (const each of problems) {
-      const named = nameAsGiven(each, environment, layout);
+      const named = attributeToFlag(each, environment, layout);
       const key = JSON.stringify(named);
-      const same = found.get(key) ?? { problem: named, names: [] };
-      same.names.push(name);
-      found.set(key, same);
+      const group = found.get(key) ?? { problem: named, names: [] };
+      group.names.push(name);
+      found.set(key, group);
     }
   }
   return [...found.values()].map(({ problem: each, names }) =>
-    names.length === processes.length ? each : { ...each, given: given(each, names) },
+    names.length === processes.length ? each : { ...each, given: describeValue(each, names) },
   );
 }
 
-function judged(
+function tryLoad(
   settings: ProcessSettings,
   load: (
     argv: readonly string[],
     environment: ProcessSettings['environment'],
-    at: string,
+    directory: string,
   ) => unknown,
 ): readonly [ProcessSettings, readonly Problem[]] {
   try {
@@ -117,17 +121,19 @@ function judged(
 }
 
 /** Names the option instead of the environment variable if the user gave the value on the command line. */
-function nameAsGiven(
+function attributeToFlag(
   each: Problem,
   environment: ProcessSettings['environment'],
   { options }: Layout,
 ): Problem {
   const time = environment['ELECTION_TIMEOUT'];
-  const isOurs = options.electionTimeout !== undefined && each.name === 'ELECTION_TIMEOUT';
-  return isOurs && time !== undefined ? problem(ELECTION, quoted(time), each.expected) : each;
+  const isFromFlag = options.electionTimeout !== undefined && each.name === 'ELECTION_TIMEOUT';
+  return isFromFlag && time !== undefined
+    ? problem(ELECTION_FLAG, quote(time), each.expected)
+    : each;
 }
 
-function given(each: Problem, names: readonly string[]): string {
+function describeValue(each: Problem, names: readonly string[]): string {
   return each.given === '' ? '' : `${each.given} for ${names.join(', ')}`;
 }
 
@@ -135,6 +141,6 @@ function problem(name: string, text: string, expected: string): Problem {
   return { name, given: text, expected };
 }
 
-function quoted(text: string): string {
+function quote(text: string): string {
   return JSON.stringify(text);
 }

@@ -25,7 +25,7 @@ export interface Command {
    * Set for a command that needs a leader and ends with its answer. It fails before its timeout if the cluster has no
    * majority.
    */
-  readonly isBrief?: true;
+  readonly failsFast?: true;
   /** The names of the nodes, if the program that owns the prompt knows them better than the proxy. */
   nodes?(): readonly string[];
   /** Adds the options and the help text of this command to its parser. */
@@ -40,18 +40,18 @@ the value: set k "two words". To write quotes, add another pair: set k '"quoted"
 In a shell, put the value in single quotes: relevo set k '{"a": 1}'.`;
 
 /** Returns a mandatory argument. Commander has already checked that it exists. */
-export function required(args: Arguments, position: number): string {
+export function requiredArgument(args: Arguments, position: number): string {
   const value = args[position];
   if (typeof value !== 'string') throw new TypeError(`argument ${position} is not text`);
   return value;
 }
 
-export function optional(args: Arguments, position: number): string | undefined {
+export function optionalArgument(args: Arguments, position: number): string | undefined {
   const value = args[position];
   return typeof value === 'string' ? value : undefined;
 }
 
-export function list(args: Arguments, position: number): readonly string[] {
+export function variadicArgument(args: Arguments, position: number): readonly string[] {
   const value = args[position];
   return typeof value === 'object' ? value : [];
 }
@@ -73,10 +73,12 @@ export function refuseExisting(file: string, { force }: Options): void {
 }
 
 /** Returns one aligned line for each command that has an example. */
-export function examplesOf(commands: readonly Command[]): string {
+export function formatExamples(commands: readonly Command[]): string {
   const examples = commands.flatMap(({ example }) => (example === undefined ? [] : [example]));
   const width = Math.max(...examples.map(([line]) => line.length));
-  return examples.map(([line, does]) => `  ${line.padEnd(width)}   ${does}\n`).join('');
+  return examples
+    .map(([line, description]) => `  ${line.padEnd(width)}   ${description}\n`)
+    .join('');
 }
 
 export function findCommand(commands: readonly Command[], name = ''): Command | undefined {

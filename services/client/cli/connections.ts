@@ -8,13 +8,13 @@ import type { Settings } from './settings.js';
 import type { StatusReader, CliEnvironment } from './environment.js';
 
 const CLIENT_NAME = 'relevo';
-const CLOSE_MS_MAX = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 const WAIT_NOTE_MS = 1_000;
 
 export class Connections {
   readonly #cli: CliEnvironment;
   readonly #clients = new Map<string, Promise<RelevoClient>>();
-  readonly #statuses = new Map<string, StatusReader>();
+  readonly #statusClients = new Map<string, StatusReader>();
 
   constructor(cli: CliEnvironment) {
     this.#cli = cli;
@@ -22,19 +22,11 @@ export class Connections {
 
   /** Returns the library's client for these settings. `signal` cancels the attempt to connect. */
   client(settings: Settings, signal: AbortSignal): Promise<RelevoClient> {
-    const {
-      endpoints,
-      clusterId,
-      unreachableReason: silence,
-      timeoutMs,
-      tls,
-      plaintext,
-      user,
-    } = settings;
-    if (silence !== null) return Promise.reject(new StatusUnavailable(silence));
-    const name = nameOf(settings);
-    const known = this.#clients.get(name);
-    if (known !== undefined) return known;
+    const { endpoints, clusterId, unreachableReason, timeoutMs, tls, plaintext, user } = settings;
+    if (unreachableReason !== null) return Promise.reject(new StatusUnavailable(unreachableReason));
+    const name = cacheKey(settings);
+    const cached = this.#clients.get(name);
+    if (cached !== undefined) return cached;
     const options: ConnectOptions = {
       name: CLIENT_NAME,
       timeoutMs,
@@ -54,11 +46,11 @@ export class Connections {
 
   /** Returns the client for status and admin requests. */
   status(settings: Settings): StatusReader {
-    const { endpoints, clusterId, unreachableReason: silence, tls } = settings;
-    if (silence !== null) return silent(silence);
-    const name = nameOf(settings);
-    const status = this.#statuses.get(name) ?? this.#cli.openStatus(endpoints, tls, clusterId);
-    this.#statuses.set(name, status);
+    const { endpoints, clusterId, unreachableReason, tls } = settings;
+    if (unreachableReason !== null) return unavailableClient(unreachableReason);
+    const name = cacheKey(settings);
+    const status = this.#statusClients.get(name) ?? this.#cli.openStatus(endpoints, tls, clusterId);
+    this.#statusClients.set(name, status);
     return status;
   }
 
@@ -79,19 +71,19 @@ export class Connections {
    * session lives.
    */
   async close(): Promise<void> {
-    for (const status of this.#statuses.values()) status.close();
+    for (const status of this.#statusClients.values()) status.close();
     const clients = [...this.#clients.values()];
-    await Promise.allSettled(clients.map(async (client) => (await client).close(CLOSE_MS_MAX)));
+    await Promise.allSettled(clients.map(async (client) => (await client).close(CLOSE_TIMEOUT_MS)));
   }
 }
 
-function nameOf({ endpoints, clusterId, tls, plaintext, user }: Settings): string {
+function cacheKey({ endpoints, clusterId, tls, plaintext, user }: Settings): string {
   return JSON.stringify([endpoints, clusterId, tls, plaintext, user]);
 }
 
 /** Returns a client whose requests all fail, for the case that the settings already show that no cluster runs. */
-function silent(why: string): StatusReader {
-  const refuse = (): Promise<never> => Promise.reject(new StatusUnavailable(why));
+function unavailableClient(reason: string): StatusReader {
+  const refuse = (): Promise<never> => Promise.reject(new StatusUnavailable(reason));
   return {
     read: refuse,
     transfer: refuse,

@@ -36,7 +36,7 @@ export interface CliEnvironment {
   /** The folder that may contain a `.env`. */
   readonly directory: string;
   /** The directory in which the user typed the command. A cluster that `npm start` runs there is the default target. */
-  readonly folder: string;
+  readonly userDirectory: string;
   readonly stdout: Output;
   readonly stderr: Output;
   /** Reads all of standard input. */

@@ -25,9 +25,9 @@ export const ExitCode = {
   /** A write, or a leadership transfer, may or may not have happened. */
   unknown: 4,
   /** The cluster accepts writes, but a node is not healthy. Writes continue even if one more node fails. */
-  impaired: 5,
+  degraded: 5,
   /** The cluster accepts writes, but a node is not healthy. If one more node fails, writes stop. */
-  noneToSpare: 6,
+  noFaultTolerance: 6,
   /** There is no leader or no majority, so nothing can be written. */
   notServing: 7,
   /** A file or standard output could not be written. A change of the cluster may have happened before that. */
@@ -41,13 +41,13 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 /**
  * Returns the exit code of `relevo cluster` and `relevo doctor` for this health. Codes 5 to 7 have no other meaning.
  */
-export function exitCodeOfHealth({
+export function exitCodeForHealth({
   nodes,
   health,
 }: Pick<EvaluatedCluster, 'nodes' | 'health'>): ExitCode {
   if (!health.serves) return ExitCode.notServing;
   if (nodes.every(({ problem }) => problem === '')) return ExitCode.ok;
-  return health.failuresTolerated > 0 ? ExitCode.impaired : ExitCode.noneToSpare;
+  return health.failuresTolerated > 0 ? ExitCode.degraded : ExitCode.noFaultTolerance;
 }
 
 /** The command has a mistake. The message says what is correct. */
@@ -64,7 +64,7 @@ export class Interrupted extends Error {
 }
 
 /** Returns the exit code for an expected error. Returns null for any other, which is a bug and must not be hidden. */
-export function exitCodeOf(error: unknown): ExitCode | null {
+export function exitCodeForError(error: unknown): ExitCode | null {
   if (error instanceof UsageError || error instanceof ConfigError) return ExitCode.usage;
   if (error instanceof TlsProblem || error instanceof WrongCluster) return ExitCode.usage;
   if (error instanceof WriteFailed) return ExitCode.notWritten;

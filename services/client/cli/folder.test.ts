@@ -9,19 +9,19 @@ let world: TestWorld;
 
 beforeEach(() => {
   world = new TestWorld();
-  world.folder = mkdtempSync(join(tmpdir(), 'relevo-stopped-'));
+  world.userDirectory = mkdtempSync(join(tmpdir(), 'relevo-stopped-'));
   world.cluster = { clusterId: 'another', servedBy: 'proxy', queued: 0, nodes: [] };
   const nodes = [{ id: 6787, port: 6787 }];
-  mkdirSync(join(world.folder, 'data'));
+  mkdirSync(join(world.userDirectory, 'data'));
   writeFileSync(
-    join(world.folder, 'data/cluster.json'),
+    join(world.userDirectory, 'data/cluster.json'),
     JSON.stringify({ clusterName: 'relevo', host: '127.0.0.1', nodes }),
   );
 });
 
 afterEach(async () => {
   await world.close();
-  rmSync(world.folder, { recursive: true });
+  rmSync(world.userDirectory, { recursive: true });
 });
 
 test.each([

@@ -8,7 +8,7 @@ import { AgreeingServer } from '../testing/library-methods.js';
 import { readHistory, saveHistory } from './prompt/history.js';
 import { OPTION_SCOPES } from './option-scopes.js';
 import { Printer } from './output/printer.js';
-import { FORMS } from './settings.js';
+import { OUTPUT_FORMATS } from './settings.js';
 import { TestWorld } from './testing/test-world.js';
 
 let world: TestWorld;
@@ -87,7 +87,7 @@ test('the history file gets no password', () => {
 const HOSTILE = 'a\x1b[31m\r\x7f\x9b\u202e\u2028\u{e0001}';
 const CONTROL = /[^\P{C}\n\t]|\u2028/u;
 
-test.each(FORMS)(
+test.each(OUTPUT_FORMATS)(
   'the printer escapes all text in the form %s, but not its own colours',
   async (form) => {
     world.isTerminal = true;

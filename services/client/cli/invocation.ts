@@ -11,7 +11,7 @@ import type {
   TransferLeadershipResponse,
 } from '../../../proto/generated/relevo/v1/admin.js';
 import type { CallOptions, ReadOptions, RelevoClient, WriteOptions } from '../index.js';
-import { argumentBytes } from './output/bytes.js';
+import { parseBytes } from './output/bytes.js';
 import type { Connections } from './connections.js';
 import { Interrupted } from './exit-code.js';
 import { Printer } from './output/printer.js';
@@ -26,57 +26,59 @@ export class Invocation {
   readonly signal: AbortSignal;
   readonly #connections: Connections;
   /** Passes each attempt to connect or to read the status to the outage monitor. */
-  readonly #connecting: (attempt: Promise<unknown>) => void;
+  readonly #onConnecting: (attempt: Promise<unknown>) => void;
 
   constructor(
     settings: Settings,
     cli: CliEnvironment,
     connections: Connections,
     signal: AbortSignal,
-    connecting: (attempt: Promise<unknown>) => void = () => undefined,
+    onConnecting: (attempt: Promise<unknown>) => void = () => undefined,
   ) {
     this.settings = settings;
     this.cli = cli;
-    this.print = new Printer(settings.form, cli);
+    this.print = new Printer(settings.format, cli);
     this.signal = signal;
     this.#connections = connections;
-    this.#connecting = connecting;
+    this.#onConnecting = onConnecting;
   }
 
   /** Returns the library's client, and connects on first use. */
   client(): Promise<RelevoClient> {
-    return this.#watched(this.#connections.client(this.settings, this.signal));
+    return this.#monitor(this.#connections.client(this.settings, this.signal));
   }
 
   /**
    * Reads the state of every node, as the proxy (or node) that answers knows it. The timeout applies to each endpoint.
    */
   status(timeoutMs = this.settings.timeoutMs): Promise<ClusterView> {
-    return this.#watched(this.#ask((status) => status.read(timeoutMs)));
+    return this.#monitor(this.#callAdmin((status) => status.read(timeoutMs)));
   }
 
   /** Transfers the leadership to the node with this id. With 0, the leader chooses. */
   transfer(to: number): Promise<TransferLeadershipResponse> {
-    return this.#ask(async (status, timeoutMs) =>
+    return this.#callAdmin(async (status, timeoutMs) =>
       status.transfer(to, timeoutMs, await this.#login()),
     );
   }
 
   /** Lists the members as the leader knows them. */
   members(): Promise<MemberList> {
-    return this.#watched(this.#ask((status, timeoutMs) => status.members(timeoutMs)));
+    return this.#monitor(this.#callAdmin((status, timeoutMs) => status.members(timeoutMs)));
   }
 
   /** Resolves with the new members when the change is committed. */
   changeMember(change: MemberChange): Promise<MemberList> {
-    return this.#ask(async (status, timeoutMs) =>
+    return this.#callAdmin(async (status, timeoutMs) =>
       status.changeMember(change, timeoutMs, await this.#login()),
     );
   }
 
   /** Gets the checksum of the keys of one node. */
   hashKeys(request: HashKeysRequest, timeoutMs: number): Promise<HashKeysResponse> {
-    return this.#ask(async (status) => status.hashKeys(request, timeoutMs, await this.#login()));
+    return this.#callAdmin(async (status) =>
+      status.hashKeys(request, timeoutMs, await this.#login()),
+    );
   }
 
   /** Returns a valid auth token, or undefined if the settings name no user. */
@@ -103,22 +105,24 @@ export class Invocation {
 
   /** Converts an argument to a key, following `--key64`. */
   key(argument: string): Uint8Array {
-    return argumentBytes(argument, this.settings.keysAreBase64);
+    return parseBytes(argument, this.settings.keysAreBase64);
   }
 
   /** Converts an argument to a value, following `--value64`. The argument `-` stands for all of standard input. */
   async value(argument: string): Promise<Uint8Array> {
     if (argument === '-') return this.cli.readInput();
-    return argumentBytes(argument, this.settings.valuesAreBase64);
+    return parseBytes(argument, this.settings.valuesAreBase64);
   }
 
-  #watched<Value>(attempt: Promise<Value>): Promise<Value> {
-    this.#connecting(attempt);
+  #monitor<Value>(attempt: Promise<Value>): Promise<Value> {
+    this.#onConnecting(attempt);
     return attempt;
   }
 
   /** Sends an admin request, and rejects at once at Ctrl+C. A request that was already sent is not cancelled. */
-  #ask<Value>(work: (status: StatusReader, timeoutMs: number) => Promise<Value>): Promise<Value> {
+  #callAdmin<Value>(
+    work: (status: StatusReader, timeoutMs: number) => Promise<Value>,
+  ): Promise<Value> {
     if (this.signal.aborted) return Promise.reject(new Interrupted());
     return new Promise((resolve, reject) => {
       const interrupt = (): void => reject(new Interrupted());

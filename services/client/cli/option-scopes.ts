@@ -10,7 +10,7 @@ import type { Options } from './command.js';
  * `usedBy` lists the users of each option, as `command` or `command action`. `owner` is the command that declares it; a
  * global option has none.
  */
-export const OPTION_SCOPES: readonly { flag: string; of?: string; usedBy: string }[] = [
+export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: string }[] = [
   {
     flag: '--request-id',
     usedBy:
@@ -19,11 +19,11 @@ export const OPTION_SCOPES: readonly { flag: string; of?: string; usedBy: string
   },
   { flag: '--key64', usedBy: 'get, set, cas, del, ls, history, watch, role permit, role forbid' },
   { flag: '--value64', usedBy: 'set, cas, elect' },
-  { flag: '--id', of: 'lease', usedBy: 'lease grant' },
-  { flag: '--once', of: 'lease', usedBy: 'lease keep-alive' },
-  { flag: '--keys', of: 'lease', usedBy: 'lease timetolive' },
-  { flag: '--prefix', of: 'role', usedBy: 'role permit, role forbid' },
-  { flag: '--wait', of: 'member', usedBy: 'member promote, member replace' },
+  { flag: '--id', owner: 'lease', usedBy: 'lease grant' },
+  { flag: '--once', owner: 'lease', usedBy: 'lease keep-alive' },
+  { flag: '--keys', owner: 'lease', usedBy: 'lease timetolive' },
+  { flag: '--prefix', owner: 'role', usedBy: 'role permit, role forbid' },
+  { flag: '--wait', owner: 'member', usedBy: 'member promote, member replace' },
 ];
 
 /**
@@ -31,9 +31,9 @@ export const OPTION_SCOPES: readonly { flag: string; of?: string; usedBy: string
  * argument.
  */
 export function refuseUnusedOptions(options: Options, command = '', action = ''): void {
-  for (const { flag, of = command, usedBy } of OPTION_SCOPES) {
+  for (const { flag, owner = command, usedBy } of OPTION_SCOPES) {
     const name = flag.slice(2).replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
-    if (of !== command || options[name] === undefined) continue;
+    if (owner !== command || options[name] === undefined) continue;
     if (usedBy.split(', ').some((each) => each === command || each === `${command} ${action}`))
       continue;
     throw new UsageError(`${flag} has no effect here; it is an option of: ${usedBy}`);

@@ -6,7 +6,7 @@ import { InvalidArgumentError } from 'commander';
 import { int64Of } from '../../../core/protobuf/index.js';
 import { type LeaseId } from '../index.js';
 
-export function wholeNumber(text: string): number {
+export function parseWholeNumber(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) {
     throw new InvalidArgumentError('Expected a whole number, 0 or more.');
@@ -15,26 +15,26 @@ export function wholeNumber(text: string): number {
 }
 
 /** Parses a signed decimal number of 64 bits. It refuses 0, which stands for no lease. */
-export function leaseId(text: string): LeaseId {
+export function parseLeaseId(text: string): LeaseId {
   const id = /^-?\d{1,19}$/.test(text) ? BigInt(text) : 0n;
   if (id !== 0n && id === BigInt.asIntN(64, id)) return int64Of(id);
   throw new InvalidArgumentError('Expected a lease id: a whole number of 64 bits, and not 0.');
 }
 
 /** Parses a time such as `500ms` or `5s`, and returns milliseconds. */
-export function duration(text: string): number {
+export function parseDurationMs(text: string): number {
   const match = /^(\d{1,9})(ms|s)$/.exec(text);
   const value = Number(match?.[1]) * (match?.[2] === 's' ? 1_000 : 1);
   if (match !== null && value > 0) return value;
   throw new InvalidArgumentError('Expected a time such as 500ms or 5s.');
 }
 
-const SECONDS_OF: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
+const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
 
 /** Parses a time such as `30s` or `7d`, and returns seconds. A number without a unit counts as seconds. */
-export function seconds(text: string): number {
+export function parseSeconds(text: string): number {
   const match = /^(\d{1,10})([smhd]?)$/.exec(text);
-  const value = Number(match?.[1]) * (SECONDS_OF[match?.[2] ?? ''] ?? 1);
+  const value = Number(match?.[1]) * (SECONDS_PER_UNIT[match?.[2] ?? ''] ?? 1);
   if (match !== null && value > 0) return value;
   throw new InvalidArgumentError(
     'Expected a time of at least a second, such as 30s, 5m, 1h or 7d.',

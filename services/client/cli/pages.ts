@@ -6,7 +6,7 @@ import { endOfPrefix } from '../index.js';
 import type { Pair, RangeOptions, RelevoClient } from '../index.js';
 import { keyAfter } from './output/bytes.js';
 
-const PAGE = 1_000;
+const PAGE_SIZE = 1_000;
 
 export interface Page {
   readonly pairs: readonly Pair[];
@@ -16,7 +16,7 @@ export interface Page {
 }
 
 /** Yields pages until it has `limit` pairs; 0 means no limit. There is at least one page, which may be empty. */
-export async function* pages(
+export async function* readPages(
   client: RelevoClient,
   prefix: Uint8Array,
   limit: number,
@@ -26,15 +26,15 @@ export async function* pages(
   // The server refuses an empty key, so the smallest possible key stands for it.
   let key = prefix.length === 0 ? new Uint8Array(1) : prefix;
   let revision = options.revision ?? 0;
-  let left = limit;
+  let remaining = limit;
   for (;;) {
-    const size = limit === 0 ? PAGE : Math.min(PAGE, left);
+    const size = limit === 0 ? PAGE_SIZE : Math.min(PAGE_SIZE, remaining);
     const page = await client.range({ key, end }, { ...options, limit: size, revision });
     if (revision === 0) revision = page.revision;
     yield { pairs: page.pairs, revision, count: page.count };
-    left -= page.pairs.length;
+    remaining -= page.pairs.length;
     const last = page.pairs.at(-1);
-    if (!page.more || last === undefined || (limit !== 0 && left <= 0)) return;
+    if (!page.more || last === undefined || (limit !== 0 && remaining <= 0)) return;
     key = keyAfter(last.key);
   }
 }

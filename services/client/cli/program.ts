@@ -4,7 +4,7 @@
  */
 import process from 'node:process';
 import { printable } from '../../../core/text/safe-text.js';
-import { ExitCode, exitCodeOf } from './exit-code.js';
+import { ExitCode, exitCodeForError } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
 import type { Command } from './command.js';
@@ -31,7 +31,7 @@ export async function runProgram(commands: readonly Command[]): Promise<void> {
   try {
     await cli.exit(await runCli(process.argv.slice(2), commands, cli, terminal, interrupt.signal));
   } catch (error) {
-    const exit = exitCodeOf(error);
+    const exit = exitCodeForError(error);
     if (exit === null) throw error;
     cli.stderr.write(`relevo: ${printable((error as Error).message)}\n`);
     await cli.exit(exit);

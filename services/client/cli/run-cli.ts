@@ -9,7 +9,7 @@ import { refuseUnusedOptions } from './option-scopes.js';
 import { Prompt } from './prompt/prompt.js';
 import { runCommand } from './run-command.js';
 import { runLine } from './prompt/run-line.js';
-import { addGlobalOptions, settingsOf, type Settings } from './settings.js';
+import { addGlobalOptions, loadSettings, type Settings } from './settings.js';
 import type { Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
@@ -30,7 +30,7 @@ export async function runCli(
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<ExitCode> {
-  const settings = settingsWithoutCommand(words, cli);
+  const settings = parseGlobalOptions(words, cli);
   if (settings !== null) {
     return terminal.isInteractive
       ? new Prompt({ ...terminal, cli, settings, commands }).run()
@@ -38,14 +38,14 @@ export async function runCli(
   }
   const connections = new Connections(cli);
   const context = { cli, connections, commands, signal, summary: SUMMARY };
-  return endedBy(await runCommand(words, context), connections);
+  return finish(await runCommand(words, context), connections);
 }
 
 /**
  * Parses arguments that consist only of global options. Returns null if they contain a command, or a mistake that
  * `runCommand` explains better.
  */
-function settingsWithoutCommand(words: readonly string[], cli: CliEnvironment): Settings | null {
+function parseGlobalOptions(words: readonly string[], cli: CliEnvironment): Settings | null {
   const program = addGlobalOptions(new Parser())
     .helpOption(false)
     .helpCommand(false)
@@ -56,7 +56,7 @@ function settingsWithoutCommand(words: readonly string[], cli: CliEnvironment): 
     program.parse([...words], { from: 'user' });
     if (program.args.length > 0) return null;
     refuseUnusedOptions(program.opts());
-    return settingsOf(program.opts(), cli);
+    return loadSettings(program.opts(), cli);
   } catch (error) {
     if (error instanceof CommanderError) return null;
     throw error;
@@ -74,18 +74,18 @@ async function runScript(
   const text = new TextDecoder().decode(await cli.readInput());
   let exit: ExitCode = ExitCode.ok;
   for (const line of text.split('\n')) {
-    if (signal.aborted) return endedBy(ExitCode.interrupted, connections);
-    const ended = await runLine(line, { cli, settings, commands, connections, signal });
-    if (ended !== ExitCode.ok) exit = ended;
+    if (signal.aborted) return finish(ExitCode.interrupted, connections);
+    const lineExit = await runLine(line, { cli, settings, commands, connections, signal });
+    if (lineExit !== ExitCode.ok) exit = lineExit;
   }
-  return endedBy(exit, connections);
+  return finish(exit, connections);
 }
 
 /**
  * Closes the sessions, so that they do not have to expire, and returns `exit`. They stay open if the outcome of a write
  * may be unknown, because a write can be retried safely only while its session lives.
  */
-async function endedBy(exit: ExitCode, connections: Connections): Promise<ExitCode> {
+async function finish(exit: ExitCode, connections: Connections): Promise<ExitCode> {
   if (exit !== ExitCode.unknown && exit !== ExitCode.interrupted) await connections.close();
   return exit;
 }

@@ -8,12 +8,18 @@ import { withoutSecrets, printable } from '../../../core/text/safe-text.js';
 import { RelevoError } from '../index.js';
 import { Invocation } from './invocation.js';
 import type { Connections } from './connections.js';
-import { ExitCode, exitCodeOf, Interrupted, PreconditionFailed, UsageError } from './exit-code.js';
+import {
+  ExitCode,
+  exitCodeForError,
+  Interrupted,
+  PreconditionFailed,
+  UsageError,
+} from './exit-code.js';
 import { refuseUnusedOptions } from './option-scopes.js';
-import { OutageWatch } from './cluster/outage-watch.js';
-import { addGlobalOptions, settingsOf, type Form } from './settings.js';
-import { mayHavePassword, quoted } from './prompt/shell-words.js';
-import { examplesOf, optional, findCommand, type Command } from './command.js';
+import { OutageMonitor } from './cluster/outage-watch.js';
+import { addGlobalOptions, loadSettings, type OutputFormat } from './settings.js';
+import { mayHavePassword, shellQuote } from './prompt/shell-words.js';
+import { formatExamples, optionalArgument, findCommand, type Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {
@@ -25,10 +31,10 @@ export interface CommandContext {
   /** The first paragraph of the help. */
   readonly summary: string;
   /** The default format of answers. */
-  readonly form?: Form;
+  readonly format?: OutputFormat;
 }
 
-const EXIT_CODES = `
+const EXIT_CODES_HELP = `
 Exit codes:
     0  success
     1  no such key, or a check failed (cas, probe)
@@ -52,7 +58,7 @@ export async function runCommand(
   context: CommandContext,
 ): Promise<ExitCode> {
   if (words.length === 1 && ['help', '--help', '-h'].includes(words[0] ?? '')) {
-    context.cli.stdout.write(overview(context));
+    context.cli.stdout.write(formatOverview(context));
     return ExitCode.ok;
   }
   const result: { exit: ExitCode } = { exit: ExitCode.ok };
@@ -60,7 +66,9 @@ export async function runCommand(
     result.exit = exit;
   });
   try {
-    await program.parseAsync([...helpOf(words, context.commands)], { from: 'user' });
+    await program.parseAsync([...normalizeHelpArguments(words, context.commands)], {
+      from: 'user',
+    });
     return result.exit;
   } catch (error) {
     return reportError(error, words, context);
@@ -68,12 +76,12 @@ export async function runCommand(
 }
 
 /** Returns one screen of help for a newcomer. `help all` has the rest. */
-function overview({ cli, commands, summary }: CommandContext): string {
+function formatOverview({ cli, commands, summary }: CommandContext): string {
   const wrap = (text: string): string => new Help().boxWrap(text, Math.min(cli.stdout.columns, 80));
   return [
     `Usage: ${cli.command} [options] [command]\n`,
     `${wrap(summary)}\n`,
-    `Examples:\n${examplesOf(commands)}`,
+    `Examples:\n${formatExamples(commands)}`,
     `${wrap(`Commands: ${commands.map(({ name }) => name).join(', ')}`)}\n`,
     'Common options:',
     '  --endpoints HOST:PORT   the proxy, if it is on another host',
@@ -87,7 +95,10 @@ function overview({ cli, commands, summary }: CommandContext): string {
  * Rewrites `help all` for commander, and also `help` with an unknown command, for which it would print the whole help
  * and exit with 0.
  */
-function helpOf(words: readonly string[], commands: readonly Command[]): readonly string[] {
+function normalizeHelpArguments(
+  words: readonly string[],
+  commands: readonly Command[],
+): readonly string[] {
   const [first, name] = words;
   if (first !== 'help' || name === undefined || name === 'help') return words;
   if (name === 'all') return ['help'];
@@ -97,7 +108,7 @@ function helpOf(words: readonly string[], commands: readonly Command[]): readonl
 function buildProgram(
   words: readonly string[],
   context: CommandContext,
-  ended: (exit: ExitCode) => void,
+  onExit: (exit: ExitCode) => void,
 ): Parser {
   const { cli } = context;
   const program = new Parser('relevo')
@@ -112,9 +123,9 @@ function buildProgram(
       getOutHelpWidth: () => cli.stdout.columns,
     })
     .showHelpAfterError('(see: help COMMAND)')
-    .addHelpText('after', EXIT_CODES);
-  addGlobalOptions(program, context.form);
-  for (const command of context.commands) addCommand(program, command, context, ended);
+    .addHelpText('after', EXIT_CODES_HELP);
+  addGlobalOptions(program, context.format);
+  for (const command of context.commands) addCommand(program, command, context, onExit);
   return program;
 }
 
@@ -130,7 +141,7 @@ function addCommand(
   program: Parser,
   command: Command,
   context: CommandContext,
-  ended: (exit: ExitCode) => void,
+  onExit: (exit: ExitCode) => void,
 ): void {
   const parser = program
     .command(`${command.name} ${command.usage}`.trim())
@@ -150,20 +161,20 @@ function addCommand(
     // Commander passes the arguments, then the options, then the command.
     const args = received.slice(0, -2) as (string | string[] | undefined)[];
     const flags = parser.optsWithGlobals<Record<string, unknown>>();
-    refuseUnusedOptions(flags, command.name, optional(args, 0));
-    const settings = settingsOf(flags, context.cli);
-    const watch = new OutageWatch(settings, context.cli, command.isBrief === true);
-    const exit = await watch.run(context.signal, (signal) => {
+    refuseUnusedOptions(flags, command.name, optionalArgument(args, 0));
+    const settings = loadSettings(flags, context.cli);
+    const monitor = new OutageMonitor(settings, context.cli, command.failsFast === true);
+    const exit = await monitor.run(context.signal, (signal) => {
       const invocation = new Invocation(
         settings,
         context.cli,
         context.connections,
         signal,
-        watch.connecting,
+        monitor.onConnecting,
       );
       return command.run(invocation, args, flags);
     });
-    ended(exit);
+    onExit(exit);
   });
 }
 
@@ -175,19 +186,20 @@ function reportError(
   // Commander has already printed the error. Help and version also end here, with exit code 0.
   if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
   if (error instanceof Interrupted) return ExitCode.interrupted;
-  const exit = exitCodeOf(error);
+  const exit = exitCodeForError(error);
   if (exit === null || !(error instanceof Error)) throw error;
   const cancelled = signal.aborted && error instanceof RelevoError;
   if (!cancelled || exit === ExitCode.unknown) {
     cli.stderr.write(`relevo: ${printable(error.message)}\n`);
-    if (error instanceof RelevoError) cli.stderr.write(adviceFor(error, words, cli.command));
+    if (error instanceof RelevoError)
+      cli.stderr.write(formatRetryAdvice(error, words, cli.command));
     else if (error instanceof UsageError && !(error instanceof PreconditionFailed))
-      cli.stderr.write(`${hintFor(words, commands)}\n`);
+      cli.stderr.write(`${formatHelpHint(words, commands)}\n`);
   }
   return cancelled ? ExitCode.interrupted : exit;
 }
 
-function hintFor(words: readonly string[], commands: readonly Command[]): string {
+function formatHelpHint(words: readonly string[], commands: readonly Command[]): string {
   const command = words.find((word) => findCommand(commands, word) !== undefined);
   return `(see: help ${command ?? 'COMMAND'})`;
 }
@@ -196,7 +208,7 @@ function hintFor(words: readonly string[], commands: readonly Command[]): string
  * Says whether the user can retry. For an unknown outcome, it returns a command that repeats the write under its
  * request id, so that it happens at most once.
  */
-function adviceFor(
+function formatRetryAdvice(
   { code, outcome, requestId }: RelevoError,
   words: readonly string[],
   command: string,
@@ -217,14 +229,16 @@ function adviceFor(
   if (hasSeveralWrites) {
     return 'It is unknown whether the write was carried out. Check that before you repeat it.\n';
   }
-  const repeated = ['--request-id', requestId, ...withoutRequestId(words)].map(quoted).join(' ');
+  const retryArguments = ['--request-id', requestId, ...withoutRequestId(words)]
+    .map(shellQuote)
+    .join(' ');
   const input = words.includes('-') ? ' (with the same standard input)' : '';
   // With escapes, the printed command would write something else.
-  const how =
-    mayHavePassword(words.join(' ')) || printable(repeated) !== repeated
+  const instruction =
+    mayHavePassword(words.join(' ')) || printable(retryArguments) !== retryArguments
       ? `Run the same command with --request-id ${requestId}${input}, so that it happens only once.`
-      : `This command repeats it safely, so that it happens only once${input}:\n  ${command} ${repeated}`;
-  return `It is unknown whether the write was carried out. Request id: ${requestId}\n${how}\n`;
+      : `This command repeats it safely, so that it happens only once${input}:\n  ${command} ${retryArguments}`;
+  return `It is unknown whether the write was carried out. Request id: ${requestId}\n${instruction}\n`;
 }
 
 function withoutRequestId(words: readonly string[]): readonly string[] {

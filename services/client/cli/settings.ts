@@ -7,15 +7,15 @@ import { loadClientConfig, type ClientConfig } from '../../../runtime/config/ind
 import { parseRequestId } from '../index.js';
 import type { CliEnvironment } from './environment.js';
 
-export const FORMS = ['table', 'json', 'ndjson', 'raw'] as const;
-export type Form = (typeof FORMS)[number];
+export const OUTPUT_FORMATS = ['table', 'json', 'ndjson', 'raw'] as const;
+export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
 type Options = Readonly<Record<string, unknown>>;
 
 const DEFAULT_HOST = '127.0.0.1';
 
 export interface Settings extends ClientConfig {
-  readonly form: Form;
+  readonly format: OutputFormat;
   /** The id of a write with an unknown outcome that the user retries. */
   readonly requestId: string | null;
   readonly keysAreBase64: boolean;
@@ -35,7 +35,7 @@ const CONFIG_FLAGS = {
   plaintext: '--plaintext',
 } as const;
 
-export function addGlobalOptions(parser: Parser, form: Form = 'table'): Parser {
+export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table'): Parser {
   const options = [
     new Option(
       '--endpoints <list>',
@@ -62,11 +62,11 @@ export function addGlobalOptions(parser: Parser, form: Form = 'table'): Parser {
       '--plaintext <where>',
       'where connections without TLS are allowed (PLAINTEXT; default: loopback)',
     ),
-    new Option('-o, --output <format>', 'output format').choices(FORMS).default(form),
+    new Option('-o, --output <format>', 'output format').choices(OUTPUT_FORMATS).default(format),
     new Option(
       '--request-id <id>',
       'repeat a write whose outcome is unknown; it happens only once',
-    ).argParser(requestId),
+    ).argParser(checkRequestId),
     new Option('--key64', 'keys and prefixes in the command are base64'),
     new Option('--value64', 'values in the command are base64'),
   ];
@@ -75,13 +75,13 @@ export function addGlobalOptions(parser: Parser, form: Form = 'table'): Parser {
 }
 
 /** Combines the parsed options with the environment. Throws a ConfigError that names all mistakes. */
-export function settingsOf(options: Options, cli: CliEnvironment): Settings {
+export function loadSettings(options: Options, cli: CliEnvironment): Settings {
   const { node, output, requestId: id } = options;
   const endpoints = typeof node === 'string' ? nodeAddress(node) : options['endpoints'];
-  const argv = argvOf({ ...options, endpoints }, CONFIG_FLAGS);
+  const argv = toArgv({ ...options, endpoints }, CONFIG_FLAGS);
   return {
-    ...loadClientConfig(argv, cli.environment, cli.directory, cli.folder),
-    form: output as Form,
+    ...loadClientConfig(argv, cli.environment, cli.directory, cli.userDirectory),
+    format: output as OutputFormat,
     requestId: typeof id === 'string' ? id : null,
     keysAreBase64: options['key64'] === true,
     valuesAreBase64: options['value64'] === true,
@@ -92,10 +92,10 @@ export function settingsOf(options: Options, cli: CliEnvironment): Settings {
  * Turns parsed options back into arguments for a loader of `runtime/config`. `flags` maps each option to the loader's
  * flag.
  */
-export function argvOf(options: Options, flags: Readonly<Record<string, string>>): string[] {
+export function toArgv(options: Options, flags: Readonly<Record<string, string>>): string[] {
   return Object.entries(flags).flatMap(([name, flag]) => {
-    const given = options[name];
-    return typeof given === 'string' ? [`${flag}=${given}`] : [];
+    const value = options[name];
+    return typeof value === 'string' ? [`${flag}=${value}`] : [];
   });
 }
 
@@ -103,7 +103,7 @@ function nodeAddress(text: string): string {
   return /^\d+$/.test(text) ? `${DEFAULT_HOST}:${text}` : text;
 }
 
-function requestId(text: string): string {
+function checkRequestId(text: string): string {
   try {
     parseRequestId(text);
     return text;
@@ -115,11 +115,11 @@ function requestId(text: string): string {
 }
 
 /** Returns the default settings with these endpoints, for a program that opens a prompt without a command line. */
-export function settingsFor(
+export function settingsForEndpoints(
   endpoints: readonly string[],
   cli: CliEnvironment,
   tlsDirectory?: string,
 ): Settings {
   const tls = tlsDirectory === undefined ? {} : { tlsDir: tlsDirectory };
-  return settingsOf({ endpoints: endpoints.join(','), ...tls, output: 'table' }, cli);
+  return loadSettings({ endpoints: endpoints.join(','), ...tls, output: 'table' }, cli);
 }

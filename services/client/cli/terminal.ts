@@ -23,19 +23,19 @@ export function terminalEnvironment(): ProcessEnvironment {
   // A failed write to standard error must not end the command or change its exit code.
   const stderr = new StandardStream(process.stderr, () => undefined);
   const stdout: StandardStream = new StandardStream(process.stdout, () =>
-    process.exit(reportLoss(stdout, stderr)),
+    process.exit(reportLostOutput(stdout, stderr)),
   );
   return {
     exit: async (code) => {
-      await Promise.all([stdout.flushed(), stderr.flushed()]);
-      process.exit(code === ExitCode.ok ? reportLoss(stdout, stderr) : code);
+      await Promise.all([stdout.flush(), stderr.flush()]);
+      process.exit(code === ExitCode.ok ? reportLostOutput(stdout, stderr) : code);
     },
     command: process.env['npm_lifecycle_event'] === 'client' ? 'npm run client --' : 'relevo',
-    version: version(),
+    version: readVersion(),
     program: PROGRAM,
     environment: process.env,
     directory: settingsDirectory(process.env, process.cwd()),
-    folder: invocationDirectory(process.env, process.cwd()),
+    userDirectory: invocationDirectory(process.env, process.cwd()),
     stdout,
     stderr,
     readInput: async () => {
@@ -50,7 +50,10 @@ export function terminalEnvironment(): ProcessEnvironment {
 }
 
 /** Returns 0 if no output was lost. A reader that leaves early, as in `relevo ls | head`, needs no message. */
-function reportLoss({ failure, isTerminal }: StandardStream, stderr: StandardStream): ExitCode {
+function reportLostOutput(
+  { failure, isTerminal }: StandardStream,
+  stderr: StandardStream,
+): ExitCode {
   if (failure === null) return ExitCode.ok;
   // A terminal that was closed gives EIO.
   if (failure.code === (isTerminal ? 'EIO' : 'EPIPE')) return ExitCode.outputClosed;
@@ -61,12 +64,12 @@ function reportLoss({ failure, isTerminal }: StandardStream, stderr: StandardStr
 }
 
 /** Searches upwards for package.json, because the built file is in another folder than the source. */
-function version(): string {
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, 'package.json'))) folder = dirname(folder);
-  const text = readFileSync(join(folder, 'package.json'), 'utf8');
-  const { version: own } = JSON.parse(text) as { version: string };
-  return `relevo ${own}, Node ${process.version}`;
+function readVersion(): string {
+  let directory = dirname(fileURLToPath(import.meta.url));
+  while (!existsSync(join(directory, 'package.json'))) directory = dirname(directory);
+  const text = readFileSync(join(directory, 'package.json'), 'utf8');
+  const { version: release } = JSON.parse(text) as { version: string };
+  return `relevo ${release}, Node ${process.version}`;
 }
 
 /** Returns the path of the file in which the prompt saves its lines. */

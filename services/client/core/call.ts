@@ -28,7 +28,7 @@ export class PendingCall implements OutgoingCall {
   readonly bytes: number;
   readonly minRevision: number;
   /** The caller gave the request id, so it never changes. */
-  readonly repeats: boolean;
+  readonly hasFixedRequestId: boolean;
   /** The caller gets each message as it arrives. `messages` then has empty entries, which only count them. */
   readonly streams: boolean;
   /** The session and the sequence number are 0 until the write is numbered. */
@@ -67,20 +67,20 @@ export class PendingCall implements OutgoingCall {
   constructor(
     readonly purpose: Purpose,
     readonly order: number,
-    wanted: Omit<NewCall, 'timeoutMs'>,
+    request: Omit<NewCall, 'timeoutMs'>,
     readonly deadline: number,
   ) {
-    const { callId, kind, payload, caller, minRevision, requestId, streams = false } = wanted;
+    const { callId, kind, payload, caller, minRevision, requestId, streams = false } = request;
     this.callId = callId;
     this.kind = kind;
-    this.method = wanted.method;
+    this.method = request.method;
     this.payload = payload;
     this.caller = caller;
-    this.position = wanted.position;
-    this.bytes = sizeOf(wanted);
+    this.position = request.position;
+    this.bytes = sizeOf(request);
     this.isWatch = kind === RequestKind.watch;
     this.minRevision = minRevision;
-    this.repeats = requestId !== null;
+    this.hasFixedRequestId = requestId !== null;
     this.streams = streams;
     this.session = requestId?.session ?? 0;
     this.sequence = requestId?.sequence ?? 0;
@@ -90,21 +90,21 @@ export class PendingCall implements OutgoingCall {
   }
 }
 
-const HOUSEKEEPING = {
+const SESSION_REQUEST_KINDS = {
   open: RequestKind.openSession,
   'keep-alive': RequestKind.keepAlive,
   close: RequestKind.closeSession,
 } as const;
 
 /** Creates a request that opens the session, keeps it alive, or closes it. */
-export function housekeeping(
+export function createSessionRequest(
   purpose: 'open' | 'keep-alive' | 'close',
   { session, caller }: Pick<PendingCall, 'session' | 'caller'>,
   deadline: number,
   order: number,
 ): PendingCall {
-  const kind = HOUSEKEEPING[purpose];
-  const event = {
+  const kind = SESSION_REQUEST_KINDS[purpose];
+  const request = {
     callId: 0,
     kind,
     method: 0,
@@ -113,18 +113,18 @@ export function housekeeping(
     minRevision: 0,
     requestId: null,
   };
-  const call = new PendingCall(purpose, order, event, deadline);
+  const call = new PendingCall(purpose, order, request, deadline);
   call.session = session;
   return call;
 }
 
 /** The server's timeout ends at most this much earlier than the caller's. */
-const VERDICT_MS_MAX = 250;
+const TIMEOUT_MARGIN_MS_MAX = 250;
 /** How many messages of a long answer (about 256 KiB each) may be on their way, or unread by the caller. */
 const MESSAGES_MAX = 8;
 
 /** Builds the request for the next attempt, and resets the credit of the call. `OutgoingCalls` fills in the id. */
-export function frameFor(call: PendingCall, lowestAwaited: number, now: number): Request {
+export function buildRequest(call: PendingCall, lowestAwaited: number, now: number): Request {
   const isWrite = call.kind === RequestKind.write;
   call.credit = isWrite ? 0 : Math.max(1, MESSAGES_MAX - call.unread);
   return {
@@ -135,7 +135,7 @@ export function frameFor(call: PendingCall, lowestAwaited: number, now: number):
     sequence: call.sequence,
     lowestAwaited,
     // A watch has no time limit.
-    timeoutMs: call.isWatch ? 0 : timeoutFor(call.deadline - now),
+    timeoutMs: call.isWatch ? 0 : serverTimeoutMs(call.deadline - now),
     minRevision: call.minRevision,
     payload: call.payload,
     credit: call.credit,
@@ -149,31 +149,34 @@ export function frameFor(call: PendingCall, lowestAwaited: number, now: number):
  * The server gets a little less time than the caller gave. So its answer (for example "not done") arrives before this
  * side must report that the outcome is unknown.
  */
-function timeoutFor(leftMs: number): number {
-  const timeoutMs = Math.max(1, Math.ceil(leftMs - Math.min(VERDICT_MS_MAX, leftMs / 10)));
+function serverTimeoutMs(remainingMs: number): number {
+  const timeoutMs = Math.max(
+    1,
+    Math.ceil(remainingMs - Math.min(TIMEOUT_MARGIN_MS_MAX, remainingMs / 10)),
+  );
   // No server waits longer, and the field has only 32 bits.
   return Math.min(timeoutMs, SNAPSHOT_MS_MAX);
 }
 
 /** Returns null for a read, and for a write that has no number yet. */
-export function requestIdOf(call: PendingCall): RequestId | null {
+export function getRequestId(call: PendingCall): RequestId | null {
   if (call.kind !== RequestKind.write || call.sequence === 0) return null;
   return { session: call.session, sequence: call.sequence };
 }
 
 /** The server cannot deduplicate a write without a session, so it must not be sent twice. */
-export const isUnsafeToRetry = ({ kind, repeats, session }: PendingCall): boolean =>
-  kind === RequestKind.write && repeats && session === 0;
+export const isUnsafeToRetry = ({ kind, hasFixedRequestId, session }: PendingCall): boolean =>
+  kind === RequestKind.write && hasFixedRequestId && session === 0;
 
 /** Whether this is a write that an earlier attempt may have carried out, or may still carry out. */
-export function mayHappen(call: PendingCall): boolean {
+export function mayBeApplied(call: PendingCall): boolean {
   return call.kind === RequestKind.write && (call.id !== 0 || call.mayHaveHappened);
 }
 
 /**
  * Keeps a message. Number 0 starts the answer, or starts it again. Returns false if a message before this one is missing.
  */
-export function takeMessage(call: PendingCall, { number, payload }: Reply): boolean {
+export function recordMessage(call: PendingCall, { number, payload }: Reply): boolean {
   if (!call.isWatch) {
     if (number === 0 || call.messages === null) call.messages = [];
     if (number !== call.messages.length) return false;
@@ -187,7 +190,7 @@ export function takeMessage(call: PendingCall, { number, payload }: Reply): bool
 /**
  * Adds credit and returns the amount. It waits until half of the limit is free, so that few requests are sent for it.
  */
-export function creditFor(call: PendingCall): number {
+export function replenishCredit(call: PendingCall): number {
   const free = MESSAGES_MAX - call.unread - call.credit;
   if (free < MESSAGES_MAX / 2) return 0;
   call.credit += free;

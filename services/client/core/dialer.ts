@@ -12,10 +12,10 @@ import { backoffMs } from './session-answers.js';
 export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';
 
 /** This is longer than an election, so that a failover of the leader does not make clients change their proxy. */
-const PATIENCE_MS_MIN = 2_500;
-const PATIENCE_MS_MAX = 40_000;
+const REPLY_TIMEOUT_MS_MIN = 2_500;
+const REPLY_TIMEOUT_MS_MAX = 40_000;
 /** How long a dial may take if there is another endpoint. It doubles when all endpoints were too slow. */
-const DIAL_MS_MIN = 700;
+const DIAL_TIMEOUT_MS_MIN = 700;
 /** The backoff varies by this share in both directions, so that clients do not all dial at the same time. */
 const JITTER = 0.25;
 const JITTER_STEPS = 1024;
@@ -27,7 +27,7 @@ export class Dialer {
   #redialAt = 0;
   #nodeId = 0;
   #lastFailure = '';
-  #patienceMs = PATIENCE_MS_MIN;
+  #replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
   #endpoint = 0;
   /** Measures the current dial. It is null if there is no other endpoint to fail over to. */
   #dialTime: Stopwatch | null = null;
@@ -36,7 +36,7 @@ export class Dialer {
   /** Dials that were too slow since the last connection. */
   #slowDials = 0;
   /** When the client last left a peer that was cut off from the cluster. */
-  #leftCutOffAt = -Infinity;
+  #leftIsolatedPeerAt = -Infinity;
   /** Attempts that failed since the last connection. */
   #failures = 0;
   /** The state of a random number generator (xorshift32); never 0. */
@@ -56,8 +56,8 @@ export class Dialer {
    * How long a peer may leave all calls unanswered. It doubles with each peer that times out, because some calls take
    * long everywhere.
    */
-  get patienceMs(): number {
-    return this.#patienceMs;
+  get replyTimeoutMs(): number {
+    return this.#replyTimeoutMs;
   }
 
   get peerIsNode(): boolean {
@@ -78,22 +78,22 @@ export class Dialer {
       : `There is no connection: ${this.#lastFailure}.`;
   }
 
-  giveUp(): void {
-    this.#patienceMs = Math.min(PATIENCE_MS_MAX, 2 * this.#patienceMs);
+  doubleReplyTimeout(): void {
+    this.#replyTimeoutMs = Math.min(REPLY_TIMEOUT_MS_MAX, 2 * this.#replyTimeoutMs);
   }
 
   /** Call this when the peer has answered a call. */
-  heard(): void {
-    this.#patienceMs = PATIENCE_MS_MIN;
+  resetReplyTimeout(): void {
+    this.#replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
   }
 
   /**
    * Decides whether to leave a peer that has lost contact with the cluster. It returns false if the client has just
    * left another such peer, because then the whole cluster may be down.
    */
-  leavesCutOffPeer(now: number): boolean {
-    if (now < this.#leftCutOffAt + PATIENCE_MS_MIN) return false;
-    this.#leftCutOffAt = now;
+  tryLeaveIsolatedPeer(now: number): boolean {
+    if (now < this.#leftIsolatedPeerAt + REPLY_TIMEOUT_MS_MIN) return false;
+    this.#leftIsolatedPeerAt = now;
     return true;
   }
 
@@ -102,14 +102,14 @@ export class Dialer {
     if (this.#dialTime === null) return false;
     this.#dialTime.step(now);
     const rounds = Math.floor(this.#slowDials / this.#config.endpoints);
-    const limitMs = Math.max(DIAL_MS_MIN * 2 ** rounds, 2 * this.#lastDialMs);
+    const limitMs = Math.max(DIAL_TIMEOUT_MS_MIN * 2 ** rounds, 2 * this.#lastDialMs);
     if (!this.#dialTime.hasReached(limitMs)) return false;
     this.#slowDials += 1;
     return true;
   }
 
   /** Cancels the redial. The next call dials again. */
-  rest(): void {
+  becomeIdle(): void {
     this.#phase = 'idle';
   }
 
@@ -119,7 +119,7 @@ export class Dialer {
     this.#ports.dial(this.#endpoint);
   }
 
-  connected({ nodeId }: Welcome): void {
+  onConnected({ nodeId }: Welcome): void {
     this.#phase = 'up';
     this.#nodeId = nodeId;
     this.#failures = 0;
@@ -128,35 +128,35 @@ export class Dialer {
   }
 
   /** The next endpoint is dialled at `dueAt`, after at least `pauseMs`. */
-  lost(reason: string, now: number, pauseMs: number): void {
-    const pause = this.#next(this.#phase === 'up');
+  onLost(reason: string, now: number, pauseMs: number): void {
+    const pause = this.#advanceEndpoint(this.#phase === 'up');
     this.#lastFailure = reason;
     this.#phase = 'pausing';
     this.#redialAt = now + Math.max(pause, pauseMs);
   }
 
-  hangUp(): void {
+  disconnect(): void {
     if (this.#phase === 'up' || this.#phase === 'dialing') this.#ports.hangUp();
   }
 
   close(): void {
-    this.hangUp();
+    this.disconnect();
     this.#phase = 'closed';
   }
 
   /** Moves to the next endpoint, and returns the pause before the next dial, in milliseconds. */
-  #next(wasConnected: boolean): number {
+  #advanceEndpoint(wasConnected: boolean): number {
     const { endpoints } = this.#config;
     this.#endpoint = (this.#endpoint + 1) % endpoints;
     if (wasConnected) return 0;
     this.#failures += 1;
     if (this.#failures < endpoints) return 0;
     const round = Math.floor(this.#failures / endpoints) - 1;
-    const fraction = (this.#draw() % JITTER_STEPS) / JITTER_STEPS;
+    const fraction = (this.#nextRandom() % JITTER_STEPS) / JITTER_STEPS;
     return backoffMs(this.#config, round) * (1 - JITTER + 2 * JITTER * fraction);
   }
 
-  #draw(): number {
+  #nextRandom(): number {
     let x = this.#random;
     x ^= x << 13;
     x ^= x >>> 17;

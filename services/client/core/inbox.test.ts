@@ -14,6 +14,10 @@ test('a success waits until the last message is taken, and a failure does not', 
   const inbox = new Inbox<string>();
   inbox.add('a');
   inbox.next();
-  expect([inbox.holds(FAILURE), inbox.holds(SUCCESS)]).toEqual([false, true]);
-  expect([inbox.next(), inbox.success, inbox.holds(SUCCESS)]).toEqual([undefined, SUCCESS, false]);
+  expect([inbox.deferResult(FAILURE), inbox.deferResult(SUCCESS)]).toEqual([false, true]);
+  expect([inbox.next(), inbox.success, inbox.deferResult(SUCCESS)]).toEqual([
+    undefined,
+    SUCCESS,
+    false,
+  ]);
 });

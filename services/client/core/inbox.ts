@@ -35,7 +35,7 @@ export class Inbox<Message> {
   /**
    * Keeps a successful result back while the reader is busy. Returns false if the caller must deliver the result now.
    */
-  holds(settlement: Settlement): boolean {
+  deferResult(settlement: Settlement): boolean {
     if (!this.#isReading || settlement.outcome !== 'ok') return false;
     this.#success = settlement;
     return true;

@@ -27,9 +27,9 @@ export class Pings {
   #delayMs = 0;
   #delayAt = 0;
   /** This factor of the timeout doubles with each peer in a row that was too slow. */
-  #patience = 1;
+  #backoffFactor = 1;
 
-  connected(now: number): void {
+  onConnected(now: number): void {
     this.#connectedAt = now;
     this.restart(now);
   }
@@ -41,15 +41,16 @@ export class Pings {
   }
 
   /** Records that the peer has answered a ping or a call. */
-  heard(now: number): void {
+  onReply(now: number): void {
     const stopwatch = this.#ping?.stopwatch;
     stopwatch?.step(now);
     if (stopwatch !== undefined && stopwatch.elapsedMs > this.#recentDelayMs(now)) {
       this.#delayMs = stopwatch.elapsedMs;
       this.#delayAt = now;
     }
-    const trustedAt = this.#connectedAt + TIMEOUTS_UNTIL_TRUSTED * TIMEOUT_MS_MIN * this.#patience;
-    if (now >= trustedAt) this.#patience = 1;
+    const trustedAt =
+      this.#connectedAt + TIMEOUTS_UNTIL_TRUSTED * TIMEOUT_MS_MIN * this.#backoffFactor;
+    if (now >= trustedAt) this.#backoffFactor = 1;
     this.restart(now);
   }
 
@@ -67,8 +68,8 @@ export class Pings {
   }
 
   /** Starts the timeout of a ping. `bytes` is the size of the requests in flight, which may delay it. */
-  sent(bytes: number, now: number): void {
-    const expectedMs = (TIMEOUT_MS_MIN + Math.floor(bytes / BYTES_PER_MS)) * this.#patience;
+  onPingSent(bytes: number, now: number): void {
+    const expectedMs = (TIMEOUT_MS_MIN + Math.floor(bytes / BYTES_PER_MS)) * this.#backoffFactor;
     const timeoutMs = Math.max(expectedMs, DELAY_FACTOR * this.#recentDelayMs(now));
     this.#ping = { stopwatch: new Stopwatch(now), timeoutMs };
   }
@@ -79,7 +80,7 @@ export class Pings {
     const { stopwatch, timeoutMs } = this.#ping;
     stopwatch.step(now);
     if (!stopwatch.hasReached(timeoutMs)) return false;
-    this.#patience = Math.min(2 * this.#patience, TIMEOUT_MS_MAX / TIMEOUT_MS_MIN);
+    this.#backoffFactor = Math.min(2 * this.#backoffFactor, TIMEOUT_MS_MAX / TIMEOUT_MS_MIN);
     return true;
   }
 

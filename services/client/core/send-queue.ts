@@ -5,7 +5,7 @@
  */
 import { RequestKind } from '../../../core/session/frames.js';
 import type { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
-import { frameFor, housekeeping, type PendingCall } from './call.js';
+import { buildRequest, createSessionRequest, type PendingCall } from './call.js';
 import type { SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';
 
@@ -21,13 +21,13 @@ export class SendQueue {
   #lastOrder = 0;
   #cancelledBytes = 0;
   /** Calls that were sent before, or whose number the caller gave; in order of arrival. */
-  #again: PendingCall[] = [];
+  #retries: PendingCall[] = [];
   /** Writes that wait for a session and a number. */
   #writes: PendingCall[] = [];
   /** Reads, which wait only for the flow control of the connection. */
   #reads: PendingCall[] = [];
   /** Calls that must not be sent before their `retryAt`. */
-  #later: PendingCall[] = [];
+  #postponed: PendingCall[] = [];
 
   constructor(
     { timeoutMs, isProxy = false }: SessionConfig,
@@ -51,15 +51,15 @@ export class SendQueue {
   }
 
   add(call: PendingCall): void {
-    if (call.repeats) this.#again.push(call);
+    if (call.hasFixedRequestId) this.#retries.push(call);
     else if (call.kind === RequestKind.write) this.#writes.push(call);
     else this.#reads.push(call);
   }
 
   resend(calls: readonly PendingCall[]): void {
     if (calls.length === 0) return;
-    this.#again.push(...calls);
-    this.#again.sort(byArrival);
+    this.#retries.push(...calls);
+    this.#retries.sort(byArrival);
   }
 
   /** Queues a write again, which then gets a new number. */
@@ -72,46 +72,50 @@ export class SendQueue {
 
   postpone(call: PendingCall, retryAt: number): void {
     call.retryAt = retryAt;
-    this.#later.push(call);
+    this.#postponed.push(call);
   }
 
   /** Queues the postponed calls that are due. */
-  recall(now: number): void {
-    const due = this.#later.filter((call) => call.retryAt <= now);
+  requeueDue(now: number): void {
+    const due = this.#postponed.filter((call) => call.retryAt <= now);
     if (due.length === 0) return;
-    this.#later = this.#later.filter((call) => call.retryAt > now);
+    this.#postponed = this.#postponed.filter((call) => call.retryAt > now);
     this.resend(due.filter((call) => !call.settled));
   }
 
   /** Sends as many calls as the limits allow. With `keepsAlive`, it also sends a keep-alive if one is due. */
   send(now: number, keepsAlive: boolean): void {
-    if (this.#later.length > 0) this.recall(now);
+    if (this.#postponed.length > 0) this.requeueDue(now);
     const send = (call: PendingCall): boolean => this.#send(call, now);
-    if (this.#again.length > 0) this.#again = drain(this.#again, send);
-    if (this.#again.length === 0) {
+    if (this.#retries.length > 0) this.#retries = drain(this.#retries, send);
+    if (this.#retries.length === 0) {
       if (this.#writes.length > 0) {
-        this.#writes = drain(this.#writes, (call) => this.#number(call, now) && send(call));
+        this.#writes = drain(this.#writes, (call) => this.#assignSequence(call, now) && send(call));
       }
       if (this.#reads.length > 0) this.#reads = drain(this.#reads, send);
     }
     const session = this.#session;
     if (!keepsAlive || now < session.keepAliveAt() || !this.#outgoing.hasRoom(0)) return;
-    session.keepAliveSent(this.housekeep('keep-alive', session.id, now), now);
+    session.onKeepAliveSent(this.sendSessionRequest('keep-alive', session.id, now), now);
   }
 
   /** Returns the next time at which `send` has something to do, or Infinity. */
-  nextAt(now: number, keepsAlive: boolean): number {
+  nextSendAt(now: number, keepsAlive: boolean): number {
     let next = Infinity;
-    for (const call of this.#later) if (!call.settled) next = Math.min(next, call.retryAt);
+    for (const call of this.#postponed) if (!call.settled) next = Math.min(next, call.retryAt);
     if (!this.#outgoing.hasRoom(0)) return next;
     if (this.#writes.length > 0) next = Math.min(next, this.#session.openingAt(now));
     return keepsAlive ? Math.min(next, this.#session.keepAliveAt()) : next;
   }
 
   /** Sends a request of the session itself. */
-  housekeep(purpose: 'open' | 'keep-alive' | 'close', session: number, now: number): PendingCall {
+  sendSessionRequest(
+    purpose: 'open' | 'keep-alive' | 'close',
+    session: number,
+    now: number,
+  ): PendingCall {
     const caller = this.#isProxy ? undefined : this.#session.caller;
-    const call = housekeeping(
+    const call = createSessionRequest(
       purpose,
       { session, caller },
       now + this.#timeoutMs,
@@ -126,27 +130,27 @@ export class SendQueue {
    * Counts a queued call that was cancelled. Such calls are removed in batches, because each removal scans the whole
    * queue.
    */
-  cancelled(call: PendingCall): void {
+  onCancelled(call: PendingCall): void {
     this.#cancelledBytes += CALL_BYTES + call.bytes;
     if (this.#cancelledBytes > CANCELLED_BYTES_MAX) this.dropSettled();
   }
 
   dropSettled(): void {
     this.#cancelledBytes = 0;
-    this.#again = this.#again.filter(isPending);
+    this.#retries = this.#retries.filter(isPending);
     this.#writes = this.#writes.filter(isPending);
     this.#reads = this.#reads.filter(isPending);
-    this.#later = this.#later.filter(isPending);
+    this.#postponed = this.#postponed.filter(isPending);
   }
 
   /** Gives a new write its number in the open session. Without a session, requests one and returns false. */
-  #number(call: PendingCall, now: number): boolean {
+  #assignSequence(call: PendingCall, now: number): boolean {
     const session = this.#session;
     session.caller = call.caller;
     if (this.#isProxy) call.inProxySession = true;
-    if (session.id !== 0) return this.#outgoing.hasRoom(call.bytes) && session.number(call);
+    if (session.id !== 0) return this.#outgoing.hasRoom(call.bytes) && session.assignSequence(call);
     if (session.needsOpening(now) && this.#outgoing.hasRoom(0)) {
-      session.openingSent(this.housekeep('open', 0, now));
+      session.onOpenSent(this.sendSessionRequest('open', 0, now));
     }
     return false;
   }
@@ -154,14 +158,14 @@ export class SendQueue {
   #send(call: PendingCall, now: number): boolean {
     if (!this.#outgoing.hasRoom(call.bytes)) return false;
     this.#start(call, this.#session.lowestAwaited(call), now);
-    if (call.kind === RequestKind.write) this.#session.writeSent(now);
+    if (call.kind === RequestKind.write) this.#session.onWriteSent(now);
     return true;
   }
 
   #start(call: PendingCall, lowestAwaited: number, now: number): void {
     call.attempts += 1;
     call.sentAt = now;
-    call.id = this.#outgoing.start(call, frameFor(call, lowestAwaited, now), now);
+    call.id = this.#outgoing.start(call, buildRequest(call, lowestAwaited, now), now);
   }
 }
 
@@ -176,8 +180,8 @@ function drain(calls: PendingCall[], send: (call: PendingCall) => boolean): Pend
   return at === calls.length ? [] : calls.slice(at);
 }
 
-function byArrival(one: PendingCall, other: PendingCall): number {
-  return one.order - other.order;
+function byArrival(a: PendingCall, b: PendingCall): number {
+  return a.order - b.order;
 }
 
 function isPending(call: PendingCall): boolean {

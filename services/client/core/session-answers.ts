@@ -3,14 +3,14 @@
  * outcome the caller gets when the session gives up.
  */
 import { Outcome, RequestKind, type Reply } from '../../../core/session/frames.js';
-import { mayHappen, type PendingCall } from './call.js';
+import { mayBeApplied, type PendingCall } from './call.js';
 import type { SessionConfig, Settlement } from './session-types.js';
 
 /**
  * Whether to send the call again, later or to another peer. `no-leader` from a proxy is final, because the proxy has
  * already waited for a leader. A node answers `no-leader` immediately.
  */
-export function isForLater(reply: Reply, answeredByNode: boolean): boolean {
+export function shouldRetry(reply: Reply, answeredByNode: boolean): boolean {
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
   switch (reply.code) {
     case 'stopping':
@@ -29,7 +29,7 @@ export function isForLater(reply: Reply, answeredByNode: boolean): boolean {
  * Whether to retry a watch. A watch that has begun is retried after any "not done"; a new one fails if the server is
  * overloaded.
  */
-export function isForLaterWatch(
+export function shouldRetryWatch(
   { isWatch, begun }: PendingCall,
   { outcome, code }: Reply,
 ): boolean {
@@ -37,7 +37,7 @@ export function isForLaterWatch(
 }
 
 /** Whether another endpoint may succeed where this one has answered with `code`. */
-export function isForAnotherPeer(code: string): boolean {
+export function shouldFailOver(code: string): boolean {
   return code === 'stopping' || code === 'no-leader' || code === 'not-leader';
 }
 
@@ -49,31 +49,31 @@ export function backoffMs({ retryMsMin, retryMsMax }: SessionConfig, retries: nu
 export type FailureOutcome = Exclude<Settlement['outcome'], 'ok'>;
 
 /** The outcome of a call that is given up. */
-export function outcomeUnanswered(call: PendingCall): FailureOutcome {
-  return mayHappen(call) ? 'unknown' : 'not-done';
+export function outcomeWithoutReply(call: PendingCall): FailureOutcome {
+  return mayBeApplied(call) ? 'unknown' : 'not-done';
 }
 
 /**
  * Returns the error message for a call that is given up. `connection` is a sentence about the state of the connection.
  */
-export function givenUp(call: PendingCall, why: string, connection: string): string {
-  return outcomeUnanswered(call) === 'unknown'
-    ? `${why}; it was sent and may have happened: repeat it under its request id. ${connection}`
-    : `${why}; nothing happened: try again. ${connection}`;
+export function describeGivingUp(call: PendingCall, reason: string, connection: string): string {
+  return outcomeWithoutReply(call) === 'unknown'
+    ? `${reason}; it was sent and may have happened: repeat it under its request id. ${connection}`
+    : `${reason}; nothing happened: try again. ${connection}`;
 }
 
 /**
  * Returns the error message for writes that waited for a session in vain. They were never sent, even if the outcome of
  * the opening is unknown.
  */
-export function whyNoSession({ outcome, message }: Reply): string {
+export function describeOpenFailure({ outcome, message }: Reply): string {
   return outcome === Outcome.unknown
     ? 'no session could be opened in time; nothing happened: try again'
     : message;
 }
 
 /** Whether this reply proves that the peer can reach a majority of the nodes. */
-export function showsQuorum(call: PendingCall | undefined, { outcome }: Reply): boolean {
+export function provesQuorum(call: PendingCall | undefined, { outcome }: Reply): boolean {
   return (
     outcome === Outcome.ok && (call?.kind === RequestKind.write || call?.kind === RequestKind.read)
   );

@@ -20,23 +20,23 @@ import { IdMap } from '../../../core/collections/id-map.js';
 import { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
 import {
   PendingCall,
-  creditFor,
+  replenishCredit,
   isUnsafeToRetry,
-  mayHappen,
-  requestIdOf,
-  takeMessage,
+  mayBeApplied,
+  getRequestId,
+  recordMessage,
 } from './call.js';
 import { Dialer } from './dialer.js';
 import { Pings } from './pings.js';
 import {
   backoffMs,
-  givenUp,
-  isForAnotherPeer,
-  isForLater,
-  isForLaterWatch,
-  outcomeUnanswered,
-  showsQuorum,
-  whyNoSession,
+  describeGivingUp,
+  shouldFailOver,
+  shouldRetry,
+  shouldRetryWatch,
+  outcomeWithoutReply,
+  provesQuorum,
+  describeOpenFailure,
   type FailureOutcome,
 } from './session-answers.js';
 import { SESSION_RULES, type SessionRules } from './session-rules.js';
@@ -53,12 +53,12 @@ import { WriteSession } from './write-session.js';
 /** Timeouts may come late by this time, so that one sweep finds many of them. */
 const SWEEP_MS = 5;
 /** How long the server may take to close the session when all calls are done. */
-const CLOSE_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 /**
  * While a call waits and there is another peer, pings cause events more often than this. A longer gap means a blocked
  * event loop.
  */
-const EVENTS_APART_MS_MAX = 250;
+const EVENT_GAP_MS_MAX = 250;
 /** The ids of calls begin at 1. */
 const PING_ID = 0;
 const NO_MESSAGES: readonly Uint8Array[] = Object.freeze([]);
@@ -81,14 +81,14 @@ export class ClientSession {
   /** Results are delivered at the end of each event, because a caller may immediately make a new call. */
   #settlements: [number, Settlement][] = [];
   /** No call times out before this. */
-  #earliest = Infinity;
+  #earliestDeadline = Infinity;
   /** The time of the last event. */
   #now = 0;
   /** The state is `closing` until all calls are settled, and then `ending` until the server has closed the session. */
-  #life: 'open' | 'closing' | 'ending' | 'closed' = 'open';
-  #closeBy = Infinity;
+  #state: 'open' | 'closing' | 'ending' | 'closed' = 'open';
+  #closeDeadline = Infinity;
   /** A reply sets this to request a failover, which happens after the rest of its batch. */
-  #leaving: { readonly reason: string; readonly pauseMs: number } | null = null;
+  #pendingFailover: { readonly reason: string; readonly pauseMs: number } | null = null;
 
   constructor(config: SessionConfig, ports: SessionPorts, rules: SessionRules = SESSION_RULES) {
     this.#config = config;
@@ -101,9 +101,9 @@ export class ClientSession {
 
   /** Handles one event. `now` is the time in milliseconds, from any monotonic clock. */
   handle(event: SessionEvent, now: number): void {
-    if (this.#life === 'closed' && event.type !== 'calls') return;
+    if (this.#state === 'closed' && event.type !== 'calls') return;
     // While the program blocks its event loop, no reply can be received. That time must not count against the peer.
-    this.#outgoing.quietSince += Math.max(0, now - this.#now - EVENTS_APART_MS_MAX);
+    this.#outgoing.quietSince += Math.max(0, now - this.#now - EVENT_GAP_MS_MAX);
     this.#now = now;
     if (this.#outgoing.open.size === 0) this.#pings.restart(now);
     switch (event.type) {
@@ -117,10 +117,10 @@ export class ClientSession {
         if (this.#dialer.phase === 'idle') this.#dialer.dial(now);
         break;
       case 'calls':
-        for (const call of event.calls) this.#call(call, now);
+        for (const call of event.calls) this.#addCall(call, now);
         break;
       case 'taken':
-        this.#taken(event.callId);
+        this.#onMessageConsumed(event.callId);
         break;
       case 'ask-progress': {
         const watch = this.#calls.get(event.callId);
@@ -131,25 +131,25 @@ export class ClientSession {
       case 'cancel': {
         const call = this.#calls.get(event.callId);
         if (call !== undefined) this.#giveUp(call, 'cancelled', 'the call was cancelled');
-        if (call?.id === 0) this.#queue.cancelled(call);
+        if (call?.id === 0) this.#queue.onCancelled(call);
         break;
       }
       case 'connected':
-        this.#connected(event.welcome, now);
+        this.#onConnected(event.welcome, now);
         break;
       case 'lost':
-        this.#lost(event.reason, now);
-        if (event.rejected && this.#config.endpoints === 1) this.#rejected(event.reason);
+        this.#onLost(event.reason, now);
+        if (event.rejected && this.#config.endpoints === 1) this.#onRejected(event.reason);
         break;
       case 'replies':
-        this.#takeAll(event.replies, now);
+        this.#receiveReplies(event.replies, now);
         break;
       case 'receiving':
         this.#pings.restart(now);
         this.#outgoing.quietSince = now;
         break;
       case 'close':
-        if (this.#life === 'open') this.#life = 'closing';
+        if (this.#state === 'open') this.#state = 'closing';
         // Only watches never end by themselves.
         for (const call of this.#calls.values()) {
           if (call.isWatch) this.#giveUp(call, 'closed', 'the client was closed');
@@ -159,33 +159,33 @@ export class ClientSession {
         this.#abort();
         break;
     }
-    if (now >= this.#earliest) this.#expire(now);
-    if (now >= this.#givenUpAt()) this.#giveUpPeer(now);
+    if (now >= this.#earliestDeadline) this.#expireCalls(now);
+    if (now >= this.#replyDeadline()) this.#onReplyTimeout(now);
     this.#sendWaiting(now);
-    this.#tell();
+    this.#deliverSettlements();
   }
 
   /** Returns when the next `tick` is due at the latest, or Infinity if none is needed before the next event. */
   deadline(): number {
-    if (this.#life === 'closed') return Infinity;
+    if (this.#state === 'closed') return Infinity;
     return Math.min(
-      this.#earliest,
+      this.#earliestDeadline,
       this.#dialer.phase === 'up'
-        ? this.#queue.nextAt(this.#now, this.#life === 'open')
+        ? this.#queue.nextSendAt(this.#now, this.#state === 'open')
         : this.#dialer.dueAt,
       this.#pingAt(),
-      this.#givenUpAt(),
-      this.#life === 'ending' ? this.#closeBy : Infinity,
+      this.#replyDeadline(),
+      this.#state === 'ending' ? this.#closeDeadline : Infinity,
     );
   }
 
-  #call(wanted: NewCall, now: number): void {
-    const isWatch = wanted.kind === RequestKind.watch;
-    const timeoutMs = wanted.timeoutMs > 0 ? wanted.timeoutMs : this.#config.timeoutMs;
+  #addCall(request: NewCall, now: number): void {
+    const isWatch = request.kind === RequestKind.watch;
+    const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : this.#config.timeoutMs;
     const deadline = isWatch ? Infinity : now + timeoutMs;
-    const call = new PendingCall('call', this.#queue.nextOrder(), wanted, deadline);
-    if (this.#life !== 'open') {
-      this.#fail(call, outcomeUnanswered(call), 'closed', 'this client is closed; connect again');
+    const call = new PendingCall('call', this.#queue.nextOrder(), request, deadline);
+    if (this.#state !== 'open') {
+      this.#fail(call, outcomeWithoutReply(call), 'closed', 'this client is closed; connect again');
     } else if (
       this.#config.isProxy === true &&
       call.session !== 0 &&
@@ -195,95 +195,95 @@ export class ClientSession {
       this.#settle(call, NOT_YOUR_SESSION);
     } else if (this.#calls.size >= this.#config.callsMax) {
       const text = `${this.#calls.size} calls are pending, the limit; await some first`;
-      this.#fail(call, outcomeUnanswered(call), 'overloaded', text);
+      this.#fail(call, outcomeWithoutReply(call), 'overloaded', text);
     } else {
-      this.#calls.set(wanted.callId, call);
+      this.#calls.set(request.callId, call);
       this.#queue.add(call);
-      if (deadline < this.#earliest) this.#earliest = deadline;
+      if (deadline < this.#earliestDeadline) this.#earliestDeadline = deadline;
     }
   }
 
-  #taken(callId: number): void {
+  #onMessageConsumed(callId: number): void {
     const call = this.#calls.get(callId);
     if (call === undefined) return;
     call.unread -= 1;
-    this.#grant(call);
+    this.#grantCredit(call);
   }
 
   /** Allows more messages if the caller has finished with enough of them. */
-  #grant(call: PendingCall): void {
-    const credit = call.id === 0 ? 0 : creditFor(call);
+  #grantCredit(call: PendingCall): void {
+    const credit = call.id === 0 ? 0 : replenishCredit(call);
     if (credit > 0) this.#outgoing.grant(call.id, credit);
   }
 
-  #connected(welcome: Welcome, now: number): void {
-    this.#pings.connected(now);
-    this.#dialer.connected(welcome);
+  #onConnected(welcome: Welcome, now: number): void {
+    this.#pings.onConnected(now);
+    this.#dialer.onConnected(welcome);
     this.#outgoing.connected(welcome);
-    this.#writes.grant(welcome.sessionTimeoutMs);
+    this.#writes.setIdleTimeout(welcome.sessionTimeoutMs);
     // All postponed calls are tried immediately.
-    this.#queue.recall(Infinity);
+    this.#queue.requeueDue(Infinity);
   }
 
-  #lost(reason: string, now: number, pauseMs = 0): void {
-    this.#dialer.lost(reason, now, pauseMs);
-    const again: PendingCall[] = [];
+  #onLost(reason: string, now: number, pauseMs = 0): void {
+    this.#dialer.onLost(reason, now, pauseMs);
+    const retries: PendingCall[] = [];
     for (const call of this.#outgoing.takeAll().sort((a, b) => a.order - b.order)) {
       call.id = 0;
       call.mayHaveHappened = true;
       if (call.purpose !== 'call') this.#writes.drop(call);
       else if (call.settled) continue;
       else if (isUnsafeToRetry(call)) this.#fail(call, 'unknown', 'connection-lost', reason);
-      else if (call.kind !== RequestKind.write) again.push(call);
-      else if (this.#rules.keepsNumberWhenResent()) again.push(call);
+      else if (call.kind !== RequestKind.write) retries.push(call);
+      else if (this.#rules.keepsNumberWhenResent()) retries.push(call);
       else this.#queue.renumber(call);
     }
-    this.#queue.resend(again);
+    this.#queue.resend(retries);
   }
 
   /** Fails all calls, because the only endpoint has rejected this client. The next call connects again. */
-  #rejected(reason: string): void {
+  #onRejected(reason: string): void {
     for (const call of this.#calls.values()) {
-      this.#fail(call, mayHappen(call) ? 'unknown' : 'refused', 'wrong-cluster', reason);
+      this.#fail(call, mayBeApplied(call) ? 'unknown' : 'refused', 'wrong-cluster', reason);
     }
-    this.#dialer.rest();
+    this.#dialer.becomeIdle();
   }
 
   #abort(): void {
-    if (this.#life === 'closed') return;
-    this.#life = 'closing';
+    if (this.#state === 'closed') return;
+    this.#state = 'closing';
     for (const call of this.#calls.values()) this.#giveUp(call, 'closed', 'the client was closed');
     this.#finish();
   }
 
-  #takeAll(replies: readonly Reply[], now: number): void {
+  #receiveReplies(replies: readonly Reply[], now: number): void {
     let hasResult = false;
     let hasQuorum = false;
     for (const reply of replies) {
       if (reply.id === PING_ID) {
-        this.#takePong(reply, now);
+        this.#receivePong(reply, now);
         continue;
       }
       hasResult = true;
-      hasQuorum ||= showsQuorum(this.#outgoing.open.get(reply.id), reply);
-      this.#take(reply, now);
+      hasQuorum ||= provesQuorum(this.#outgoing.open.get(reply.id), reply);
+      this.#receiveReply(reply, now);
     }
     if (hasResult) {
       this.#outgoing.quietSince = now;
-      this.#dialer.heard();
+      this.#dialer.resetReplyTimeout();
     }
     // A proxy without a majority still sends other replies. They must not postpone the next ping.
-    if (hasQuorum || (hasResult && this.#pings.isAwaited)) this.#pings.heard(now);
-    if (this.#leaving !== null) this.#leave(now);
+    if (hasQuorum || (hasResult && this.#pings.isAwaited)) this.#pings.onReply(now);
+    if (this.#pendingFailover !== null) this.#failOver(now);
   }
 
-  #takePong({ outcome, message }: Reply, now: number): void {
-    this.#pings.heard(now);
-    if (outcome === Outcome.notDone && this.#dialer.leavesCutOffPeer(now))
-      this.#leaving = { reason: message, pauseMs: 0 };
+  #receivePong({ outcome, message }: Reply, now: number): void {
+    this.#pings.onReply(now);
+    if (outcome === Outcome.notDone && this.#dialer.tryLeaveIsolatedPeer(now))
+      this.#pendingFailover = { reason: message, pauseMs: 0 };
   }
 
-  #take(reply: Reply, now: number): void {
+  #receiveReply(reply: Reply, now: number): void {
     const call = this.#outgoing.open.get(reply.id);
     if (call === undefined) return;
     if (reply.more) {
@@ -293,7 +293,7 @@ export class ClientSession {
         call.isServed = true;
       } else if (call.purpose === 'call') {
         // The session's own requests have no messages.
-        this.#takeMessage(call, reply);
+        this.#receiveMessage(call, reply);
       }
       return;
     }
@@ -301,13 +301,13 @@ export class ClientSession {
     call.id = 0;
     switch (call.purpose) {
       case 'call':
-        this.#takeResult(call, reply, now);
+        this.#receiveResult(call, reply, now);
         break;
       case 'open':
-        this.#takeSession(call, reply, now);
+        this.#receiveOpenReply(call, reply, now);
         break;
       case 'keep-alive':
-        this.#writes.kept(call, reply, now);
+        this.#writes.onKeepAliveReply(call, reply, now);
         break;
       case 'close':
         this.#finish();
@@ -315,8 +315,8 @@ export class ClientSession {
     }
   }
 
-  #takeMessage(call: PendingCall, reply: Reply): void {
-    if (!takeMessage(call, reply)) {
+  #receiveMessage(call: PendingCall, reply: Reply): void {
+    if (!recordMessage(call, reply)) {
       this.#outgoing.cancel(reply.id);
       this.#fail(call, 'not-done', 'malformed', MESSAGE_MISSING);
       return;
@@ -324,10 +324,10 @@ export class ClientSession {
     this.#outgoing.received(call, reply);
     if (call.streams)
       this.#ports.message?.(call.callId, reply.number, reply.payload, reply.position);
-    else this.#grant(call);
+    else this.#grantCredit(call);
   }
 
-  #takeResult(call: PendingCall, reply: Reply, now: number): void {
+  #receiveResult(call: PendingCall, reply: Reply, now: number): void {
     const expired = reply.code === 'session-expired';
     if (expired) this.#writes.forget(call.session);
     if (reply.outcome === Outcome.unknown) call.mayHaveHappened = true;
@@ -337,14 +337,14 @@ export class ClientSession {
     } else if (reply.outcome === Outcome.ok) {
       this.#succeed(call, reply);
     } else if (
-      isForLaterWatch(call, reply) ||
-      (!isUnsafeToRetry(call) && isForLater(reply, this.#dialer.peerIsNode))
+      shouldRetryWatch(call, reply) ||
+      (!isUnsafeToRetry(call) && shouldRetry(reply, this.#dialer.peerIsNode))
     ) {
-      this.#tryLater(call, reply, now);
+      this.#scheduleRetry(call, reply, now);
     } else if (expired && call.kind === RequestKind.write) {
-      this.#takeExpiry(call, reply);
+      this.#onSessionExpired(call, reply);
     } else {
-      this.#fail(call, this.#outcomeOf(call, reply), reply.code, reply.message);
+      this.#fail(call, this.#classifyFailure(call, reply), reply.code, reply.message);
     }
   }
 
@@ -356,7 +356,7 @@ export class ClientSession {
       return;
     }
     const { payload, servedBy, linearizable } = reply;
-    const requestId = requestIdOf(call);
+    const requestId = getRequestId(call);
     const readGone = reply.readGone === true;
     this.#settle(call, {
       outcome: 'ok',
@@ -372,17 +372,17 @@ export class ClientSession {
 
   #fail(call: PendingCall, outcome: FailureOutcome, code: string, message: string): void {
     const unknown = outcome === 'unknown';
-    this.#settle(call, { outcome, code, message, requestId: unknown ? requestIdOf(call) : null });
+    this.#settle(call, { outcome, code, message, requestId: unknown ? getRequestId(call) : null });
     // Nobody can repeat a write of a proxy's session, so its number must not hold back the answers of other users.
     if (unknown && call.inProxySession !== true) this.#writes.abandon(call);
     else this.#writes.release(call, false);
   }
 
   /** Settles a call without an answer: "unknown" for a write that was sent, else "not done". */
-  #giveUp(call: PendingCall, code: string, why: string): void {
-    const outcome = outcomeUnanswered(call);
+  #giveUp(call: PendingCall, code: string, reason: string): void {
+    const outcome = outcomeWithoutReply(call);
     if (call.begun && call.id !== 0) this.#outgoing.cancel(call.id);
-    this.#fail(call, outcome, code, givenUp(call, why, this.#dialer.status));
+    this.#fail(call, outcome, code, describeGivingUp(call, reason, this.#dialer.status));
   }
 
   #settle(call: PendingCall, settlement: Settlement): void {
@@ -391,7 +391,7 @@ export class ClientSession {
     this.#settlements.push([call.callId, settlement]);
   }
 
-  #tell(): void {
+  #deliverSettlements(): void {
     while (this.#settlements.length > 0) {
       const settlements = this.#settlements;
       this.#settlements = [];
@@ -399,31 +399,31 @@ export class ClientSession {
     }
   }
 
-  #outcomeOf(call: PendingCall, reply: Reply): FailureOutcome {
-    const isOpenQuestion = call.mayHaveHappened && hidesEarlierAttempt(call, reply);
-    if (reply.outcome === Outcome.refused) return isOpenQuestion ? 'unknown' : 'refused';
+  #classifyFailure(call: PendingCall, reply: Reply): FailureOutcome {
+    const isAmbiguous = call.mayHaveHappened && hidesEarlierAttempt(call, reply);
+    if (reply.outcome === Outcome.refused) return isAmbiguous ? 'unknown' : 'refused';
     if (reply.outcome === Outcome.unknown) return 'unknown';
     const unknown = this.#rules.staysUnknownOnceSent(call.kind, call.mayHaveHappened);
     return unknown ? 'unknown' : 'not-done';
   }
 
   /** Retries the call after a backoff, at another peer if that may help. */
-  #tryLater(call: PendingCall, reply: Reply, now: number): void {
+  #scheduleRetry(call: PendingCall, reply: Reply, now: number): void {
     this.#queue.postpone(call, now + backoffMs(this.#config, call.attempts - 1));
-    this.#considerLeaving(reply);
+    this.#considerFailover(reply);
   }
 
-  #considerLeaving(reply: Reply): void {
-    if (this.#config.endpoints === 1 || !isForAnotherPeer(reply.code)) return;
+  #considerFailover(reply: Reply): void {
+    if (this.#config.endpoints === 1 || !shouldFailOver(reply.code)) return;
     const pauseMs = reply.code === 'stopping' ? 0 : this.#config.retryMsMin;
-    this.#leaving = { reason: reply.message, pauseMs };
+    this.#pendingFailover = { reason: reply.message, pauseMs };
   }
 
-  #leave(now: number): void {
-    const leaving = this.#leaving;
-    this.#leaving = null;
-    if (leaving === null || this.#dialer.phase !== 'up') return;
-    this.#hangUp(leaving.reason, now, leaving.pauseMs);
+  #failOver(now: number): void {
+    const failover = this.#pendingFailover;
+    this.#pendingFailover = null;
+    if (failover === null || this.#dialer.phase !== 'up') return;
+    this.#disconnect(failover.reason, now, failover.pauseMs);
   }
 
   /** Returns when to send or check a ping. It is Infinity if no call is open, or if there is no other peer. */
@@ -443,55 +443,55 @@ export class ClientSession {
       this.#dialer.phase === 'dialing'
         ? this.#dialer.isTooSlow(now)
         : this.#pingAt() < Infinity && this.#pings.isOverdue(now);
-    if (isSilent) this.#hangUp(NO_ANSWER, now);
+    if (isSilent) this.#disconnect(NO_ANSWER, now);
   }
 
   #ping(now: number): void {
-    this.#pings.sent(this.#outgoing.bytes, now);
+    this.#pings.onPingSent(this.#outgoing.bytes, now);
     this.#outgoing.batch.push(emptyRequest(PING_ID, RequestKind.ping));
   }
 
-  #hangUp(reason: string, now: number, pauseMs = 0): void {
-    this.#dialer.hangUp();
-    this.#lost(reason, now, pauseMs);
+  #disconnect(reason: string, now: number, pauseMs = 0): void {
+    this.#dialer.disconnect();
+    this.#onLost(reason, now, pauseMs);
   }
 
   /**
    * Returns when to fail over from a peer that answers only pings. It is Infinity if nothing is in flight, or if there
    * is no other peer.
    */
-  #givenUpAt(): number {
+  #replyDeadline(): number {
     const { unanswered, quietSince } = this.#outgoing;
-    const { phase, patienceMs } = this.#dialer;
+    const { phase, replyTimeoutMs } = this.#dialer;
     const waits = phase === 'up' && this.#config.endpoints > 1 && unanswered > 0;
-    return waits ? quietSince + patienceMs : Infinity;
+    return waits ? quietSince + replyTimeoutMs : Infinity;
   }
 
   /** Leaves the peer. Its calls may have happened, and are retried at the next one. */
-  #giveUpPeer(now: number): void {
-    this.#dialer.giveUp();
-    this.#hangUp(NO_ANSWER, now);
+  #onReplyTimeout(now: number): void {
+    this.#dialer.doubleReplyTimeout();
+    this.#disconnect(NO_ANSWER, now);
   }
 
   /** Moves a write from an expired session to a new one, but only if no attempt can have been applied. */
-  #takeExpiry(call: PendingCall, reply: Reply): void {
-    const never = this.#rules.movesOnlyIfNeverDone(call.mayHaveHappened);
-    if (reply.outcome === Outcome.refused && never) this.#queue.renumber(call);
+  #onSessionExpired(call: PendingCall, reply: Reply): void {
+    const wasNeverApplied = this.#rules.movesOnlyIfNeverDone(call.mayHaveHappened);
+    if (reply.outcome === Outcome.refused && wasNeverApplied) this.#queue.renumber(call);
     else this.#fail(call, 'unknown', reply.code, reply.message);
   }
 
-  #takeSession(opening: PendingCall, reply: Reply, now: number): void {
+  #receiveOpenReply(opening: PendingCall, reply: Reply, now: number): void {
     if (reply.outcome === Outcome.ok) {
-      this.#writes.opened(reply.session, opening);
-    } else if (isForLater(reply, this.#dialer.peerIsNode)) {
-      this.#writes.notOpened(now + this.#config.retryMsMin);
-      this.#considerLeaving(reply);
+      this.#writes.onOpened(reply.session, opening);
+    } else if (shouldRetry(reply, this.#dialer.peerIsNode)) {
+      this.#writes.onOpenFailed(now + this.#config.retryMsMin);
+      this.#considerFailover(reply);
     } else {
-      this.#writes.notOpened();
+      this.#writes.onOpenFailed();
       for (const call of this.#queue.writes) {
         if (call.settled || call.order > opening.order) continue;
         if (needsLogin(reply)) this.#fail(call, 'refused', reply.code, reply.message);
-        else this.#fail(call, 'not-done', reply.code, whyNoSession(reply));
+        else this.#fail(call, 'not-done', reply.code, describeOpenFailure(reply));
       }
     }
   }
@@ -504,55 +504,55 @@ export class ClientSession {
   #renew(now: number): void {
     this.#writes.forget(this.#writes.id);
     if (this.#dialer.phase !== 'up' || this.#outgoing.unanswered > 0) return;
-    this.#hangUp('the connection was idle for too long', now);
+    this.#disconnect('the connection was idle for too long', now);
   }
 
   #sendWaiting(now: number): void {
     const dialer = this.#dialer;
     if (this.#writes.mayHaveExpired(now)) this.#renew(now);
-    const needsConnection = this.#life === 'open' || this.#calls.size > 0;
+    const needsConnection = this.#state === 'open' || this.#calls.size > 0;
     if (dialer.phase === 'pausing' && needsConnection && now >= dialer.dueAt) dialer.dial(now);
     if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
-    if (dialer.phase === 'up') this.#queue.send(now, this.#life === 'open');
-    if (this.#life === 'closing' && this.#calls.size === 0) this.#end(now);
-    else if (this.#life === 'ending' && (dialer.phase !== 'up' || now >= this.#closeBy)) {
+    if (dialer.phase === 'up') this.#queue.send(now, this.#state === 'open');
+    if (this.#state === 'closing' && this.#calls.size === 0) this.#closeSession(now);
+    else if (this.#state === 'ending' && (dialer.phase !== 'up' || now >= this.#closeDeadline)) {
       this.#finish();
     }
     if (!this.#pings.isAwaited && now >= this.#pingAt()) this.#ping(now);
     if (this.#outgoing.batch.length > 0) this.#ports.send(this.#outgoing.takeBatch());
   }
 
-  #expire(now: number): void {
+  #expireCalls(now: number): void {
     let earliest = Infinity;
     for (const call of this.#calls.values()) {
       if (call.deadline > now) earliest = Math.min(earliest, call.deadline);
       else this.#giveUp(call, 'timeout', 'no answer came in time');
     }
     this.#queue.dropSettled();
-    this.#earliest = Math.max(earliest, now + SWEEP_MS);
+    this.#earliestDeadline = Math.max(earliest, now + SWEEP_MS);
   }
 
   /**
    * Closes the session, unless it has writes with an unknown outcome. It is then left to expire, because these writes
    * may still be repeated.
    */
-  #end(now: number): void {
+  #closeSession(now: number): void {
     const { id, hasAbandoned } = this.#writes;
     if (this.#dialer.phase !== 'up' || id === 0 || hasAbandoned) {
       this.#finish();
       return;
     }
-    this.#life = 'ending';
-    this.#closeBy = now + CLOSE_MS;
-    this.#queue.housekeep('close', id, now);
+    this.#state = 'ending';
+    this.#closeDeadline = now + CLOSE_TIMEOUT_MS;
+    this.#queue.sendSessionRequest('close', id, now);
   }
 
   #finish(): void {
-    if (this.#life === 'closed') return;
-    this.#life = 'closed';
+    if (this.#state === 'closed') return;
+    this.#state = 'closed';
     this.#dialer.close();
     this.#outgoing.takeAll();
-    this.#tell();
+    this.#deliverSettlements();
     this.#ports.closed();
   }
 }

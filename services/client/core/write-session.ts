@@ -15,9 +15,9 @@ export class WriteSession {
   readonly #rules: SessionRules;
   /** The id of the open session; 0 before the first write, and after the session has expired. */
   id = 0;
-  #next = 1;
+  #nextSequence = 1;
   /** No answer below this sequence number is needed any more. It never exceeds `#nextSequence`. */
-  #lowest = 1;
+  #lowestAwaited = 1;
   #awaited = new Set<number>();
   /**
    * Writes that were given up with an unknown outcome. The server keeps their answers, so that the caller can repeat
@@ -27,7 +27,7 @@ export class WriteSession {
   /** The caller of the last write. A session belongs to its user, so its own requests are sent for the same one. */
   caller: Caller | undefined = undefined;
   /** The session's own requests that are in flight. */
-  #opening: PendingCall | null = null;
+  #openRequest: PendingCall | null = null;
   #keepAlive: PendingCall | null = null;
   /** No session is requested before this time. */
   #openAt = 0;
@@ -50,47 +50,49 @@ export class WriteSession {
   }
 
   /** Sets how long an idle session lives on the server. It ignores 0, which means that the server did not say. */
-  grant(timeoutMs: number): void {
+  setIdleTimeout(timeoutMs: number): void {
     if (timeoutMs > 0) this.#timeoutMs = timeoutMs;
   }
 
   needsOpening(now: number): boolean {
-    return this.id === 0 && this.#opening === null && now >= this.#openAt;
+    return this.id === 0 && this.#openRequest === null && now >= this.#openAt;
   }
 
   /** When `needsOpening` may become true; Infinity if it is true now, or only after an answer. */
   openingAt(now: number): number {
-    return this.id === 0 && this.#opening === null && now < this.#openAt ? this.#openAt : Infinity;
+    return this.id === 0 && this.#openRequest === null && now < this.#openAt
+      ? this.#openAt
+      : Infinity;
   }
 
-  openingSent(call: PendingCall): void {
-    this.#opening = call;
+  onOpenSent(call: PendingCall): void {
+    this.#openRequest = call;
   }
 
-  keepAliveSent(call: PendingCall, now: number): void {
+  onKeepAliveSent(call: PendingCall, now: number): void {
     this.#keepAlive = call;
     this.#lastActivity = now;
   }
 
-  writeSent(now: number): void {
+  onWriteSent(now: number): void {
     this.#lastActivity = now;
   }
 
   /** Records that the server did not open a session. No session is requested before `retryAt`. */
-  notOpened(retryAt = this.#openAt): void {
-    this.#opening = null;
+  onOpenFailed(retryAt = this.#openAt): void {
+    this.#openRequest = null;
     this.#openAt = retryAt;
   }
 
-  opened(session: number, opening: PendingCall): void {
-    this.#opening = null;
+  onOpened(session: number, openRequest: PendingCall): void {
+    this.#openRequest = null;
     this.id = session;
-    this.#next = 1;
-    this.#lowest = 1;
+    this.#nextSequence = 1;
+    this.#lowestAwaited = 1;
     this.#awaited = new Set();
     this.#abandoned = new Set();
-    this.#lastActivity = opening.sentAt;
-    this.#aliveAt = opening.sentAt;
+    this.#lastActivity = openRequest.sentAt;
+    this.#aliveAt = openRequest.sentAt;
   }
 
   /** Whether the open session has been silent for so long that it may have expired. */
@@ -102,11 +104,11 @@ export class WriteSession {
    * The connection of this request is lost. It does not matter whether it arrived: a session that nobody uses expires.
    */
   drop(call: PendingCall): void {
-    if (this.#opening === call) this.#opening = null;
+    if (this.#openRequest === call) this.#openRequest = null;
     if (this.#keepAlive === call) this.#keepAlive = null;
   }
 
-  kept(call: PendingCall, reply: Reply, now: number): void {
+  onKeepAliveReply(call: PendingCall, reply: Reply, now: number): void {
     this.#keepAlive = null;
     if (reply.code === 'session-expired') this.forget(call.session);
     else if (reply.outcome === Outcome.ok) this.#proveAlive(call);
@@ -116,8 +118,8 @@ export class WriteSession {
 
   /** Returns when the next keep-alive is due, or Infinity if there is no session or one is in flight. */
   keepAliveAt(): number {
-    const keeps = this.id !== 0 && this.#keepAlive === null;
-    return keeps ? this.#lastActivity + this.#timeoutMs / KEEP_ALIVES_PER_TIMEOUT : Infinity;
+    const isNeeded = this.id !== 0 && this.#keepAlive === null;
+    return isNeeded ? this.#lastActivity + this.#timeoutMs / KEEP_ALIVES_PER_TIMEOUT : Infinity;
   }
 
   forget(session: number): void {
@@ -125,13 +127,13 @@ export class WriteSession {
   }
 
   /** Gives a new write its number. Returns false if there is no session, or if its window is full. */
-  number(call: PendingCall): boolean {
-    if (this.id === 0 || this.#next - this.#lowest >= this.#windowMax) return false;
+  assignSequence(call: PendingCall): boolean {
+    if (this.id === 0 || this.#nextSequence - this.#lowestAwaited >= this.#windowMax) return false;
     call.session = this.id;
-    call.sequence = this.#next;
-    this.#next += 1;
+    call.sequence = this.#nextSequence;
+    this.#nextSequence += 1;
     this.#awaited.add(call.sequence);
-    this.#advance();
+    this.#advanceWindow();
     return true;
   }
 
@@ -141,7 +143,7 @@ export class WriteSession {
    */
   lowestAwaited(call: PendingCall): number {
     if (call.kind !== RequestKind.write) return 0;
-    const lowest = call.session === this.id ? this.#lowest : call.lowestAwaited;
+    const lowest = call.session === this.id ? this.#lowestAwaited : call.lowestAwaited;
     return this.#rules.confirms(lowest, call.sequence);
   }
 
@@ -151,14 +153,14 @@ export class WriteSession {
     if (succeeded) this.#proveAlive(call);
     this.#awaited.delete(call.sequence);
     this.#abandoned.delete(call.sequence);
-    this.#advance();
+    this.#advanceWindow();
   }
 
   /** The outcome of the write stays unknown, and the caller may repeat it. */
   abandon(call: PendingCall): void {
     if (call.session !== this.id || !this.#awaited.delete(call.sequence)) return;
     this.#abandoned.add(call.sequence);
-    this.#advance();
+    this.#advanceWindow();
   }
 
   /** A request of the session succeeded, so the session was alive when the request was sent. */
@@ -167,13 +169,13 @@ export class WriteSession {
   }
 
   /** Moves the lower end of the window past all writes whose answers are not needed any more. */
-  #advance(): void {
-    while (this.#lowest < this.#next && !this.#awaited.has(this.#lowest)) {
-      if (this.#abandoned.has(this.#lowest)) {
-        if (this.#next - this.#lowest < this.#windowMax / 2) return;
-        this.#abandoned.delete(this.#lowest);
+  #advanceWindow(): void {
+    while (this.#lowestAwaited < this.#nextSequence && !this.#awaited.has(this.#lowestAwaited)) {
+      if (this.#abandoned.has(this.#lowestAwaited)) {
+        if (this.#nextSequence - this.#lowestAwaited < this.#windowMax / 2) return;
+        this.#abandoned.delete(this.#lowestAwaited);
       }
-      this.#lowest += 1;
+      this.#lowestAwaited += 1;
     }
   }
 }

@@ -6,7 +6,7 @@ import {
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { checkArguments } from './checks.js';
-import { keysOf } from './requests.js';
+import { toKeyRange } from './requests.js';
 import { AUTH_SIGNATURES } from './signatures.js';
 import type {
   Access,
@@ -53,7 +53,7 @@ export class AuthCalls {
     const { enabled, authRevision, all, users } = response;
     const roles = response.roles.map(({ name, permissions }) => ({
       name,
-      permissions: permissions.map(permissionOf),
+      permissions: permissions.map(toPermission),
     }));
     return { enabled, revision: authRevision, all, users, roles };
   }
@@ -121,17 +121,17 @@ export class AuthCalls {
     options: WriteOptions = {},
   ): Promise<void> {
     const permType = PERMISSION_TYPES.get(access);
-    const request = { name: role, perm: { ...keysOf(keys), permType } };
+    const request = { name: role, perm: { ...toKeyRange(keys), permType } };
     await callMethod(this.#calls, 'RoleGrantPermission', request, options);
   }
 
   /** Revokes the permission that `permit` gave for exactly these keys. */
   async forbid(role: string, keys: KeySelector, options: WriteOptions = {}): Promise<void> {
-    await callMethod(this.#calls, 'RoleRevokePermission', { role, ...keysOf(keys) }, options);
+    await callMethod(this.#calls, 'RoleRevokePermission', { role, ...toKeyRange(keys) }, options);
   }
 }
 
-function permissionOf({ permType, key, rangeEnd }: WirePermission<Uint8Array>): Permission {
+function toPermission({ permType, key, rangeEnd }: WirePermission<Uint8Array>): Permission {
   const [access = 'read'] = [...PERMISSION_TYPES].find(([, type]) => type === permType) ?? [];
   const end = rangeEnd.length === 0 ? null : new Uint8Array(rangeEnd);
   return { key: new Uint8Array(key), end, access };

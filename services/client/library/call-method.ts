@@ -14,13 +14,13 @@ import { completeResponse, hasCode, type Read } from './large-responses.js';
 import {
   decodeResponse,
   parseRequestId,
-  writtenAt,
+  toWritten,
   type Done,
   type WithHeader,
 } from './results.js';
 import type { TxnOptions, Written } from './types.js';
 
-export interface Called<Response> {
+export interface MethodResult<Response> {
   /** Its bytes are views of a larger message. Copy those that you return. */
   readonly response: Response;
   /** The revision, the node that answered, and the request id. The result of each write has these. */
@@ -39,11 +39,11 @@ export function callMethod<Name extends NodeMethodName>(
   request: NoInfer<NewRequest<Name>>,
   options: TxnOptions,
   settings?: Partial<CallSettings>,
-): Promise<Called<ViewsOf<(typeof METHODS)[Name]['response']>>> {
+): Promise<MethodResult<ViewsOf<(typeof METHODS)[Name]['response']>>> {
   const type: MessageType<unknown, WithHeader> = METHODS[name].response;
   const read = (done: Done) => {
     const response = decodeResponse(type, done.payload);
-    return { response, written: writtenAt(done, response), messages: done.messages };
+    return { response, written: toWritten(done, response), messages: done.messages };
   };
   return callAndRead(calls, name, request, options, read, settings);
 }
@@ -61,8 +61,13 @@ export function callAndRead<Name extends NodeMethodName, Result>(
   settings?: Partial<CallSettings>,
 ): Promise<Result> {
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
-  const usual = encoded.kind === RequestKind.write ? writeSettings(options) : readSettings(options);
-  return calls.call(encoded, settings === undefined ? usual : { ...usual, ...settings }, read);
+  const defaults =
+    encoded.kind === RequestKind.write ? writeSettings(options) : readSettings(options);
+  return calls.call(
+    encoded,
+    settings === undefined ? defaults : { ...defaults, ...settings },
+    read,
+  );
 }
 
 /**
@@ -74,7 +79,7 @@ export async function callWithPairs<Name extends PairsMethod>(
   name: Name,
   request: NoInfer<NewRequest<Name>>,
   options: TxnOptions,
-): Promise<Called<ViewsOf<(typeof METHODS)[Name]['response']>>> {
+): Promise<MethodResult<ViewsOf<(typeof METHODS)[Name]['response']>>> {
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
   const isWrite = encoded.kind === RequestKind.write;
   const send = (kind: RequestKind): Promise<Done> => {
@@ -87,19 +92,19 @@ export async function callWithPairs<Name extends PairsMethod>(
     throw error;
   });
   if (done.readGone) {
-    const completing = completeResponse(name, encoded.payload, done, wholeRead(calls, options));
+    const completion = completeResponse(name, encoded.payload, done, createReader(calls, options));
     // A write is done already, so a failed read must not make it fail.
-    const payload = await (isWrite ? completing.catch(() => null) : completing);
+    const payload = await (isWrite ? completion.catch(() => null) : completion);
     if (payload !== null) done = { ...done, payload, readGone: false };
     else if (!isWrite) return callWithPairs(calls, name, request, options);
   }
   const type: MessageType<unknown, WithHeader> = METHODS[name].response;
   const response = decodeResponse(type, done.payload);
-  return { response, written: writtenAt(done, response), messages: done.messages };
+  return { response, written: toWritten(done, response), messages: done.messages };
 }
 
 /** Returns a function that sends a read, and joins all its messages into one encoded response. */
-export function wholeRead(calls: Calls, options: TxnOptions): Read {
+export function createReader(calls: Calls, options: TxnOptions): Read {
   return (request) =>
     calls.call(request, readSettings(options), ({ messages, payload }) =>
       Buffer.concat([...messages, payload]),

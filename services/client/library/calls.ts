@@ -17,7 +17,7 @@ import {
 import { METHODS } from '../../../core/api/methods.js';
 import { IdMap } from '../../../core/collections/id-map.js';
 import { RelevoError } from './error.js';
-import { requestIdText, type Done } from './results.js';
+import { formatRequestId, type Done } from './results.js';
 import { Inbox } from '../core/inbox.js';
 import { ClientSession } from '../core/session.js';
 import {
@@ -99,7 +99,7 @@ export interface UserLogin {
    * Calls `send` with the token. If the login has expired, it logs in again and retries, at most `loginsMax` times. If
    * `send` gets a `requestId`, the write may have happened, and must be retried under this id.
    */
-  with<Result>(
+  withToken<Result>(
     send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
     loginsMax: number,
   ): Promise<Result>;
@@ -113,7 +113,7 @@ export const DEFAULT_CALL: CallSettings = Object.freeze({
 });
 
 /** One call may need several logins, because each change of the password ends the previous one. */
-const LOGINS_OF_CALL_MAX = 3;
+const LOGINS_PER_CALL_MAX = 3;
 
 /** The longest time that setTimeout can wait. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -124,8 +124,8 @@ export class Calls {
   readonly #session: ClientSession;
   readonly #waiters = new IdMap<Waiter>();
   /** How far the wall clock is ahead of the monotonic clock. */
-  #aheadMs = Date.now() - performance.now();
-  #lastCall = 0;
+  #clockOffsetMs = Date.now() - performance.now();
+  #lastCallId = 0;
   /** The calls of this turn of the event loop. The session gets them as one event, before any other. */
   #newCalls: NewCall[] = [];
   #link: Link | null = null;
@@ -137,7 +137,7 @@ export class Calls {
   #isClosed = false;
   #onClosed: (() => void)[] = [];
   /** Set while `connect` waits for the first connection. */
-  #onPeer: (() => void) | null = null;
+  #onConnected: (() => void) | null = null;
   #onLost: ((reason: string, rejected: boolean) => void) | null = null;
 
   /** `timeoutMs` is the default for calls. `isProxy` marks the session in which a proxy writes for many users. */
@@ -161,17 +161,17 @@ export class Calls {
     };
     this.#session = new ClientSession(config, {
       dial: (endpoint) => this.#dial(this.#endpoints[endpoint] ?? ''),
-      hangUp: () => this.#hangUp(),
+      hangUp: () => this.#disconnect(),
       send: (requests: Request[]) => {
         this.#link?.send(requests);
       },
       message: (callId, number, payload, position) => {
         const waiter = this.#waiters.get(callId);
         if (waiter?.reader?.add([payload, number === 0, position]) !== true) return;
-        void this.#read(callId, waiter, waiter.reader);
+        void this.#deliverMessages(callId, waiter, waiter.reader);
       },
       settle: (callId, settlement) => this.#settle(callId, settlement),
-      closed: () => this.#closed(),
+      closed: () => this.#handleClosed(),
     });
   }
 
@@ -192,10 +192,10 @@ export class Calls {
     if (login === null || settings.caller !== undefined) {
       return this.#call(request, settings, read);
     }
-    return login.with((token, earlier) => {
-      const own = { caller: { token }, requestId: earlier ?? settings.requestId };
-      return this.#call(request, Object.assign({}, settings, own), read);
-    }, LOGINS_OF_CALL_MAX);
+    return login.withToken((token, retryId) => {
+      const overrides = { caller: { token }, requestId: retryId ?? settings.requestId };
+      return this.#call(request, Object.assign({}, settings, overrides), read);
+    }, LOGINS_PER_CALL_MAX);
   }
 
   #call<Result>(
@@ -205,8 +205,8 @@ export class Calls {
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller, position } = settings;
     checkTimeout(timeoutMs);
-    if (signal?.aborted) return Promise.reject(neverSent(requestId));
-    const callId = (this.#lastCall += 1);
+    if (signal?.aborted) return Promise.reject(cancelledBeforeSendError(requestId));
+    const callId = (this.#lastCallId += 1);
     const streams = onMessage !== undefined;
     const call = {
       callId,
@@ -257,18 +257,18 @@ export class Calls {
     const login = caller === undefined ? this.login : null;
     let callId = 0;
     let { position } = start;
-    const take: MessageReader = (message, isFirst, after) => {
+    const trackPosition: MessageReader = (message, isFirst, after) => {
       position = after;
       return onMessage(message, isFirst, after);
     };
-    const open = (by: Caller): Promise<Done> => {
-      callId = this.#lastCall + 1;
+    const open = (identity: Caller): Promise<Done> => {
+      callId = this.#lastCallId + 1;
       const settings = {
         ...DEFAULT_CALL,
         minRevision,
         signal,
-        onMessage: login === null ? onMessage : take,
-        caller: by,
+        onMessage: login === null ? onMessage : trackPosition,
+        caller: identity,
         position,
       };
       return this.#call(
@@ -281,7 +281,7 @@ export class Calls {
       ended:
         login === null
           ? open(caller ?? ANONYMOUS)
-          : login.with((token) => open({ token }), Infinity),
+          : login.withToken((token) => open({ token }), Infinity),
       askProgress: () => this.#handle({ type: 'ask-progress', callId }),
     };
   }
@@ -310,34 +310,34 @@ export class Calls {
   async connect(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     try {
       checkTimeout(timeoutMs);
-      await this.#firstConnection(timeoutMs, signal);
+      await this.#waitForConnection(timeoutMs, signal);
     } catch (error) {
       this.abort();
       throw error;
     }
   }
 
-  #firstConnection(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const where = this.#endpoints.join(', ');
+  #waitForConnection(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const addresses = this.#endpoints.join(', ');
     return new Promise<void>((resolve, reject) => {
       let lastReason = 'no answer yet';
       const finish = (failure: RelevoError | null): void => {
         clearTimeout(timer);
         signal?.removeEventListener('abort', onAbort);
-        this.#onPeer = null;
+        this.#onConnected = null;
         this.#onLost = null;
         if (failure === null) resolve();
         else reject(failure);
       };
       const onAbort = (): void => {
-        const text = `connecting to ${where} was cancelled: ${lastReason}`;
+        const text = `connecting to ${addresses} was cancelled: ${lastReason}`;
         finish(new RelevoError('cancelled', 'not-done', text));
       };
       const timer = setTimeout(() => {
-        const text = `no connection to ${where} within ${timeoutMs} ms: ${lastReason}`;
+        const text = `no connection to ${addresses} within ${timeoutMs} ms: ${lastReason}`;
         finish(new RelevoError('timeout', 'not-done', text));
       }, timeoutMs);
-      this.#onPeer = () => finish(null);
+      this.#onConnected = () => finish(null);
       this.#onLost = (reason, rejected) => {
         lastReason = reason;
         if (!rejected || this.#endpoints.length > 1) return;
@@ -353,7 +353,7 @@ export class Calls {
   }
 
   /** Gives the caller its messages, one after the other. An error that it throws ends the call. */
-  async #read(callId: number, waiter: Waiter, reader: Reader): Promise<void> {
+  async #deliverMessages(callId: number, waiter: Waiter, reader: Reader): Promise<void> {
     // The session is still handling the event that brought the message.
     await Promise.resolve();
     try {
@@ -371,11 +371,11 @@ export class Calls {
 
   #settle(callId: number, settlement: Settlement): void {
     const waiter = this.#waiters.get(callId);
-    if (waiter === undefined || waiter.reader?.holds(settlement) === true) return;
+    if (waiter === undefined || waiter.reader?.deferResult(settlement) === true) return;
     this.#forget(callId, waiter);
     if (settlement.outcome !== 'ok') {
       const { code, outcome, message, requestId } = settlement;
-      const id = requestId === null ? undefined : requestIdText(requestId);
+      const id = requestId === null ? undefined : formatRequestId(requestId);
       waiter.reject(new RelevoError(code, outcome, message, id));
       return;
     }
@@ -396,15 +396,15 @@ export class Calls {
   #handle(event: SessionEvent): void {
     this.#startCalls();
     const now = performance.now();
-    const aheadMs = Date.now() - now;
-    if (hasSlept(this.#aheadMs, aheadMs)) this.#session.handle({ type: 'woke' }, now);
-    this.#aheadMs = aheadMs;
+    const clockOffsetMs = Date.now() - now;
+    if (hasSlept(this.#clockOffsetMs, clockOffsetMs)) this.#session.handle({ type: 'woke' }, now);
+    this.#clockOffsetMs = clockOffsetMs;
     this.#session.handle(event, now);
-    this.#arm();
+    this.#armTimer();
   }
 
   /** A timer that fires early does no harm, so it is replaced only if it would fire too late. */
-  #arm(): void {
+  #armTimer(): void {
     const deadline = this.#session.deadline();
     if (deadline >= this.#timerAt) return;
     clearTimeout(this.#timer);
@@ -423,10 +423,10 @@ export class Calls {
   #dial(endpoint: string): void {
     const link: Link = this.#transport.dial(endpoint, {
       connected: (welcome) => {
-        if (this.#link === link) this.#connected(endpoint, welcome);
+        if (this.#link === link) this.#handleConnected(endpoint, welcome);
       },
       lost: (reason, rejected) => {
-        if (this.#link === link) this.#lost(reason, rejected);
+        if (this.#link === link) this.#handleLost(reason, rejected);
       },
       receiving: () => {
         if (this.#link === link) this.#handle({ type: 'receiving' });
@@ -438,28 +438,28 @@ export class Calls {
     this.#link = link;
   }
 
-  #connected(endpoint: string, welcome: Welcome): void {
+  #handleConnected(endpoint: string, welcome: Welcome): void {
     const { name, nodeId, clusterId } = welcome;
     this.#peer = { endpoint, name, nodeId, clusterId };
     this.#handle({ type: 'connected', welcome });
-    this.#onPeer?.();
+    this.#onConnected?.();
   }
 
-  #lost(reason: string, rejected: boolean): void {
+  #handleLost(reason: string, rejected: boolean): void {
     this.#link = null;
     this.#peer = null;
     this.#handle({ type: 'lost', reason, rejected });
     this.#onLost?.(reason, rejected);
   }
 
-  #hangUp(): void {
+  #disconnect(): void {
     const link = this.#link;
     this.#link = null;
     this.#peer = null;
     link?.close();
   }
 
-  #closed(): void {
+  #handleClosed(): void {
     this.#isClosed = true;
     clearTimeout(this.#timer);
     // `#armTimer` sets a timer only for a time before this, so from now on it sets none.
@@ -474,13 +474,13 @@ export class Calls {
  * The error for a call whose signal was aborted before the call. If the call repeats a write, an earlier attempt may
  * have been carried out.
  */
-function neverSent(requestId: RequestId | null): RelevoError {
+function cancelledBeforeSendError(requestId: RequestId | null): RelevoError {
   const why = 'the call was cancelled before it was sent';
   if (requestId === null || requestId === ONCE) {
     return new RelevoError('cancelled', 'not-done', `${why}; nothing happened: try again`);
   }
   const text = `${why}; whether the write happened earlier is not known: repeat it under its request id`;
-  return new RelevoError('cancelled', 'unknown', text, requestIdText(requestId));
+  return new RelevoError('cancelled', 'unknown', text, formatRequestId(requestId));
 }
 
 /** Throws a TypeError for a time that no timer can measure. */

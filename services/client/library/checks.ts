@@ -19,27 +19,27 @@ export interface Check<Value, Names = keyof NonNullable<Value>> {
 }
 
 type AnyCheck = (value: unknown) => string | null;
-type Given = Readonly<Record<string, unknown>>;
+type Fields = Readonly<Record<string, unknown>>;
 
 /** One check for each field of an object, or for each parameter. */
 export type Checks<Type> = { readonly [Name in keyof Type]-?: Check<Type[Name]> };
 
 /** Builds a check from a predicate. `expected` completes the sentence "... has to be". */
-export function is<Value>(expected: string, holds: (value: unknown) => boolean): Check<Value> {
-  return (value) => (holds(value) ? null : wrongType(expected, value));
+export function is<Value>(expected: string, isValid: (value: unknown) => boolean): Check<Value> {
+  return (value) => (isValid(value) ? null : wrongType(expected, value));
 }
 
-export function numeric(expected: string, holds: (value: number) => boolean): Check<number> {
+export function numeric(expected: string, isValid: (value: number) => boolean): Check<number> {
   return (value) => {
     if (typeof value !== 'number') return wrongType(expected, value);
-    return holds(value) ? null : ` has to be ${expected}, not ${value}`;
+    return isValid(value) ? null : ` has to be ${expected}, not ${value}`;
   };
 }
 
 export function oneOf<const Word extends string>(...words: Word[]): Check<Word> {
   return (value) => {
     if (words.includes(value as Word)) return null;
-    const hint = typeof value === 'string' ? suggestion(value, words) : '';
+    const hint = typeof value === 'string' ? suggestName(value, words) : '';
     return ` has to be one of ${words.join(', ')}${hint}`;
   };
 }
@@ -64,7 +64,7 @@ export function listOf<Item>(check: Check<Item>): Check<readonly Item[]> {
  */
 export function object<Type>(
   fields: Checks<Type>,
-  together?: (value: Type) => string | null,
+  checkCombination?: (value: Type) => string | null,
 ): Check<Type> {
   const entries = Object.entries<AnyCheck>(fields).map(([name, check]) => ({ name, check }));
   const names = Object.keys(fields);
@@ -72,14 +72,14 @@ export function object<Type>(
     if (!isObject(value)) return wrongType(`an object { ${names.join(', ')} }`, value);
     for (const name in value) {
       if (names.includes(name)) continue;
-      const hint = suggestion(name, names) || `; its fields are ${names.join(', ')}`;
+      const hint = suggestName(name, names) || `; its fields are ${names.join(', ')}`;
       return ` has no field ${escapeControl(name)}${hint}`;
     }
     for (const { name, check } of entries) {
       const problem = check(value[name]);
       if (problem !== null) return `.${name}${problem}`;
     }
-    return together?.(value as Type) ?? null;
+    return checkCombination?.(value as Type) ?? null;
   };
 }
 
@@ -97,7 +97,7 @@ export function variants<Type extends Record<Tag, string>, Tag extends string>(
 }
 
 /** A Map, or a promise that lacks its `await`, has no fields. It must not count as an empty object. */
-export function isObject(value: unknown): value is Given {
+export function isObject(value: unknown): value is Fields {
   return Object.prototype.toString.call(value) === '[object Object]';
 }
 
@@ -108,7 +108,7 @@ function wrongType(expected: string, value: unknown): string {
 }
 
 /** Maps our names to what etcd's API and its clients call them, in lower case and without `_` and `-`. */
-const OTHER_NAMES: Readonly<Record<string, string>> = {
+const ETCD_SYNONYMS: Readonly<Record<string, string>> = {
   compares: 'if when conditions',
   success: 'then',
   failure: 'else',
@@ -139,14 +139,16 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Returns "; did you mean NAME?", or an empty text if no name is similar. */
-function suggestion(given: string, names: readonly string[]): string {
-  const plain = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
-  const word = plain(given);
-  const near = nearest(word, names.map(plain));
+function suggestName(given: string, names: readonly string[]): string {
+  const normalize = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
+  const word = normalize(given);
+  const near = nearest(word, names.map(normalize));
   const found =
-    names.find((name) => OTHER_NAMES[name]?.split(' ').includes(word)) ??
-    names.find((name) => plain(name) === near) ??
-    names.find((name) => word.startsWith(plain(name)) || (word && plain(name).startsWith(word)));
+    names.find((name) => ETCD_SYNONYMS[name]?.split(' ').includes(word)) ??
+    names.find((name) => normalize(name) === near) ??
+    names.find(
+      (name) => word.startsWith(normalize(name)) || (word && normalize(name).startsWith(word)),
+    );
   if (found === undefined) return '';
   // A caller who only renames `ttlMs` would get a thousand times the time.
   return `; did you mean ${found}${found === 'ttl' ? ', in seconds' : ''}?`;
@@ -167,9 +169,9 @@ const signature =
   ): Signature<Parameters, IsAsync> => ({ names, checks, isAsync });
 
 /** The signature of a method that returns a promise. */
-export const rejects = signature(true);
+export const asyncMethod = signature(true);
 /** The signature of any other method. */
-export const throws = signature(false);
+export const syncMethod = signature(false);
 
 type Signatures<Owner> = {
   readonly [
@@ -187,13 +189,13 @@ type Method = (this: unknown, ...args: unknown[]) => unknown;
  */
 export function checkArguments<Owner>(owner: Owner, signatures: NoInfer<Signatures<Owner>>): Owner {
   const methods = owner as Record<string, Method>;
-  for (const [name, each] of Object.entries(signatures as Record<string, Signature>)) {
+  for (const [name, expected] of Object.entries(signatures as Record<string, Signature>)) {
     const method = methods[name] as Method;
     const checked: Method = function (...args) {
-      const problem = problemOf(each, args);
+      const problem = findProblem(expected, args);
       if (problem === null) return method.apply(this, args);
-      const error = new TypeError(`${name}(${each.names}): ${problem}`);
-      if (each.isAsync) return Promise.reject(error);
+      const error = new TypeError(`${name}(${expected.names}): ${problem}`);
+      if (expected.isAsync) return Promise.reject(error);
       throw error;
     };
     methods[name] = Object.defineProperty(checked, 'length', { value: method.length });
@@ -201,7 +203,7 @@ export function checkArguments<Owner>(owner: Owner, signatures: NoInfer<Signatur
   return owner;
 }
 
-function problemOf({ names, checks }: Signature, args: readonly unknown[]): string | null {
+function findProblem({ names, checks }: Signature, args: readonly unknown[]): string | null {
   for (let at = 0; at < checks.length; at++) {
     const problem = (checks[at] as AnyCheck)(args[at]);
     if (problem !== null) return `${names.split(', ')[at] ?? ''}${problem}`;

@@ -5,7 +5,13 @@
 import { checkArguments } from './checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
-import { candidatesOf, untilChanged, win, type LockOptions, type Ownership } from './ownership.js';
+import {
+  selectCandidates,
+  waitForChange,
+  acquire,
+  type LockOptions,
+  type Ownership,
+} from './ownership.js';
 import { ELECTION_SIGNATURES, LEADERSHIP_SIGNATURES } from './signatures.js';
 import type { CallOptions, Data, Keys, Pair } from './types.js';
 
@@ -29,7 +35,7 @@ export class Election {
   /** @internal */
   constructor(keys: Keys, leases: Leases, name: string) {
     // This throws for an invalid name.
-    candidatesOf(name);
+    selectCandidates(name);
     this.name = name;
     this.#keys = keys;
     this.#leases = leases;
@@ -38,14 +44,17 @@ export class Election {
   /** Resolves when this candidate leads. To resign, call `release` on the result. */
   async campaign(value: Data, options: LockOptions = {}): Promise<Leadership> {
     const { name } = this;
-    const won = await win({ keys: this.#keys, leases: this.#leases, name, value }, options);
+    const ownership = await acquire(
+      { keys: this.#keys, leases: this.#leases, name, value },
+      options,
+    );
     const proclaim: Leadership['proclaim'] = async (next, callOptions) => {
-      const put = { kind: 'put', key: won.key, value: next, lease: won.lease } as const;
-      const txn = { compares: [won.isOwner], success: [put] };
+      const put = { kind: 'put', key: ownership.key, value: next, lease: ownership.lease } as const;
+      const txn = { compares: [ownership.isOwner], success: [put] };
       if ((await this.#keys.txn(txn, callOptions)).succeeded) return;
       throw new RelevoError('not-owner', 'refused', `this client no longer leads ${name}`);
     };
-    return Object.assign(won, checkArguments({ proclaim }, LEADERSHIP_SIGNATURES));
+    return Object.assign(ownership, checkArguments({ proclaim }, LEADERSHIP_SIGNATURES));
   }
 
   /**
@@ -53,7 +62,10 @@ export class Election {
    * revision.
    */
   async leader(options: CallOptions = {}): Promise<Pair | null> {
-    const { pairs } = await this.#keys.range(candidatesOf(this.name), { ...options, ...OLDEST });
+    const { pairs } = await this.#keys.range(selectCandidates(this.name), {
+      ...options,
+      ...OLDEST,
+    });
     return pairs[0] ?? null;
   }
 
@@ -63,17 +75,17 @@ export class Election {
    */
   async *observe(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<Pair | null, void> {
     const { signal = new AbortController().signal } = options;
-    const candidates = candidatesOf(this.name);
+    const candidates = selectCandidates(this.name);
     try {
-      for (let shown = ''; ;) {
+      for (let lastVersion = ''; ;) {
         const { pairs, revision } = await this.#keys.range(candidates, { ...OLDEST, signal });
         const [leader = null] = pairs;
         const version = leader === null ? 'nobody' : `${leader.lease} ${leader.modRevision}`;
         const selector = leader === null ? candidates : { key: leader.key };
         // The caller may keep a result for long, even across a restore of the cluster. So a watch follows only a fresh read.
-        if (version !== shown) yield leader;
-        else await untilChanged(this.#keys, selector, revision, signal);
-        shown = version;
+        if (version !== lastVersion) yield leader;
+        else await waitForChange(this.#keys, selector, revision, signal);
+        lastVersion = version;
       }
     } catch (error) {
       if (!signal.aborted) throw error;

@@ -6,7 +6,7 @@ import { escapeControl, withoutSecrets } from '../../../core/text/safe-text.js';
 
 const LOOPBACK = '127.0.0.1';
 /** etcd's port for clients, and that of a proxy. */
-const USUAL_PORT = '2379';
+const DEFAULT_PORT = '2379';
 
 export interface Endpoints {
   /** Each address has the form `host:port`. */
@@ -20,16 +20,16 @@ export interface Endpoints {
  * list. Throws a TypeError that names the wrong one.
  */
 export function parseEndpoints(endpoints: string | readonly string[]): Endpoints {
-  const given: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
-  if (!Array.isArray(given) || given.length === 0 || !given.every(isText)) {
+  const list: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
+  if (!Array.isArray(list) || list.length === 0 || !list.every(isText)) {
     throw new TypeError("give at least one endpoint as text, such as '127.0.0.1:2379'");
   }
-  const texts = given.map((text) => text.trim());
+  const texts = list.map((text) => text.trim());
   const [isPlain, isSecure] = [/^http:\/\//, /^https:\/\//].map((scheme) =>
     texts.some((text) => scheme.test(text)),
   );
   if (isPlain && isSecure) throw new TypeError('the endpoints mix http and https; use one of them');
-  const addresses = texts.map((text) => addressOf(text, texts));
+  const addresses = texts.map((text) => parseAddress(text, texts));
   if (isSecure) return { addresses, scheme: 'https' };
   return { addresses, scheme: isPlain ? 'http' : null };
 }
@@ -40,16 +40,16 @@ const HOST = String.raw`(\[[^\]]+\]|[^\s/:@?#]+)`;
 const URL_FORM = new RegExp(String.raw`^https?://${HOST}(?::(\d{1,5}))?/?$`);
 const ADDRESS_FORM = new RegExp(String.raw`^(?:${HOST}:)?(\d{1,5})$`);
 
-function addressOf(text: string, all: readonly string[]): string {
+function parseAddress(text: string, all: readonly string[]): string {
   const match = URL_FORM.exec(text) ?? ADDRESS_FORM.exec(text);
-  const [, host = LOOPBACK, port = USUAL_PORT] = match ?? [];
+  const [, host = LOOPBACK, port = DEFAULT_PORT] = match ?? [];
   if (match === null || Number(port) < 1 || Number(port) > 65_535) {
     // A password with a comma spans several endpoints, so it can be hidden only in the whole list.
-    const shown = escapeControl(
+    const safeText = escapeControl(
       withoutSecrets(all.some((each) => each.includes('@')) ? all.join(',') : text),
     );
     throw new TypeError(
-      `invalid endpoint '${shown}'; expected host:port, https://host:port, or a port from 1 to 65535`,
+      `invalid endpoint '${safeText}'; expected host:port, https://host:port, or a port from 1 to 65535`,
     );
   }
   return `${host}:${port}`;

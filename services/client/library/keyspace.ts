@@ -5,7 +5,7 @@
 import { checkArguments } from './checks.js';
 import { Election } from './election.js';
 import type { Leases } from './leases.js';
-import { tryToWin, win, type LockOptions, type Ownership } from './ownership.js';
+import { tryAcquire, acquire, type LockOptions, type Ownership } from './ownership.js';
 import { KEYSPACE_SIGNATURES } from './signatures.js';
 import type { Data, Keys, PutOptions, PutResult, ReadOptions } from './types.js';
 
@@ -42,7 +42,7 @@ export abstract class Keyspace {
    * reentrant: a second call waits for the first one to release.
    */
   lock(this: Keys & Keyspace, name: string, options: LockOptions = {}): Promise<Ownership> {
-    return win({ keys: this, leases: this.lease, name, value: '' }, options);
+    return acquire({ keys: this, leases: this.lease, name, value: '' }, options);
   }
 
   /** Like `lock`, but resolves with null instead of waiting if somebody else holds the lock. */
@@ -51,7 +51,7 @@ export abstract class Keyspace {
     name: string,
     options: LockOptions = {},
   ): Promise<Ownership | null> {
-    return tryToWin({ keys: this, leases: this.lease, name, value: '' }, options);
+    return tryAcquire({ keys: this, leases: this.lease, name, value: '' }, options);
   }
 
   /** Returns a handle for the election with this name. It sends no request. */

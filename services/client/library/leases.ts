@@ -4,12 +4,12 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseDescription } from '../../../proto/generated/messages.js';
-import { callMethod, wholeRead } from './call-method.js';
+import { callMethod, createReader } from './call-method.js';
 import { type Calls, TIMER_MS_MAX } from './calls.js';
 import { checkArguments } from './checks.js';
 import { RelevoError } from './error.js';
 import { keysOfLease } from './large-responses.js';
-import { leaseIdOf } from './requests.js';
+import { normalizeLeaseId } from './requests.js';
 import { LEASE_SIGNATURES } from './signatures.js';
 import type {
   CallOptions,
@@ -24,10 +24,10 @@ import type {
 } from './types.js';
 
 /** A lease is kept alive three times in its time to live, so that two attempts may fail. */
-const ATTEMPTS_PER_TERM = 3;
+const KEEP_ALIVES_PER_TTL = 3;
 const RETRY_MS = 200;
 /** How long the first keep-alive may take. Until then, the time to live is not known. */
-const FIRST_MS = 30_000;
+const FIRST_KEEP_ALIVE_TIMEOUT_MS = 30_000;
 
 /**
  * Manages leases. The keys of a lease are deleted when it is revoked, or when its time to live passes without a
@@ -49,14 +49,14 @@ export class LeaseCalls {
 
   /** Creates a lease with a time to live of `ttl` seconds. */
   async grant(ttl: number, options: GrantOptions = {}): Promise<LeaseGranted> {
-    const request = { TTL: ttl, ID: leaseIdOf(options.lease ?? 0) };
+    const request = { TTL: ttl, ID: normalizeLeaseId(options.lease ?? 0) };
     const { response, written } = await callMethod(this.#calls, 'LeaseGrant', request, options);
     return { ...written, lease: response.ID, ttl: response.TTL };
   }
 
   /** Ends the lease, and deletes all its keys in one revision. */
   async revoke(lease: LeaseId, options: WriteOptions = {}): Promise<Written> {
-    const request = { ID: leaseIdOf(lease) };
+    const request = { ID: normalizeLeaseId(lease) };
     return (await callMethod(this.#calls, 'LeaseRevoke', request, options)).written;
   }
 
@@ -64,7 +64,7 @@ export class LeaseCalls {
    * Renews the lease, and returns its time to live in seconds. Rejects with the code `lease-not-found` if it has ended.
    */
   async keepAliveOnce(lease: LeaseId, options: CallOptions = {}): Promise<number> {
-    const request = { ID: leaseIdOf(lease) };
+    const request = { ID: normalizeLeaseId(lease) };
     const { response } = await callMethod(this.#calls, 'LeaseKeepAlive', request, options);
     if (response.TTL > 0) return response.TTL;
     const text = `lease ${lease} has expired or was revoked; grant a new one`;
@@ -75,15 +75,19 @@ export class LeaseCalls {
    * Renews the lease until `stop` is called or the lease is lost. It counts as lost if the first keep-alive takes
    * longer than `leftMs`.
    */
-  keepAlive(lease: LeaseId, leftMs = FIRST_MS): KeptAlive {
-    const stopping = new AbortController();
-    const ended = this.#keep(leaseIdOf(lease), leftMs, stopping.signal);
-    const stop = (): void => stopping.abort();
+  keepAlive(lease: LeaseId, leftMs = FIRST_KEEP_ALIVE_TIMEOUT_MS): KeptAlive {
+    const controller = new AbortController();
+    const ended = this.#runKeepAliveLoop(normalizeLeaseId(lease), leftMs, controller.signal);
+    const stop = (): void => controller.abort();
     return { ended, stop, [Symbol.dispose]: stop };
   }
 
   /** Returns why the lease was lost; null if the caller stopped. */
-  async #keep(lease: LeaseId, leftMs: number, signal: AbortSignal): Promise<RelevoError | null> {
+  async #runKeepAliveLoop(
+    lease: LeaseId,
+    leftMs: number,
+    signal: AbortSignal,
+  ): Promise<RelevoError | null> {
     const isStopped = (): boolean => signal.aborted;
     let aliveUntil = performance.now() + leftMs;
     while (!isStopped()) {
@@ -95,12 +99,12 @@ export class LeaseCalls {
         // The server renewed the lease after `sentAt`, so this is a safe lower bound.
         aliveUntil = sentAt + ttlMs;
         // After a slow answer, a whole pause could outlast the lease, and its loss would be reported late.
-        pauseMs = Math.max(0, sentAt + ttlMs / ATTEMPTS_PER_TERM - performance.now());
+        pauseMs = Math.max(0, sentAt + ttlMs / KEEP_ALIVES_PER_TTL - performance.now());
       } catch (error) {
         if (isStopped()) break;
         if (!(error instanceof RelevoError)) throw error;
-        const isOver = performance.now() + RETRY_MS >= aliveUntil;
-        if (isOver || error.outcome === 'refused' || error.code === 'closed') return error;
+        const hasExpired = performance.now() + RETRY_MS >= aliveUntil;
+        if (hasExpired || error.outcome === 'refused' || error.code === 'closed') return error;
       }
       // Even a timer of 0 ms costs a turn of the event loop, which a busy program makes long.
       if (pauseMs > 0) await pause(pauseMs, signal);
@@ -113,9 +117,9 @@ export class LeaseCalls {
     lease: LeaseId,
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<LeaseStatus | null> {
-    const ID = leaseIdOf(lease);
+    const ID = normalizeLeaseId(lease);
     // The keys come first, so that a lease that ends meanwhile is not shown with some of them.
-    const found = options.keys ? await keysOfLease(ID, wholeRead(this.#calls, options)) : [];
+    const found = options.keys ? await keysOfLease(ID, createReader(this.#calls, options)) : [];
     const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', { ID }, options);
     if (response.TTL < 0) return null;
     const keys = found.map((key) => new Uint8Array(key));

@@ -13,7 +13,7 @@ import type { User } from './types.js';
 /** The login request is explicitly anonymous, so that `Calls` does not add the expired token. */
 const WITHOUT_LOGIN: CallSettings = { ...DEFAULT_CALL, caller: ANONYMOUS };
 
-const LOGGED_OUT: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);
+const LOGIN_REQUIRED_CODES: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);
 
 /** Resolves with a new token, or with undefined if authentication is not enabled. */
 async function logIn(calls: Calls, user: User): Promise<string | undefined> {
@@ -29,7 +29,7 @@ export class Login implements UserLogin {
   readonly #user: User;
   readonly #calls: Calls;
   token: string | undefined;
-  #renewing: Promise<void> | null = null;
+  #pendingRenewal: Promise<void> | null = null;
 
   constructor(user: User, calls: Calls) {
     this.#user = user;
@@ -41,13 +41,13 @@ export class Login implements UserLogin {
    * password is wrong.
    */
   renew(): Promise<void> {
-    this.#renewing ??= logIn(this.#calls, this.#user)
+    this.#pendingRenewal ??= logIn(this.#calls, this.#user)
       .then((token) => void (this.token = token))
-      .finally(() => (this.#renewing = null));
-    return this.#renewing;
+      .finally(() => (this.#pendingRenewal = null));
+    return this.#pendingRenewal;
   }
 
-  async with<Result>(
+  async withToken<Result>(
     send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
     loginsMax: number,
   ): Promise<Result> {
@@ -57,7 +57,7 @@ export class Login implements UserLogin {
       try {
         return await send(token, requestId);
       } catch (error) {
-        if (!(error instanceof RelevoError) || !LOGGED_OUT.has(error.code)) throw error;
+        if (!(error instanceof RelevoError) || !LOGIN_REQUIRED_CODES.has(error.code)) throw error;
         // An earlier attempt may have been carried out. Then only its id keeps the write from happening twice.
         const isUnknown = error.outcome === 'unknown';
         if (logins >= loginsMax || (isUnknown && !error.requestId)) throw error;

@@ -15,7 +15,7 @@ import {
 } from '../../../proto/generated/messages.js';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { encodeRequest, Relevo, RelevoError, type Compare, type Txn } from '../index.js';
-import { endOfPrefix, keysOf, leaseIdOf, putRequest, txnRequest } from './requests.js';
+import { endOfPrefix, toKeyRange, normalizeLeaseId, putRequest, txnRequest } from './requests.js';
 import { parseRequestId } from './results.js';
 import { AgreeingServer } from '../testing/library-methods.js';
 import { sized } from '../../../testing/jest/size.js';
@@ -142,8 +142,8 @@ test('a prefix ends where the first key behind it begins, and is not changed', (
   expect(prefix.toString()).toBe('big');
   expect([...endOfPrefix(new Uint8Array([1, 0xff]))]).toEqual([2]);
   expect([...endOfPrefix(new Uint8Array([0xff]))]).toEqual([0]);
-  expect(keysOf({ prefix: '' })).toEqual(keysOf({ all: true }));
-  expect(() => keysOf({ key: 'a', end: '' })).toThrow(/end is empty/);
+  expect(toKeyRange({ prefix: '' })).toEqual(toKeyRange({ all: true }));
+  expect(() => toKeyRange({ key: 'a', end: '' })).toThrow(/end is empty/);
 });
 
 test('a transaction is a read if nothing in it, at any depth, changes anything', () => {
@@ -168,7 +168,7 @@ test.each([
 });
 
 test('a lease id has 64 bits with a sign, and is a number if that is exact', () => {
-  expect([5n, -5, 2n ** 63n - 1n, -(2n ** 63n)].map(leaseIdOf)).toEqual([
+  expect([5n, -5, 2n ** 63n - 1n, -(2n ** 63n)].map(normalizeLeaseId)).toEqual([
     5,
     -5,
     2n ** 63n - 1n,

@@ -5,7 +5,7 @@
 import { checkArguments } from './checks.js';
 import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
-import { bytesOf, endOfPrefix, keysOf, selectorOf } from './requests.js';
+import { toWireBytes, endOfPrefix, toKeyRange, toSelector } from './requests.js';
 import { deletedKey, withKey } from './results.js';
 import { NAMESPACE_SIGNATURES } from './signatures.js';
 import type {
@@ -53,7 +53,7 @@ export class Namespace extends Keyspace implements Keys {
     super();
     this.lease = parent.lease;
     this.#parent = parent;
-    this.#prefix = Buffer.from(asBytes(bytesOf(prefix)));
+    this.#prefix = Buffer.from(asBytes(toWireBytes(prefix)));
   }
 
   namespace(prefix: Data): Namespace {
@@ -61,8 +61,8 @@ export class Namespace extends Keyspace implements Keys {
   }
 
   async put(key: Data, value: Data, options?: PutOptions): Promise<PutResult> {
-    const result = await this.#parent.put(this.#key(key), value, options);
-    return result.previous ? { ...result, previous: this.#pair(result.previous) } : result;
+    const result = await this.#parent.put(this.#prefixKey(key), value, options);
+    return result.previous ? { ...result, previous: this.#stripPair(result.previous) } : result;
   }
 
   async get(key: Data, options?: ReadOptions): Promise<Pair | null> {
@@ -70,36 +70,39 @@ export class Namespace extends Keyspace implements Keys {
   }
 
   async getWithMeta(key: Data, options?: ReadOptions): Promise<GetResult> {
-    const result = await this.#parent.getWithMeta(this.#key(key), options);
-    return { ...result, pair: result.pair && this.#pair(result.pair) };
+    const result = await this.#parent.getWithMeta(this.#prefixKey(key), options);
+    return { ...result, pair: result.pair && this.#stripPair(result.pair) };
   }
 
   async range(selector: KeySelector, options: RangeOptions = {}): Promise<RangeResult> {
     const { onPart } = options;
     const parts = onPart && {
-      onPart: (part: RangePart) => onPart({ ...part, pairs: part.pairs.map(this.#pair) }),
+      onPart: (part: RangePart) => onPart({ ...part, pairs: part.pairs.map(this.#stripPair) }),
     };
-    const result = await this.#parent.range(this.#selector(selector), { ...options, ...parts });
-    return { ...result, pairs: result.pairs.map(this.#pair) };
+    const result = await this.#parent.range(this.#prefixSelector(selector), {
+      ...options,
+      ...parts,
+    });
+    return { ...result, pairs: result.pairs.map(this.#stripPair) };
   }
 
   async delete(selector: Data | KeySelector, options?: DeleteOptions): Promise<DeleteResult> {
-    const result = await this.#parent.delete(this.#selector(selectorOf(selector)), options);
-    return { ...result, previous: result.previous.map(this.#pair) };
+    const result = await this.#parent.delete(this.#prefixSelector(toSelector(selector)), options);
+    return { ...result, previous: result.previous.map(this.#stripPair) };
   }
 
   async txn(txn: Txn, options?: TxnOptions): Promise<TxnResult> {
-    const result = await this.#parent.txn(this.#txn(txn), options);
-    return { ...result, results: result.results.map(this.#result) };
+    const result = await this.#parent.txn(this.#prefixTxn(txn), options);
+    return { ...result, results: result.results.map(this.#stripResult) };
   }
 
   watch(selector: Data | KeySelector, options?: WatchOptions): Watcher {
-    const inner = this.#parent.watch(this.#selector(selectorOf(selector)), options);
+    const inner = this.#parent.watch(this.#prefixSelector(toSelector(selector)), options);
     const watcher: Watcher = {
       next: async (): Promise<IteratorResult<Changes, undefined>> => {
         const step = await inner.next();
         if (step.done === true) return step;
-        return { value: { ...step.value, changes: step.value.changes.map(this.#change) } };
+        return { value: { ...step.value, changes: step.value.changes.map(this.#stripChange) } };
       },
       return: () => inner.return(),
       [Symbol.asyncIterator]: () => watcher,
@@ -109,65 +112,67 @@ export class Namespace extends Keyspace implements Keys {
   }
 
   async history(key: Data, options?: HistoryOptions): Promise<KeyHistory> {
-    const history = await this.#parent.history(this.#key(key), options);
-    return { ...history, changes: history.changes.map(this.#change) };
+    const history = await this.#parent.history(this.#prefixKey(key), options);
+    return { ...history, changes: history.changes.map(this.#stripChange) };
   }
 
-  #key(key: Data): Uint8Array {
-    return Buffer.concat([this.#prefix, asBytes(bytesOf(key))]);
+  #prefixKey(key: Data): Uint8Array {
+    return Buffer.concat([this.#prefix, asBytes(toWireBytes(key))]);
   }
 
-  #selector(selector: KeySelector): KeySelector {
+  #prefixSelector(selector: KeySelector): KeySelector {
     if ('all' in selector) return { prefix: this.#prefix };
-    if ('prefix' in selector) return { prefix: this.#key(selector.prefix) };
-    const key = this.#key(selector.key);
+    if ('prefix' in selector) return { prefix: this.#prefixKey(selector.prefix) };
+    const key = this.#prefixKey(selector.key);
     if (selector.end === undefined) return { key };
-    const end = asBytes(keysOf(selector).rangeEnd);
+    const end = asBytes(toKeyRange(selector).rangeEnd);
     // As in etcd, a zero byte means no upper bound. It must not reach beyond the namespace.
-    const isOpen = end.length === 1 && end[0] === 0;
-    return { key, end: isOpen ? endOfPrefix(this.#prefix) : this.#key(end) };
+    const isUnbounded = end.length === 1 && end[0] === 0;
+    return { key, end: isUnbounded ? endOfPrefix(this.#prefix) : this.#prefixKey(end) };
   }
 
   /** Replaces all fields that select keys, because a leftover one could override the prefixed ones. */
-  #within<Given extends KeySelector>(given: Given): Given {
-    const rest = Object.entries(given).filter(([name]) => !SELECTING.has(name));
-    return { ...Object.fromEntries(rest), ...this.#selector(given) } as Given;
+  #replaceSelector<Selection extends KeySelector>(original: Selection): Selection {
+    const rest = Object.entries(original).filter(([name]) => !SELECTOR_FIELDS.has(name));
+    return { ...Object.fromEntries(rest), ...this.#prefixSelector(original) } as Selection;
   }
 
-  #txn({ compares = [], success = [], failure = [] }: Txn): Txn {
-    const operation = (given: TxnOperation): TxnOperation => {
-      if (given.kind === 'txn') return { kind: 'txn', ...this.#txn(given) };
-      return given.kind === 'put' ? { ...given, key: this.#key(given.key) } : this.#within(given);
+  #prefixTxn({ compares = [], success = [], failure = [] }: Txn): Txn {
+    const prefixOperation = (original: TxnOperation): TxnOperation => {
+      if (original.kind === 'txn') return { kind: 'txn', ...this.#prefixTxn(original) };
+      return original.kind === 'put'
+        ? { ...original, key: this.#prefixKey(original.key) }
+        : this.#replaceSelector(original);
     };
     return {
-      compares: compares.map((compare) => this.#within(compare)),
-      success: success.map(operation),
-      failure: failure.map(operation),
+      compares: compares.map((compare) => this.#replaceSelector(compare)),
+      success: success.map(prefixOperation),
+      failure: failure.map(prefixOperation),
     };
   }
 
-  readonly #pair = (pair: Pair): Pair => withKey(pair, pair.key.slice(this.#prefix.length));
+  readonly #stripPair = (pair: Pair): Pair => withKey(pair, pair.key.slice(this.#prefix.length));
 
-  readonly #change = (change: Change): Change => {
-    const previous = change.previous && this.#pair(change.previous);
-    if (change.kind === 'put') return { kind: 'put', pair: this.#pair(change.pair), previous };
+  readonly #stripChange = (change: Change): Change => {
+    const previous = change.previous && this.#stripPair(change.previous);
+    if (change.kind === 'put') return { kind: 'put', pair: this.#stripPair(change.pair), previous };
     return deletedKey(change.key.slice(this.#prefix.length), change.revision, previous);
   };
 
-  readonly #result = (result: TxnOperationResult): TxnOperationResult => {
+  readonly #stripResult = (result: TxnOperationResult): TxnOperationResult => {
     switch (result.kind) {
       case 'put':
-        return result.previous ? { ...result, previous: this.#pair(result.previous) } : result;
+        return result.previous ? { ...result, previous: this.#stripPair(result.previous) } : result;
       case 'range':
-        return { ...result, pairs: result.pairs.map(this.#pair) };
+        return { ...result, pairs: result.pairs.map(this.#stripPair) };
       case 'delete':
-        return { ...result, previous: result.previous.map(this.#pair) };
+        return { ...result, previous: result.previous.map(this.#stripPair) };
       case 'txn':
-        return { ...result, results: result.results.map(this.#result) };
+        return { ...result, results: result.results.map(this.#stripResult) };
     }
   };
 }
 
-const SELECTING: ReadonlySet<string> = new Set(['all', 'prefix', 'key', 'end']);
+const SELECTOR_FIELDS: ReadonlySet<string> = new Set(['all', 'prefix', 'key', 'end']);
 
 const asBytes = (data: Data): Uint8Array => (typeof data === 'string' ? Buffer.from(data) : data);

@@ -47,19 +47,19 @@ export interface Candidacy {
   readonly value: Data;
 }
 
-const TTL = 10;
+const DEFAULT_TTL_SECONDS = 10;
 /** A candidate that gives up waits this long for its lease to be revoked. After that, the lease is left to expire. */
-const WITHDRAW_MS = 1_000;
+const WITHDRAW_TIMEOUT_MS = 1_000;
 
 /** Enters as a candidate, and resolves when all older candidates are gone. */
-export async function win(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
+export async function acquire(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
   const candidate = await Candidate.enter(candidacy, options);
   await candidate.waitForTurn(true);
   return candidate;
 }
 
 /** Like `acquire`, but withdraws and resolves with null if there is an older candidate. */
-export async function tryToWin(
+export async function tryAcquire(
   candidacy: Candidacy,
   options: LockOptions,
 ): Promise<Candidate | null> {
@@ -68,7 +68,7 @@ export async function tryToWin(
 }
 
 /** Selects the keys of all candidates. Throws a `TypeError` for an invalid name. */
-export function candidatesOf(name: string): { readonly prefix: string } {
+export function selectCandidates(name: string): { readonly prefix: string } {
   const given: unknown = name;
   if (typeof given === 'string' && given !== '') return { prefix: `${given}/` };
   throw new TypeError('the name of a lock or an election has to be text, and not empty');
@@ -78,7 +78,7 @@ export function candidatesOf(name: string): { readonly prefix: string } {
  * Resolves when a selected key has changed after `revision`, when that revision is compacted, or when the signal is
  * aborted.
  */
-export async function untilChanged(
+export async function waitForChange(
   keys: Pick<Keys, 'watch'>,
   selector: KeySelector,
   revision: number,
@@ -101,18 +101,18 @@ class Candidate implements Ownership {
   readonly key: string;
   readonly lease: LeaseId;
   readonly #candidacy: Candidacy;
-  readonly #wait: Wait;
-  readonly #kept: KeptAlive;
+  readonly #limits: WaitLimits;
+  readonly #keepAlive: KeptAlive;
   readonly #lost = new AbortController();
   #revision = 0;
 
-  private constructor(candidacy: Candidacy, wait: Wait, lease: LeaseId, leftMs: number) {
-    this.key = candidatesOf(candidacy.name).prefix + lease.toString(16);
+  private constructor(candidacy: Candidacy, limits: WaitLimits, lease: LeaseId, leftMs: number) {
+    this.key = selectCandidates(candidacy.name).prefix + lease.toString(16);
     this.lease = lease;
     this.#candidacy = candidacy;
-    this.#wait = wait;
-    this.#kept = candidacy.leases.keepAlive(lease, leftMs);
-    void this.#kept.ended.then(
+    this.#limits = limits;
+    this.#keepAlive = candidacy.leases.keepAlive(lease, leftMs);
+    void this.#keepAlive.ended.then(
       (error) => error && this.#lose(`its lease is lost: ${error.message}`),
     );
   }
@@ -121,22 +121,22 @@ class Candidate implements Ownership {
   static async enter(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
     const { keys, leases, name, value } = candidacy;
     // This throws for an invalid name, before a lease is granted.
-    candidatesOf(name);
-    const wait = new Wait(name, options);
-    const askedAt = performance.now();
+    selectCandidates(name);
+    const limits = new WaitLimits(name, options);
+    const requestedAt = performance.now();
     const { lease, ttl } = await leases
-      .grant(options.ttl ?? TTL, wait.options())
-      .catch(wait.explain);
-    const leftMs = askedAt + 1_000 * ttl - performance.now();
-    const candidate = new Candidate(candidacy, wait, lease, leftMs);
-    await candidate.#orWithdraw(async () => {
+      .grant(options.ttl ?? DEFAULT_TTL_SECONDS, limits.options())
+      .catch(limits.rethrow);
+    const leftMs = requestedAt + 1_000 * ttl - performance.now();
+    const candidate = new Candidate(candidacy, limits, lease, leftMs);
+    await candidate.#withdrawOnError(async () => {
       const { key } = candidate;
       const { succeeded, revision } = await keys.txn(
         {
           compares: [{ key, target: 'create', result: 'equal', number: 0 }],
           success: [{ kind: 'put', key, value, lease }],
         },
-        wait.options(),
+        limits.options(),
       );
       if (!succeeded) throw new RelevoError('key-in-use', 'refused', KEY_IN_USE);
       candidate.#revision = revision;
@@ -166,10 +166,11 @@ class Candidate implements Ownership {
   }
 
   /** @internal */
-  async waitForTurn(waits: boolean): Promise<boolean> {
-    const isFirst = await this.#orWithdraw(() => this.#becomeOldest(waits));
-    if (isFirst) this.#guardKey().catch((error: unknown) => this.#lose((error as Error).message));
-    else await this.release(this.#wait.options());
+  async waitForTurn(shouldWait: boolean): Promise<boolean> {
+    const isFirst = await this.#withdrawOnError(() => this.#becomeOldest(shouldWait));
+    if (isFirst)
+      this.#watchOwnKey().catch((error: unknown) => this.#lose((error as Error).message));
+    else await this.release(this.#limits.options());
     return isFirst;
   }
 
@@ -190,55 +191,55 @@ class Candidate implements Ownership {
    * Waits for the direct predecessor only, so that a release does not wake thousands of candidates. Returns whether
    * this one is the oldest.
    */
-  async #becomeOldest(waits: boolean): Promise<boolean> {
+  async #becomeOldest(shouldWait: boolean): Promise<boolean> {
     const { keys, name } = this.#candidacy;
     const view = { sortBy: 'create', descending: true, limit: 2, keysOnly: true } as const;
     for (;;) {
-      const options = this.#wait.options(this.signal);
-      const { pairs, revision } = await keys.range(candidatesOf(name), {
+      const options = this.#limits.options(this.signal);
+      const { pairs, revision } = await keys.range(selectCandidates(name), {
         ...options,
         ...view,
         maxCreateRevision: this.#revision,
       });
-      const [own, before] = pairs;
+      const [own, predecessor] = pairs;
       if (own?.keyText !== this.key) this.#lose('its key was deleted');
       this.signal.throwIfAborted();
-      if (before === undefined || !waits) return before === undefined;
-      await untilChanged(keys, { key: before.key }, revision, options.signal);
+      if (predecessor === undefined || !shouldWait) return predecessor === undefined;
+      await waitForChange(keys, { key: predecessor.key }, revision, options.signal);
     }
   }
 
   /** Ends the ownership when its key disappears, because an operator may delete the key to pass the lock on. */
-  async #guardKey(): Promise<void> {
+  async #watchOwnKey(): Promise<void> {
     const { keys } = this.#candidacy;
     const { key, signal } = this;
     for (let revision = this.#revision; !signal.aborted;) {
-      await untilChanged(keys, { key }, revision, signal);
+      await waitForChange(keys, { key }, revision, signal);
       const read = await keys.range({ key }, { keysOnly: true, signal });
       if (read.pairs[0]?.createRevision !== this.#revision) this.#lose('its key was deleted');
       revision = read.revision;
     }
   }
 
-  async #orWithdraw<Result>(step: () => Promise<Result>): Promise<Result> {
+  async #withdrawOnError<Result>(step: () => Promise<Result>): Promise<Result> {
     try {
       return await step();
     } catch (error) {
       const cause: unknown = this.signal.aborted ? this.signal.reason : error;
-      await this.release({ timeoutMs: WITHDRAW_MS }).catch(() => undefined);
-      return this.#wait.explain(cause);
+      await this.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined);
+      return this.#limits.rethrow(cause);
     }
   }
 
-  #lose(why: string): void {
-    this.#kept.stop();
-    const message = `this client does not own ${this.#candidacy.name}: ${why}`;
+  #lose(reason: string): void {
+    this.#keepAlive.stop();
+    const message = `this client does not own ${this.#candidacy.name}: ${reason}`;
     this.#lost.abort(new RelevoError('not-owner', 'refused', message));
   }
 }
 
 /** Applies the user's timeout and signal to a whole wait, which consists of many calls. */
-class Wait {
+class WaitLimits {
   readonly #name: string;
   readonly #timeoutMs: number | undefined;
   readonly #timeout: AbortSignal | undefined;
@@ -252,14 +253,16 @@ class Wait {
     this.#signal = signal;
   }
 
-  options(also?: AbortSignal): CallOptions & { readonly signal: AbortSignal } {
-    const signals = [this.#timeout, this.#signal, also].filter((signal) => signal !== undefined);
+  options(extraSignal?: AbortSignal): CallOptions & { readonly signal: AbortSignal } {
+    const signals = [this.#timeout, this.#signal, extraSignal].filter(
+      (signal) => signal !== undefined,
+    );
     const timeoutMs = this.#timeoutMs;
     return { signal: AbortSignal.any(signals), ...(timeoutMs !== undefined && { timeoutMs }) };
   }
 
   /** Rethrows an error, but never with the outcome `unknown`: a candidate that has failed owns nothing. */
-  readonly explain = (error: unknown): never => {
+  readonly rethrow = (error: unknown): never => {
     if (!(error instanceof RelevoError)) throw error;
     if (this.#timeout?.aborted === true) {
       const message = `${this.#name} was not won within ${this.#timeoutMs} ms`;

@@ -16,25 +16,25 @@ import { LeaseCalls, type Leases } from './leases.js';
 import { Login } from './login.js';
 import { Namespace } from './namespace.js';
 import {
-  bytesOf,
+  toWireBytes,
   deleteRequest,
   putRequest,
   rangeRequest,
-  selectorOf,
+  toSelector,
   txnRequest,
 } from './requests.js';
 import {
-  allPairs,
-  branchOf,
+  collectPairs,
+  toTxnResult,
   decodeResponse,
-  deletionOf,
+  toDeleteResult,
   firstPair,
   getResult,
   putResult,
   putWithPrevious,
   rangePart,
 } from './results.js';
-import { identityFor } from './security.js';
+import { chooseIdentity } from './security.js';
 import { CLIENT_SIGNATURES, CONNECT_SIGNATURES } from './signatures.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {
@@ -62,7 +62,7 @@ import type {
 } from './types.js';
 import { Watch } from './watch.js';
 
-const CLOSE_MS = 5_000;
+const CLOSE_TIMEOUT_MS = 5_000;
 
 /** The public members of `Relevo`, for a function that takes any client. */
 export type RelevoClient = Pick<Relevo, keyof Relevo>;
@@ -108,7 +108,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
         'the option tls cannot be used with an endpoint with http://; write https://',
       );
     }
-    const identity = identityFor(
+    const identity = chooseIdentity(
       addresses,
       scheme === 'https' ? { tls: options.tls ?? {} } : options,
     );
@@ -132,7 +132,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     const calls = new Calls(endpoints, transport, timeoutMs);
     await calls.connect(timeoutMs, options.signal);
     const { token } = options;
-    if (token !== undefined) calls.login = { token, with: (send) => send(token, null) };
+    if (token !== undefined) calls.login = { token, withToken: (send) => send(token, null) };
     if (options.user !== undefined) {
       const login = new Login(options.user, calls);
       try {
@@ -159,29 +159,29 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /** Writes one key. */
   put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
     try {
-      if (options.ttl !== undefined) return this.#putFor(options.ttl, key, value, options);
+      if (options.ttl !== undefined) return this.#putWithTtl(options.ttl, key, value, options);
       const request = putRequest(key, value, options);
       return options.returnPrevious === true
         ? callWithPairs(this.#calls, 'Put', request, options).then(putWithPrevious)
         : callAndRead(this.#calls, 'Put', request, options, putResult);
     } catch (error) {
-      return rejection(error);
+      return rejectWith(error);
     }
   }
 
   /** Reads one key. Resolves with null if it does not exist. */
   get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
     try {
-      const request = { key: bytesOf(key), revision: options.revision };
+      const request = { key: toWireBytes(key), revision: options.revision };
       return callAndRead(this.#calls, 'Range', request, options, getResult);
     } catch (error) {
-      return rejection(error);
+      return rejectWith(error);
     }
   }
 
   /** Like `get`, but also returns the revision of the store and the node that answered. */
   async getWithMeta(key: Data, options: ReadOptions = {}): Promise<GetResult> {
-    const request = { key: bytesOf(key), revision: options.revision };
+    const request = { key: toWireBytes(key), revision: options.revision };
     const { response, written } = await callMethod(this.#calls, 'Range', request, options);
     const { revision, servedBy, linearizable } = written;
     return { revision, servedBy, linearizable, pair: firstPair(response) };
@@ -200,22 +200,22 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
       onPart && { onMessage },
     );
     await onPart?.(rangePart(response, messages.length === 0));
-    const pairs = onPart === undefined ? allPairs(messages, response) : [];
+    const pairs = onPart === undefined ? collectPairs(messages, response) : [];
     const { revision, servedBy, linearizable } = written;
     return { revision, servedBy, linearizable, pairs, more: response.more, count: response.count };
   }
 
   /** Deletes one key, or all selected keys in one revision. */
   async delete(selector: Data | KeySelector, options: DeleteOptions = {}): Promise<DeleteResult> {
-    const request = deleteRequest(selectorOf(selector), options);
+    const request = deleteRequest(toSelector(selector), options);
     const { response, written } = await callWithPairs(this.#calls, 'DeleteRange', request, options);
-    return { ...written, ...deletionOf(response) };
+    return { ...written, ...toDeleteResult(response) };
   }
 
   /** Compares and carries out operations in one step. A transaction that can change nothing is a read. */
   async txn(txn: Txn, options: TxnOptions = {}): Promise<TxnResult> {
     const { response, written } = await callWithPairs(this.#calls, 'Txn', txnRequest(txn), options);
-    return { ...written, ...branchOf(response) };
+    return { ...written, ...toTxnResult(response) };
   }
 
   /**
@@ -225,7 +225,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * revisions are removed (docs/decisions/history.md).
    */
   watch(selector: Data | KeySelector, options: WatchOptions = {}): Watcher {
-    return new Watch(this.#calls, selectorOf(selector), options);
+    return new Watch(this.#calls, toSelector(selector), options);
   }
 
   /** Reads the changes of one key that are not compacted yet. */
@@ -247,7 +247,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /** Waits for calls in flight (at most `timeoutMs`, default 5,000), ends the session, and closes the connection. */
-  close(timeoutMs: number = CLOSE_MS): Promise<void> {
+  close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
     return this.#calls.close(timeoutMs);
   }
 
@@ -255,9 +255,16 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return this.close();
   }
 
-  async #putFor(ttl: number, key: Data, value: Data, options: PutOptions): Promise<PutResult> {
-    const { ttl: _, requestId, lease: named, keepLease, returnPrevious = false, ...rest } = options;
-    if (requestId !== undefined || named !== undefined || keepLease === true) {
+  async #putWithTtl(ttl: number, key: Data, value: Data, options: PutOptions): Promise<PutResult> {
+    const {
+      ttl: _,
+      requestId,
+      lease: existingLease,
+      keepLease,
+      returnPrevious = false,
+      ...rest
+    } = options;
+    if (requestId !== undefined || existingLease !== undefined || keepLease === true) {
       throw new TypeError(
         'a put with a ttl gets a new lease; leave out lease, keepLease and requestId',
       );
@@ -267,8 +274,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
       return { ...(await this.put(key, value, { ...rest, returnPrevious, lease })), lease };
     } catch (error) {
       // If the outcome is unknown, the key may exist, and should live as long as it was meant to.
-      const isDone = error instanceof RelevoError && error.outcome === 'unknown';
-      if (!isDone) this.lease.revoke(lease).catch(() => undefined);
+      const mayBeApplied = error instanceof RelevoError && error.outcome === 'unknown';
+      if (!mayBeApplied) this.lease.revoke(lease).catch(() => undefined);
       throw error;
     }
   }
@@ -277,5 +284,5 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 /**
  * `put` and `get` are not `async`, which saves allocations, so they turn a thrown error into a rejection themselves.
  */
-const rejection = (error: unknown): Promise<never> =>
+const rejectWith = (error: unknown): Promise<never> =>
   Promise.reject(error instanceof Error ? error : new Error(String(error)));

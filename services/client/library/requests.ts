@@ -25,30 +25,30 @@ import type {
 const ZERO_BYTE = new Uint8Array(1);
 
 /** Returns `data` for a bytes field of a request. ASCII text needs no copy, because it is a byte string already. */
-export function bytesOf(data: Data): Uint8Array | string {
+export function toWireBytes(data: Data): Uint8Array | string {
   return typeof data !== 'string' || Buffer.byteLength(data) === data.length
     ? data
     : Buffer.from(data);
 }
 
-export const leaseIdOf = (lease: LeaseId): LeaseId =>
+export const normalizeLeaseId = (lease: LeaseId): LeaseId =>
   typeof lease === 'bigint' ? int64Of(lease) : lease;
 
-export function selectorOf(keys: Data | KeySelector): KeySelector {
+export function toSelector(keys: Data | KeySelector): KeySelector {
   return typeof keys === 'string' || keys instanceof Uint8Array ? { key: keys } : keys;
 }
 
 /** Returns the fields with which etcd's requests select keys. An empty `rangeEnd` means only `key` itself. */
-export function keysOf(selector: KeySelector): Record<'key' | 'rangeEnd', Uint8Array | string> {
+export function toKeyRange(selector: KeySelector): Record<'key' | 'rangeEnd', Uint8Array | string> {
   if ('all' in selector) return { key: ZERO_BYTE, rangeEnd: ZERO_BYTE };
   if ('prefix' in selector) {
-    const key = bytesOf(selector.prefix);
+    const key = toWireBytes(selector.prefix);
     if (key.length === 0) return { key: ZERO_BYTE, rangeEnd: ZERO_BYTE };
     return { key, rangeEnd: endOfPrefix(typeof key === 'string' ? Buffer.from(key) : key) };
   }
-  const key = bytesOf(selector.key);
+  const key = toWireBytes(selector.key);
   if (selector.end === undefined) return { key, rangeEnd: '' };
-  const rangeEnd = bytesOf(selector.end);
+  const rangeEnd = toWireBytes(selector.end);
   if (rangeEnd.length === 0) {
     throw new TypeError("a range's end is empty; leave it out for the one key, or use a prefix");
   }
@@ -71,9 +71,9 @@ export function endOfPrefix(prefix: Uint8Array): Uint8Array {
 export function putRequest(key: Data, value: Data, options: PutOptions): NewRequest<'Put'> {
   const { lease, returnPrevious, keepLease } = options;
   return {
-    key: bytesOf(key),
-    value: bytesOf(value),
-    lease: lease === undefined ? 0 : leaseIdOf(lease),
+    key: toWireBytes(key),
+    value: toWireBytes(value),
+    lease: lease === undefined ? 0 : normalizeLeaseId(lease),
     prevKv: returnPrevious,
     ignoreLease: keepLease,
   };
@@ -83,7 +83,7 @@ export function rangeRequest(selector: KeySelector, options: RangeOptions): NewR
   const { keysOnly, countOnly, sortBy, descending } = options;
   const ascending = sortBy === undefined ? SortOrder.NONE : SortOrder.ASCEND;
   return {
-    ...keysOf(selector),
+    ...toKeyRange(selector),
     limit: options.limit,
     revision: options.revision,
     maxCreateRevision: options.maxCreateRevision,
@@ -106,18 +106,18 @@ export function deleteRequest(
   selector: KeySelector,
   { returnPrevious }: DeleteOptions,
 ): NewRequest<'DeleteRange'> {
-  return { ...keysOf(selector), prevKv: returnPrevious };
+  return { ...toKeyRange(selector), prevKv: returnPrevious };
 }
 
 export function txnRequest({ compares = [], success = [], failure = [] }: Txn): NewRequest<'Txn'> {
   return {
-    compare: compares.map(compareOf),
-    success: success.map(requestOpOf),
-    failure: failure.map(requestOpOf),
+    compare: compares.map(toWireCompare),
+    success: success.map(toRequestOp),
+    failure: failure.map(toRequestOp),
   };
 }
 
-function requestOpOf(operation: TxnOperation): Encodable<RequestOp<Uint8Array>> {
+function toRequestOp(operation: TxnOperation): Encodable<RequestOp<Uint8Array>> {
   switch (operation.kind) {
     case 'put':
       return { requestPut: putRequest(operation.key, operation.value, operation) };
@@ -130,15 +130,15 @@ function requestOpOf(operation: TxnOperation): Encodable<RequestOp<Uint8Array>> 
   }
 }
 
-const RESULTS = {
+const COMPARE_RESULTS = {
   equal: CompareResult.EQUAL,
   'not-equal': CompareResult.NOT_EQUAL,
   greater: CompareResult.GREATER,
   less: CompareResult.LESS,
 };
 
-function compareOf(compare: Compare): Encodable<WireCompare<Uint8Array>> {
-  const common = { ...keysOf(compare), result: RESULTS[compare.result] };
+function toWireCompare(compare: Compare): Encodable<WireCompare<Uint8Array>> {
+  const common = { ...toKeyRange(compare), result: COMPARE_RESULTS[compare.result] };
   switch (compare.target) {
     case 'version':
       return { ...common, target: CompareTarget.VERSION, version: compare.number };
@@ -147,8 +147,8 @@ function compareOf(compare: Compare): Encodable<WireCompare<Uint8Array>> {
     case 'mod':
       return { ...common, target: CompareTarget.MOD, modRevision: compare.number };
     case 'lease':
-      return { ...common, target: CompareTarget.LEASE, lease: leaseIdOf(compare.number) };
+      return { ...common, target: CompareTarget.LEASE, lease: normalizeLeaseId(compare.number) };
     case 'value':
-      return { ...common, target: CompareTarget.VALUE, value: bytesOf(compare.value) };
+      return { ...common, target: CompareTarget.VALUE, value: toWireBytes(compare.value) };
   }
 }

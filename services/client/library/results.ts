@@ -28,7 +28,7 @@ import type {
 /** The result of a successful call, with its response still encoded. */
 export type Done = Extract<Settlement, { outcome: 'ok' }>;
 
-export function requestIdText(id: RequestId | null): string {
+export function formatRequestId(id: RequestId | null): string {
   return id === null ? '' : `${id.session}:${id.sequence}`;
 }
 
@@ -46,7 +46,7 @@ export function parseRequestId(text: string): RequestId {
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Decodes UTF-8. Returns null if the bytes are not valid UTF-8. */
-export function textOf(bytes: Uint8Array): string | null {
+export function decodeUtf8(bytes: Uint8Array): string | null {
   try {
     return UTF8.decode(bytes);
   } catch {
@@ -56,7 +56,7 @@ export function textOf(bytes: Uint8Array): string | null {
 
 /** Returns `{ name: text }` for JSON output, or `{ name64: base64 }` if the bytes are not UTF-8. */
 export function bytesJson(name: string, bytes: Uint8Array): Record<string, string> {
-  const text = textOf(bytes);
+  const text = decodeUtf8(bytes);
   if (text !== null) return { [name]: text };
   return { [`${name}64`]: Buffer.from(bytes).toString('base64') };
 }
@@ -64,7 +64,7 @@ export function bytesJson(name: string, bytes: Uint8Array): Record<string, strin
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
 /** A pair owns copies of its bytes, so that the message that contained them can be freed. */
-class PairOfBytes implements Pair {
+class DecodedPair implements Pair {
   constructor(
     readonly key: Uint8Array,
     readonly value: Uint8Array,
@@ -75,11 +75,11 @@ class PairOfBytes implements Pair {
   ) {}
 
   get keyText(): string | null {
-    return textOf(this.key);
+    return decodeUtf8(this.key);
   }
 
   get text(): string | null {
-    return textOf(this.value);
+    return decodeUtf8(this.value);
   }
 
   json(): unknown {
@@ -115,7 +115,7 @@ class DeletedKey {
   ) {}
 
   get keyText(): string | null {
-    return textOf(this.key);
+    return decodeUtf8(this.key);
   }
 
   toJSON(): object {
@@ -134,14 +134,14 @@ export function deletedKey(key: Uint8Array, revision: number, previous: Pair | n
 
 export function withKey(pair: Pair, key: Uint8Array): Pair {
   const { value, createRevision, modRevision, version, lease } = pair;
-  return new PairOfBytes(key, value, createRevision, modRevision, version, lease);
+  return new DecodedPair(key, value, createRevision, modRevision, version, lease);
 }
 
-export function pairOf(pair: KeyValue<Uint8Array>): Pair {
+export function toPair(pair: KeyValue<Uint8Array>): Pair {
   const { createRevision, modRevision, version, lease } = pair;
   const key = new Uint8Array(pair.key);
   const value = new Uint8Array(pair.value);
-  return new PairOfBytes(key, value, createRevision, modRevision, version, lease);
+  return new DecodedPair(key, value, createRevision, modRevision, version, lease);
 }
 
 /** Every response of the API has this shape. */
@@ -154,27 +154,27 @@ export function decodeResponse<Views>(type: MessageType<unknown, Views>, bytes: 
   try {
     return decodeViews(type, bytes);
   } catch (error) {
-    throw error instanceof MalformedMessage ? unreadable(error.message) : error;
+    throw error instanceof MalformedMessage ? malformedResponseError(error.message) : error;
   }
 }
 
-export function revisionOf({ header }: WithHeader): number {
-  if (header === undefined) throw unreadable('it has no header');
+export function requireRevision({ header }: WithHeader): number {
+  if (header === undefined) throw malformedResponseError('it has no header');
   return header.revision;
 }
 
-export function writtenAt(done: Done, response: WithHeader): Written {
+export function toWritten(done: Done, response: WithHeader): Written {
   const written = {
-    revision: revisionOf(response),
+    revision: requireRevision(response),
     servedBy: done.servedBy,
     linearizable: done.linearizable,
-    requestId: requestIdText(done.requestId),
+    requestId: formatRequestId(done.requestId),
   };
   return done.readGone ? { ...written, readGone: true } : written;
 }
 
 export function putResult(done: Done): PutResult {
-  return writtenAt(done, decodeResponse(PutResponse, done.payload));
+  return toWritten(done, decodeResponse(PutResponse, done.payload));
 }
 
 export function putWithPrevious({
@@ -186,63 +186,66 @@ export function putWithPrevious({
 }): PutResult {
   return response.prevKv === undefined
     ? written
-    : { ...written, previous: pairOf(response.prevKv) };
+    : { ...written, previous: toPair(response.prevKv) };
 }
 
 export function getResult(done: Done): Pair | null {
   const response = decodeResponse(RangeResponse, done.payload);
   // Without this, an empty payload would say that the key does not exist.
-  revisionOf(response);
+  requireRevision(response);
   return firstPair(response);
 }
 
 /** Returns null if the range is empty. */
 export function firstPair({ kvs }: RangeResponse<Uint8Array>): Pair | null {
-  return kvs[0] === undefined ? null : pairOf(kvs[0]);
+  return kvs[0] === undefined ? null : toPair(kvs[0]);
 }
 
 export function rangePart(response: RangeResponse<Uint8Array>, isFirst: boolean): RangePart {
   const { kvs, count } = response;
-  return { revision: revisionOf(response), pairs: kvs.map(pairOf), count, isFirst };
+  return { revision: requireRevision(response), pairs: kvs.map(toPair), count, isFirst };
 }
 
 /** Collects the pairs of a long range. `before` has the encoded responses that came before the last one. */
-export function allPairs(before: readonly Uint8Array[], last: RangeResponse<Uint8Array>): Pair[] {
+export function collectPairs(
+  before: readonly Uint8Array[],
+  last: RangeResponse<Uint8Array>,
+): Pair[] {
   const pairs: Pair[] = [];
   for (const message of before) {
-    for (const pair of decodeResponse(RangeResponse, message).kvs) pairs.push(pairOf(pair));
+    for (const pair of decodeResponse(RangeResponse, message).kvs) pairs.push(toPair(pair));
   }
-  for (const pair of last.kvs) pairs.push(pairOf(pair));
+  for (const pair of last.kvs) pairs.push(toPair(pair));
   return pairs;
 }
 
-export function deletionOf({ deleted, prevKvs }: DeleteRangeResponse<Uint8Array>) {
-  return { deleted, previous: prevKvs.map(pairOf) };
+export function toDeleteResult({ deleted, prevKvs }: DeleteRangeResponse<Uint8Array>) {
+  return { deleted, previous: prevKvs.map(toPair) };
 }
 
-export function branchOf({ succeeded, responses }: TxnResponse<Uint8Array>) {
-  return { succeeded, results: responses.map(operationResultOf) };
+export function toTxnResult({ succeeded, responses }: TxnResponse<Uint8Array>) {
+  return { succeeded, results: responses.map(toOperationResult) };
 }
 
-function operationResultOf(response: ResponseOp<Uint8Array>): TxnOperationResult {
+function toOperationResult(response: ResponseOp<Uint8Array>): TxnOperationResult {
   const { responsePut, responseRange, responseDeleteRange, responseTxn } = response;
   if (responsePut !== undefined) {
     const { prevKv } = responsePut;
-    return prevKv === undefined ? { kind: 'put' } : { kind: 'put', previous: pairOf(prevKv) };
+    return prevKv === undefined ? { kind: 'put' } : { kind: 'put', previous: toPair(prevKv) };
   }
   if (responseRange !== undefined) {
     const { kvs, more, count } = responseRange;
-    return { kind: 'range', pairs: kvs.map(pairOf), more, count };
+    return { kind: 'range', pairs: kvs.map(toPair), more, count };
   }
   if (responseDeleteRange !== undefined) {
-    return { kind: 'delete', ...deletionOf(responseDeleteRange) };
+    return { kind: 'delete', ...toDeleteResult(responseDeleteRange) };
   }
-  if (responseTxn !== undefined) return { kind: 'txn', ...branchOf(responseTxn) };
-  throw unreadable('a transaction contains an empty result');
+  if (responseTxn !== undefined) return { kind: 'txn', ...toTxnResult(responseTxn) };
+  throw malformedResponseError('a transaction contains an empty result');
 }
 
 /** Creates the error for a call that the server has carried out, but whose response cannot be read. */
-export function unreadable(what: string): RelevoError {
-  const text = `the response can't be read: ${what}; run the same release on both sides`;
+export function malformedResponseError(problem: string): RelevoError {
+  const text = `the response can't be read: ${problem}; run the same release on both sides`;
   return new RelevoError('malformed', 'unknown', text);
 }

@@ -18,15 +18,18 @@ type Security = Pick<ConnectOptions, 'tls' | 'plaintext'>;
  * Returns the TLS identity for these endpoints, or null for plaintext. Throws a RelevoError if plaintext is not
  * allowed, or a TlsProblem that names a wrong file.
  */
-export function identityFor(endpoints: readonly string[], security: Security): TlsIdentity | null {
+export function chooseIdentity(
+  endpoints: readonly string[],
+  security: Security,
+): TlsIdentity | null {
   const { tls, plaintext = false } = security;
-  if (tls !== undefined) return identityOf(profileOf(tls));
-  const outside = endpoints.find((endpoint) => !isLoopback(endpoint.replace(/:\d+$/, '')));
-  if (plaintext || outside === undefined) return null;
+  if (tls !== undefined) return loadIdentity(toTlsProfile(tls));
+  const remote = endpoints.find((endpoint) => !isLoopback(endpoint.replace(/:\d+$/, '')));
+  if (plaintext || remote === undefined) return null;
   throw new RelevoError(
     'plaintext',
     'refused',
-    `${outside} is on another machine, so the connection must be encrypted; set the option \`tls\`. ` +
+    `${remote} is on another machine, so the connection must be encrypted; set the option \`tls\`. ` +
       'On a network that nobody else can reach, you can set `plaintext: true` instead',
   );
 }
@@ -35,11 +38,11 @@ export function identityFor(endpoints: readonly string[], security: Security): T
  * Loads the files, and reloads them when they change. A failed reload keeps the old files and is not reported, because
  * the library has no log.
  */
-export function identityOf(profile: Profile): TlsIdentity {
+export function loadIdentity(profile: Profile): TlsIdentity {
   return new TlsIdentity(profile, { renewed: () => undefined, failed: () => undefined });
 }
 
-export function profileOf(tls: TlsFiles): Profile {
+export function toTlsProfile(tls: TlsFiles): Profile {
   if ('directory' in tls) return clientProfile(identityFiles(tls.directory, 'client'));
   const { authority = null, certificate = null, key = null } = tls;
   return clientProfile({ authority, certificate, key });

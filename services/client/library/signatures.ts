@@ -11,8 +11,8 @@ import {
   object,
   oneOf,
   optional,
-  rejects,
-  throws,
+  asyncMethod,
+  syncMethod,
   variants,
   type Check,
   type Checks,
@@ -63,11 +63,16 @@ const writeOptions = <Type extends Api.WriteOptions>(
     ),
   );
 
-const CALL = { timeoutMs: TIMEOUT, signal: SIGNAL };
-const READ = { ...CALL, consistency: CONSISTENCY, minRevision: COUNT, revision: COUNT };
-const WRITE = { ...CALL, requestId: optional(TEXT), once: FLAG };
-const PUT = { lease: optional(LEASE), keepLease: FLAG, returnPrevious: FLAG };
-const VIEW: Checks<Api.RangeView> = {
+const CALL_FIELDS = { timeoutMs: TIMEOUT, signal: SIGNAL };
+const READ_FIELDS = {
+  ...CALL_FIELDS,
+  consistency: CONSISTENCY,
+  minRevision: COUNT,
+  revision: COUNT,
+};
+const WRITE_FIELDS = { ...CALL_FIELDS, requestId: optional(TEXT), once: FLAG };
+const PUT_FIELDS = { lease: optional(LEASE), keepLease: FLAG, returnPrevious: FLAG };
+const VIEW_FIELDS: Checks<Api.RangeView> = {
   limit: COUNT,
   keysOnly: FLAG,
   countOnly: FLAG,
@@ -76,48 +81,53 @@ const VIEW: Checks<Api.RangeView> = {
   maxCreateRevision: COUNT,
 };
 
-const CALL_OPTIONS = options<Api.CallOptions>(CALL);
-const READ_OPTIONS = options<Api.ReadOptions>(READ);
-const WRITE_OPTIONS = writeOptions<Api.WriteOptions>(WRITE);
-const PUT_OPTIONS = writeOptions<Api.PutOptions>({ ...WRITE, ...PUT, ttl: optional(SECONDS) });
+const CALL_OPTIONS = options<Api.CallOptions>(CALL_FIELDS);
+const READ_OPTIONS = options<Api.ReadOptions>(READ_FIELDS);
+const WRITE_OPTIONS = writeOptions<Api.WriteOptions>(WRITE_FIELDS);
+const PUT_OPTIONS = writeOptions<Api.PutOptions>({
+  ...WRITE_FIELDS,
+  ...PUT_FIELDS,
+  ttl: optional(SECONDS),
+});
 const LOCK_OPTIONS = options<Api.CallOptions & { ttl?: number }>({
-  ...CALL,
+  ...CALL_FIELDS,
   ttl: optional(SECONDS),
 });
 
 type FieldOf<Union> = Union extends unknown ? keyof Union : never;
-type Selecting = FieldOf<Api.KeySelector>;
+type SelectorField = FieldOf<Api.KeySelector>;
 
-const SELECTING = {
+const SELECTOR_FIELDS = {
   key: optional(DATA),
   end: optional(DATA),
   prefix: optional(DATA),
   all: optional(is<true>('true, as in { all: true }', (value) => value === true)),
-} satisfies Record<Selecting, unknown>;
+} satisfies Record<SelectorField, unknown>;
 
-const noSelection = (example = 'a/'): string =>
+const missingSelectorText = (example = 'a/'): string =>
   ` has to select keys with one of { prefix: ${escapeControl(JSON.stringify(example))} }, { key }, { key, end } and { all: true }`;
 
 /** Accepts an object that selects keys in exactly one way, and has these other fields. */
-function selecting<Type extends Api.KeySelector>(
-  others: Checks<Omit<Type, Selecting>>,
+function withSelector<Type extends Api.KeySelector>(
+  others: Checks<Omit<Type, SelectorField>>,
 ): Check<Type> {
-  const check = object<object>({ ...SELECTING, ...others }, (given) => {
-    const { key, end, prefix, all } = given as Record<Selecting, unknown>;
-    const ways = Number('key' in given) + Number('prefix' in given) + Number('all' in given);
+  const check = object<object>({ ...SELECTOR_FIELDS, ...others }, (given) => {
+    const { key, end, prefix, all } = given as Record<SelectorField, unknown>;
+    const selectorCount =
+      Number('key' in given) + Number('prefix' in given) + Number('all' in given);
     const start = end === undefined ? (key ?? prefix ?? all) : key;
-    return ways === 1 && start !== undefined ? null : noSelection();
+    return selectorCount === 1 && start !== undefined ? null : missingSelectorText();
   });
   return (value) =>
-    isObject(value) ? check(value) : noSelection(isText(value) ? value : undefined);
+    isObject(value) ? check(value) : missingSelectorText(isText(value) ? value : undefined);
 }
 
-const SELECTOR = selecting<Api.KeySelector>({});
+const SELECTOR = withSelector<Api.KeySelector>({});
 const KEY_OR_SELECTOR: Check<Api.Data | Api.KeySelector> = (value) =>
   isData(value) ? null : SELECTOR(value);
 
 const RESULT = oneOf('equal', 'not-equal', 'greater', 'less');
-const NUMBER_COMPARE = selecting<Extract<Api.Compare, { number: number }>>({
+const NUMBER_COMPARE = withSelector<Extract<Api.Compare, { number: number }>>({
   target: oneOf('version', 'create', 'mod', 'lease'),
   result: RESULT,
   number: numeric('a whole number', Number.isSafeInteger),
@@ -126,12 +136,12 @@ const COMPARE = variants<Api.Compare, 'target'>('target', {
   version: NUMBER_COMPARE,
   create: NUMBER_COMPARE,
   mod: NUMBER_COMPARE,
-  lease: selecting<Extract<Api.Compare, { target: 'lease' }>>({
+  lease: withSelector<Extract<Api.Compare, { target: 'lease' }>>({
     target: oneOf('lease'),
     result: RESULT,
     number: LEASE,
   }),
-  value: selecting<Extract<Api.Compare, { target: 'value' }>>({
+  value: withSelector<Extract<Api.Compare, { target: 'value' }>>({
     target: oneOf('value'),
     result: RESULT,
     value: DATA,
@@ -141,12 +151,16 @@ const COMPARE = variants<Api.Compare, 'target'>('target', {
 type Operation<Kind> = Extract<Api.TxnOperation, { kind: Kind }>;
 
 const BRANCH = optional(listOf<Api.TxnOperation>((value) => OPERATION(value)));
-const TXN = { compares: optional(listOf(COMPARE)), success: BRANCH, failure: BRANCH };
+const TXN_FIELDS = { compares: optional(listOf(COMPARE)), success: BRANCH, failure: BRANCH };
 const OPERATION: Check<Api.TxnOperation> = variants<Api.TxnOperation, 'kind'>('kind', {
-  put: object<Operation<'put'>>({ kind: oneOf('put'), key: DATA, value: DATA, ...PUT }),
-  range: selecting<Operation<'range'>>({ kind: oneOf('range'), revision: COUNT, ...VIEW }),
-  delete: selecting<Operation<'delete'>>({ kind: oneOf('delete'), returnPrevious: FLAG }),
-  txn: object<Operation<'txn'>>({ kind: oneOf('txn'), ...TXN }),
+  put: object<Operation<'put'>>({ kind: oneOf('put'), key: DATA, value: DATA, ...PUT_FIELDS }),
+  range: withSelector<Operation<'range'>>({
+    kind: oneOf('range'),
+    revision: COUNT,
+    ...VIEW_FIELDS,
+  }),
+  delete: withSelector<Operation<'delete'>>({ kind: oneOf('delete'), returnPrevious: FLAG }),
+  txn: object<Operation<'txn'>>({ kind: oneOf('txn'), ...TXN_FIELDS }),
 });
 
 const PATH: Check<string> = (value) =>
@@ -170,13 +184,13 @@ const TLS_FIELDS = object<{ directory?: string } & Exclude<Api.TlsFiles, { direc
 );
 
 export const CONNECT_SIGNATURES = {
-  connect: rejects(
+  connect: asyncMethod(
     'endpoints, options',
     is<string | readonly string[]>("given as text, such as '127.0.0.1:2379'", (value) =>
       [value].flat().every(isText),
     ),
     options<Api.ConnectOptions>({
-      ...CALL,
+      ...CALL_FIELDS,
       tls: optional<Api.TlsFiles>((value) => TLS_FIELDS(value)),
       plaintext: FLAG,
       user: options<Api.User>({ name: TEXT, password: TEXT }),
@@ -187,29 +201,29 @@ export const CONNECT_SIGNATURES = {
 };
 
 export const NAMESPACE_SIGNATURES = {
-  put: rejects('key, value, options', DATA, VALUE, PUT_OPTIONS),
-  get: rejects('key, options', DATA, READ_OPTIONS),
-  getWithMeta: rejects('key, options', DATA, READ_OPTIONS),
-  range: rejects(
+  put: asyncMethod('key, value, options', DATA, VALUE, PUT_OPTIONS),
+  get: asyncMethod('key, options', DATA, READ_OPTIONS),
+  getWithMeta: asyncMethod('key, options', DATA, READ_OPTIONS),
+  range: asyncMethod(
     'selector, options',
     SELECTOR,
     options<Api.RangeOptions>({
-      ...READ,
-      ...VIEW,
+      ...READ_FIELDS,
+      ...VIEW_FIELDS,
       onPart: is('a function', (value) => value === undefined || typeof value === 'function'),
     }),
   ),
-  delete: rejects(
+  delete: asyncMethod(
     'selector, options',
     KEY_OR_SELECTOR,
-    writeOptions<Api.DeleteOptions>({ ...WRITE, returnPrevious: FLAG }),
+    writeOptions<Api.DeleteOptions>({ ...WRITE_FIELDS, returnPrevious: FLAG }),
   ),
-  txn: rejects(
+  txn: asyncMethod(
     'txn, options',
-    object<Api.Txn>(TXN),
-    writeOptions<Api.TxnOptions>({ ...WRITE, consistency: CONSISTENCY, minRevision: COUNT }),
+    object<Api.Txn>(TXN_FIELDS),
+    writeOptions<Api.TxnOptions>({ ...WRITE_FIELDS, consistency: CONSISTENCY, minRevision: COUNT }),
   ),
-  watch: throws(
+  watch: syncMethod(
     'selector, options',
     KEY_OR_SELECTOR,
     options<Api.WatchOptions>({
@@ -219,15 +233,18 @@ export const NAMESPACE_SIGNATURES = {
       signal: SIGNAL,
     }),
   ),
-  history: rejects(
+  history: asyncMethod(
     'key, options',
     DATA,
-    options<Api.HistoryOptions>({ ...CALL, from: COUNT, limit: COUNT }),
+    options<Api.HistoryOptions>({ ...CALL_FIELDS, from: COUNT, limit: COUNT }),
   ),
-  namespace: throws('prefix', DATA),
+  namespace: syncMethod('prefix', DATA),
 };
 
-export const CLIENT_SIGNATURES = { ...NAMESPACE_SIGNATURES, close: rejects('timeoutMs', TIMEOUT) };
+export const CLIENT_SIGNATURES = {
+  ...NAMESPACE_SIGNATURES,
+  close: asyncMethod('timeoutMs', TIMEOUT),
+};
 
 /** `JSON.stringify` writes each of these as `{}`. */
 const JSON_VALUE = is<unknown>('a value that JSON can hold', (value) =>
@@ -235,60 +252,62 @@ const JSON_VALUE = is<unknown>('a value that JSON can hold', (value) =>
 );
 
 export const KEYSPACE_SIGNATURES = {
-  putJson: rejects('key, value, options', DATA, JSON_VALUE, PUT_OPTIONS),
-  getJson: rejects('key, options', DATA, READ_OPTIONS),
-  lock: rejects('name, options', TEXT, LOCK_OPTIONS),
-  tryLock: rejects('name, options', TEXT, LOCK_OPTIONS),
-  election: throws('name', TEXT),
+  putJson: asyncMethod('key, value, options', DATA, JSON_VALUE, PUT_OPTIONS),
+  getJson: asyncMethod('key, options', DATA, READ_OPTIONS),
+  lock: asyncMethod('name, options', TEXT, LOCK_OPTIONS),
+  tryLock: asyncMethod('name, options', TEXT, LOCK_OPTIONS),
+  election: syncMethod('name', TEXT),
 };
 
-export const OWNERSHIP_SIGNATURES = { release: rejects('options', CALL_OPTIONS) };
+export const OWNERSHIP_SIGNATURES = { release: asyncMethod('options', CALL_OPTIONS) };
 
-export const LEADERSHIP_SIGNATURES = { proclaim: rejects('value, options', DATA, CALL_OPTIONS) };
+export const LEADERSHIP_SIGNATURES = {
+  proclaim: asyncMethod('value, options', DATA, CALL_OPTIONS),
+};
 
 export const ELECTION_SIGNATURES = {
-  campaign: rejects('value, options', DATA, LOCK_OPTIONS),
-  leader: rejects('options', CALL_OPTIONS),
-  observe: throws('options', options<Pick<Api.CallOptions, 'signal'>>({ signal: SIGNAL })),
+  campaign: asyncMethod('value, options', DATA, LOCK_OPTIONS),
+  leader: asyncMethod('options', CALL_OPTIONS),
+  observe: syncMethod('options', options<Pick<Api.CallOptions, 'signal'>>({ signal: SIGNAL })),
 };
 
 export const LEASE_SIGNATURES = {
-  grant: rejects(
+  grant: asyncMethod(
     'ttl, options',
     SECONDS,
-    writeOptions<Api.GrantOptions>({ ...WRITE, lease: optional(LEASE) }),
+    writeOptions<Api.GrantOptions>({ ...WRITE_FIELDS, lease: optional(LEASE) }),
   ),
-  revoke: rejects('lease, options', LEASE, WRITE_OPTIONS),
-  keepAliveOnce: rejects('lease, options', LEASE, CALL_OPTIONS),
-  keepAlive: throws('lease, leftMs', LEASE, optional(numeric('milliseconds', Number.isFinite))),
-  timeToLive: rejects(
+  revoke: asyncMethod('lease, options', LEASE, WRITE_OPTIONS),
+  keepAliveOnce: asyncMethod('lease, options', LEASE, CALL_OPTIONS),
+  keepAlive: syncMethod('lease, leftMs', LEASE, optional(numeric('milliseconds', Number.isFinite))),
+  timeToLive: asyncMethod(
     'lease, options',
     LEASE,
-    options<Api.CallOptions & { keys?: boolean }>({ ...CALL, keys: FLAG }),
+    options<Api.CallOptions & { keys?: boolean }>({ ...CALL_FIELDS, keys: FLAG }),
   ),
-  list: rejects('options', CALL_OPTIONS),
+  list: asyncMethod('options', CALL_OPTIONS),
 };
 
 export const AUTH_SIGNATURES = {
-  status: rejects(
+  status: asyncMethod(
     'options',
-    options<Api.AuthOptions>({ ...CALL, consistency: CONSISTENCY, secrets: FLAG }),
+    options<Api.AuthOptions>({ ...CALL_FIELDS, consistency: CONSISTENCY, secrets: FLAG }),
   ),
-  enable: rejects('rootPassword, options', optional(TEXT), CALL_OPTIONS),
-  disable: rejects('options', WRITE_OPTIONS),
-  addUser: rejects('user, password, options', TEXT, PASSWORD, WRITE_OPTIONS),
-  removeUser: rejects('user, options', TEXT, WRITE_OPTIONS),
-  setPassword: rejects('user, password, options', TEXT, PASSWORD, WRITE_OPTIONS),
-  grantRole: rejects('user, role, options', TEXT, TEXT, WRITE_OPTIONS),
-  revokeRole: rejects('user, role, options', TEXT, TEXT, WRITE_OPTIONS),
-  addRole: rejects('role, options', TEXT, WRITE_OPTIONS),
-  removeRole: rejects('role, options', TEXT, WRITE_OPTIONS),
-  permit: rejects(
+  enable: asyncMethod('rootPassword, options', optional(TEXT), CALL_OPTIONS),
+  disable: asyncMethod('options', WRITE_OPTIONS),
+  addUser: asyncMethod('user, password, options', TEXT, PASSWORD, WRITE_OPTIONS),
+  removeUser: asyncMethod('user, options', TEXT, WRITE_OPTIONS),
+  setPassword: asyncMethod('user, password, options', TEXT, PASSWORD, WRITE_OPTIONS),
+  grantRole: asyncMethod('user, role, options', TEXT, TEXT, WRITE_OPTIONS),
+  revokeRole: asyncMethod('user, role, options', TEXT, TEXT, WRITE_OPTIONS),
+  addRole: asyncMethod('role, options', TEXT, WRITE_OPTIONS),
+  removeRole: asyncMethod('role, options', TEXT, WRITE_OPTIONS),
+  permit: asyncMethod(
     'role, access, keys, options',
     TEXT,
     oneOf('read', 'write', 'read-write'),
     SELECTOR,
     WRITE_OPTIONS,
   ),
-  forbid: rejects('role, keys, options', TEXT, SELECTOR, WRITE_OPTIONS),
+  forbid: asyncMethod('role, keys, options', TEXT, SELECTOR, WRITE_OPTIONS),
 };

@@ -13,14 +13,20 @@ import {
 } from '../../../proto/generated/messages.js';
 import type { Calls, OpenWatch } from './calls.js';
 import { RelevoError } from './error.js';
-import { keysOf } from './requests.js';
-import { decodeResponse, deletedKey, pairOf, revisionOf, unreadable } from './results.js';
+import { toKeyRange } from './requests.js';
+import {
+  decodeResponse,
+  deletedKey,
+  toPair,
+  requireRevision,
+  malformedResponseError,
+} from './results.js';
 import type { Change, Changes, KeySelector, Watcher, WatchOptions } from './types.js';
 
-interface Arrived {
+interface ReceivedMessage {
   readonly payload: Uint8Array;
   /** Lets the session deliver the next message. */
-  readonly taken: () => void;
+  readonly acknowledge: () => void;
 }
 
 export class Watch implements Watcher {
@@ -28,12 +34,12 @@ export class Watch implements Watcher {
    * If the watch has ended because its next change is compacted, this is the oldest revision at which a new one can
    * begin.
    */
-  oldest: number | null = null;
-  readonly #open: OpenWatch;
+  oldestRevision: number | null = null;
+  readonly #call: OpenWatch;
   readonly #stop = new AbortController();
-  readonly #arrived: Arrived[] = [];
+  readonly #received: ReceivedMessage[] = [];
   /** The message that the caller works on. */
-  #current: Arrived | null = null;
+  #current: ReceivedMessage | null = null;
   /** This is null while the watch runs. Afterwards, `error` is null if the caller has stopped it. */
   #end: { readonly error: Error | null } | null = null;
   #wake: () => void = () => undefined;
@@ -41,30 +47,30 @@ export class Watch implements Watcher {
   /** Begins at once. Throws a `TypeError` for a wrong selector. */
   constructor(calls: Calls, selector: KeySelector, options: WatchOptions) {
     const { signal } = options;
-    const stopped =
+    const stopSignal =
       signal === undefined ? this.#stop.signal : AbortSignal.any([this.#stop.signal, signal]);
     const onMessage = (payload: Uint8Array): Promise<void> =>
-      new Promise((taken) => {
-        this.#arrived.push({ payload, taken });
+      new Promise((acknowledge) => {
+        this.#received.push({ payload, acknowledge });
         this.#wake();
       });
-    this.#open = calls.watch(encodeWatch(selector, options), stopped, onMessage);
-    this.#open.ended
+    this.#call = calls.watch(encodeWatch(selector, options), stopSignal, onMessage);
+    this.#call.ended
       .then(({ payload }) => {
-        this.oldest = decodeResponse(WatchResponse, payload).compactRevision;
-        this.#ended(compacted(this.oldest));
+        this.oldestRevision = decodeResponse(WatchResponse, payload).compactRevision;
+        this.#finish(compactedError(this.oldestRevision));
       })
-      .catch((error: unknown) => this.#ended(stopped.aborted ? null : (error as Error)));
+      .catch((error: unknown) => this.#finish(stopSignal.aborted ? null : (error as Error)));
   }
 
   async next(): Promise<IteratorResult<Changes, undefined>> {
-    this.#current?.taken();
+    this.#current?.acknowledge();
     this.#current = null;
-    while (this.#arrived.length === 0 && this.#end === null) {
+    while (this.#received.length === 0 && this.#end === null) {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
-    this.#current = this.#arrived.shift() ?? null;
-    if (this.#current !== null) return { done: false, value: changesIn(this.#current.payload) };
+    this.#current = this.#received.shift() ?? null;
+    if (this.#current !== null) return { done: false, value: decodeChanges(this.#current.payload) };
     const error = this.#end?.error ?? null;
     if (error !== null) throw error;
     return { done: true, value: undefined };
@@ -72,7 +78,7 @@ export class Watch implements Watcher {
 
   /** Asks for a message, even if nothing has changed. It comes when the watch has caught up. */
   askProgress(): void {
-    this.#open.askProgress();
+    this.#call.askProgress();
   }
 
   /** Ends the watch. */
@@ -89,7 +95,7 @@ export class Watch implements Watcher {
     await this.return();
   }
 
-  #ended(error: Error | null): void {
+  #finish(error: Error | null): void {
     this.#end = { error };
     this.#wake();
   }
@@ -100,24 +106,24 @@ function encodeWatch(selector: KeySelector, options: WatchOptions): Uint8Array {
   const filters =
     only === undefined ? [] : [only === 'puts' ? FilterType.NODELETE : FilterType.NOPUT];
   return encode(WatchRequest, {
-    createRequest: { ...keysOf(selector), startRevision: from, prevKv: previous, filters },
+    createRequest: { ...toKeyRange(selector), startRevision: from, prevKv: previous, filters },
   });
 }
 
-function changesIn(payload: Uint8Array): Changes {
+function decodeChanges(payload: Uint8Array): Changes {
   const response = decodeResponse(WatchResponse, payload);
-  const changes = response.events.map(changeOf);
-  return { revision: revisionOf(response), isPartial: response.fragment, changes };
+  const changes = response.events.map(toChange);
+  return { revision: requireRevision(response), isPartial: response.fragment, changes };
 }
 
-function changeOf({ type, kv, prevKv }: Event<Uint8Array>): Change {
-  if (kv === undefined) throw unreadable('a change has no key');
-  const previous = prevKv === undefined ? null : pairOf(prevKv);
-  if (type === EventType.PUT) return { kind: 'put', pair: pairOf(kv), previous };
+function toChange({ type, kv, prevKv }: Event<Uint8Array>): Change {
+  if (kv === undefined) throw malformedResponseError('a change has no key');
+  const previous = prevKv === undefined ? null : toPair(prevKv);
+  if (type === EventType.PUT) return { kind: 'put', pair: toPair(kv), previous };
   return deletedKey(new Uint8Array(kv.key), kv.modRevision, previous);
 }
 
-function compacted(oldest: number): RelevoError {
-  const text = `the next changes of this watch are compacted; read the keys again, and watch from revision ${oldest} or later`;
+function compactedError(oldestRevision: number): RelevoError {
+  const text = `the next changes of this watch are compacted; read the keys again, and watch from revision ${oldestRevision} or later`;
   return new RelevoError('revision-compacted', 'refused', text);
 }

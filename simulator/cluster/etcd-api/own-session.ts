@@ -132,7 +132,7 @@ export class OwnSession {
 
   private settle(callId: number, settlement: Settlement): void {
     const call = this.calls.get(callId);
-    if (call === undefined || call.inbox.holds(settlement)) return;
+    if (call === undefined || call.inbox.deferResult(settlement)) return;
     this.calls.delete(callId);
     const { name } = call.method;
     if (settlement.outcome === 'ok' && settlement.readGone && mayOmitPairs(name)) {

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { METHODS } from '../../../core/api/methods.js';
 import { emptyRequest, RequestKind, type Request } from '../../../core/session/frames.js';
 import { encodeRequest, type EncodedRequest } from '../../../services/client/index.js';
-import { keysOf } from '../../../services/client/library/requests.js';
+import { toKeyRange } from '../../../services/client/library/requests.js';
 import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import { headers, message } from '../wire/frames.js';
 import { endsOf, GREETING, GrpcConnection, type GrpcCall } from '../wire/grpc-connection.js';
@@ -148,7 +148,7 @@ const unread: Attack = {
   },
 };
 
-const rangeOf = (prefix: string): EncodedRequest => encodeRequest('Range', keysOf({ prefix }));
+const rangeOf = (prefix: string): EncodedRequest => encodeRequest('Range', toKeyRange({ prefix }));
 
 function largeRanges(count: number): readonly Request[] {
   const range = rangeOf(LARGE_PREFIX);

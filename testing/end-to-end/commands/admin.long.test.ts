@@ -1,6 +1,6 @@
 /** The administrative calls to a proxy and to the nodes: their view of the cluster, and a transfer of the leadership. */
 import { Load, type Cluster } from '../../../tools/cluster/index.js';
-import { StatusClient, ExitCode, exitCodeOf } from '../../../services/client/cli/index.js';
+import { StatusClient, ExitCode, exitCodeForError } from '../../../services/client/cli/index.js';
 import type { ClusterResponse } from '../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
 import { followersOf, leaderOf, until, withCluster } from '../temporary.js';
@@ -94,7 +94,7 @@ describe('administration', () => {
 
       const nobody = await failureOf(proxy, 1);
       expect(String(nobody)).toMatch(/node 1 is not a voter; the voters are \d+, /);
-      expect(exitCodeOf(nobody)).toBe(ExitCode.negative);
+      expect(exitCodeForError(nobody)).toBe(ExitCode.negative);
 
       const [first = '', second = ''] = await followersOf(cluster);
       cluster.pause(first);
@@ -105,12 +105,12 @@ describe('administration', () => {
       expect(String(frozen)).toMatch(
         new RegExp(`${leader} is still the leader: .* did not take over in time`),
       );
-      expect(exitCodeOf(frozen)).toBe(ExitCode.negative);
+      expect(exitCodeForError(frozen)).toBe(ExitCode.negative);
 
       await Promise.all([cluster.kill(first), cluster.kill(leader)]);
       await until('nobody leads', async () => (await cluster.leader()) === null);
       const leaderless = await failureOf(cluster.node(second).address, 0);
-      expect(exitCodeOf(leaderless)).toBe(ExitCode.unavailable);
+      expect(exitCodeForError(leaderless)).toBe(ExitCode.unavailable);
     });
   }, 60_000);
 });

@@ -5,8 +5,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { processTable } from '../../../services/client/cli/lock/process-table.js';
-import { quoted } from '../../../services/client/cli/prompt/shell-words.js';
+import { listProcesses } from '../../../services/client/cli/lock/process-table.js';
+import { shellQuote } from '../../../services/client/cli/prompt/shell-words.js';
 import { needs } from '../../jest/needs.js';
 import { sharedCluster, until } from '../temporary.js';
 
@@ -36,7 +36,7 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
     writeFileSync(join(cwd, 'worker'), WORKER);
     const lock = ['--endpoints', cluster.endpoints.join(), 'lock', cwd, '--ttl', '10m'];
     const words = [RELEVO, ...lock, '--', 'sh', '-c', job];
-    const line = `set -m; ${[process.execPath, ...words].map(quoted).join(' ')}; exit $?`;
+    const line = `set -m; ${[process.execPath, ...words].map(shellQuote).join(' ')}; exit $?`;
     const options = { cwd, env: { PATH: process.env['PATH'], SHELL: '/bin/sh' }, detached: true };
     const child = isInTerminal
       ? spawn('script', ['-qec', line, '/dev/null'], options)
@@ -48,7 +48,7 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
     const client = await connect();
     await until('the worker runs', () => existsSync(join(cwd, 'work')));
     const worker = Number(readFileSync(join(cwd, 'pid'), 'utf8'));
-    const runs = (): boolean => processTable().some(({ pid }) => pid === worker);
+    const runs = (): boolean => listProcesses().some(({ pid }) => pid === worker);
     return {
       child,
       exit,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type { Relevo } from '../../../services/client/index.js';
-import { leaderOf as leaderIn } from '../../../services/client/cli/index.js';
+import { findLeader as leaderIn } from '../../../services/client/cli/index.js';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { leaderOf, until, withCluster } from '../temporary.js';
 

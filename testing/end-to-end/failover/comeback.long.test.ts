@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { followersOf, leaderOf, untilRecorded, withCluster } from '../temporary.js';
-import { comeBack, describeComeback } from '../../../tools/cluster/comeback.js';
+import { rejoin, describeRejoin } from '../../../tools/cluster/comeback.js';
 
 const NEVER = new AbortController().signal;
 /** Far below the 20 s after which it would give up. */
@@ -11,11 +11,9 @@ describe('a node that is started again', () => {
     await withCluster({}, async ({ cluster }) => {
       const [name = ''] = await followersOf(cluster);
       await cluster.kill(name);
-      const comeback = await comeBack(cluster, name, () => cluster.start(name), NEVER);
+      const comeback = await rejoin(cluster, name, () => cluster.start(name), NEVER);
       expect(comeback).toMatchObject({ type: 'back', role: 'follower' });
-      expect(describeComeback(name, cluster, comeback)).toMatch(
-        /is back after \d+ ms .*: follower/,
-      );
+      expect(describeRejoin(name, cluster, comeback)).toMatch(/is back after \d+ ms .*: follower/);
     });
   });
 
@@ -26,10 +24,10 @@ describe('a node that is started again', () => {
       await cluster.stop(name);
       rmSync(cluster.node(name).dataDirectory, { recursive: true });
       const begunMs = performance.now();
-      const comeback = await comeBack(cluster, name, () => cluster.start(name), NEVER);
+      const comeback = await rejoin(cluster, name, () => cluster.start(name), NEVER);
       expect(performance.now() - begunMs).toBeLessThan(AT_ONCE_MS);
       expect(comeback.type).toBe('refused');
-      const text = describeComeback(name, cluster, comeback);
+      const text = describeRejoin(name, cluster, comeback);
       expect(text).toMatch(/the other nodes reject it: .*disk was wiped/);
       expect(text).toContain(`restore its old data in ${cluster.node(name).dataDirectory}`);
     });
@@ -38,9 +36,9 @@ describe('a node that is started again', () => {
   test('without a majority, the report names the other nodes to start', async () => {
     await withCluster({}, async ({ cluster }) => {
       for (const { name } of cluster.nodes) await cluster.kill(name);
-      const comeback = await comeBack(cluster, 'bob', () => cluster.start('bob'), NEVER);
+      const comeback = await rejoin(cluster, 'bob', () => cluster.start('bob'), NEVER);
       expect(comeback).toEqual({ type: 'no-majority', running: 1 });
-      expect(describeComeback('bob', cluster, comeback)).toContain('start ada, or start cy');
+      expect(describeRejoin('bob', cluster, comeback)).toContain('start ada, or start cy');
     });
   });
 
@@ -53,9 +51,9 @@ describe('a node that is started again', () => {
       const { dataDirectory } = cluster.node(other);
       const environment = { ...settings.environment, DATA_DIR: dataDirectory };
       process.settings = { ...settings, environment };
-      const comeback = await comeBack(cluster, name, () => cluster.start(name), NEVER);
+      const comeback = await rejoin(cluster, name, () => cluster.start(name), NEVER);
       expect(comeback.type).toBe('ended');
-      expect(describeComeback(name, cluster, comeback)).toContain(dataDirectory);
+      expect(describeRejoin(name, cluster, comeback)).toContain(dataDirectory);
     });
   });
 
@@ -68,9 +66,9 @@ describe('a node that is started again', () => {
         await cluster.start(leader);
         interrupt.abort();
       };
-      const comeback = await comeBack(cluster, leader, start, interrupt.signal);
+      const comeback = await rejoin(cluster, leader, start, interrupt.signal);
       expect(comeback.type).toBe('unwatched');
-      expect(describeComeback(leader, cluster, comeback)).toContain(`${leader} is still running`);
+      expect(describeRejoin(leader, cluster, comeback)).toContain(`${leader} is still running`);
       expect(cluster.node(leader).process.state).toBe('running');
     });
   });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { leaderOf, withCluster } from '../temporary.js';
-import { comeBack } from '../../../tools/cluster/comeback.js';
+import { rejoin } from '../../../tools/cluster/comeback.js';
 import { describeEnd, endNode, type EndReport } from '../../../tools/cluster/failover.js';
 import { IS_POSIX } from '../../jest/needs.js';
 
@@ -9,13 +9,13 @@ const NEVER = new AbortController().signal;
 const REPORT: EndReport = {
   name: 'ada',
   pid: 4_121,
-  how: 'SIGKILL',
-  goneMs: 3,
-  led: true,
+  stopSignal: 'SIGKILL',
+  exitedMs: 3,
+  wasLeader: true,
   hadLeader: true,
   majorityLeft: true,
   takeover: { leader: 'bob', term: 2, electedMs: 62, firstWriteMs: 64 },
-  missing: null,
+  measurementProblem: null,
 };
 
 describe('the report', () => {
@@ -24,13 +24,13 @@ describe('the report', () => {
       'ada killed (SIGKILL, pid 4121) · leader gone 3 ms · bob elected 62 ms, term 2 · ' +
         'first write acknowledged 64 ms',
     );
-    expect(describeEnd({ ...REPORT, how: 'SIGTERM', goneMs: 63.4 })).toMatch(
+    expect(describeEnd({ ...REPORT, stopSignal: 'SIGTERM', exitedMs: 63.4 })).toMatch(
       /^ada stopped .* bob elected 62 ms, term 2 · leader gone 63 ms · first write/,
     );
   });
 
   test('of a pause shows the paused node, and how to continue it', () => {
-    const paused: EndReport = { ...REPORT, how: 'SIGSTOP', goneMs: null };
+    const paused: EndReport = { ...REPORT, stopSignal: 'SIGSTOP', exitedMs: null };
     expect(describeEnd(paused)).toMatch(/^ada paused \(SIGSTOP, pid 4121\) · bob elected/);
     expect(describeEnd({ ...paused, takeover: null, majorityLeft: false })).toContain('resume ada');
   });
@@ -38,11 +38,13 @@ describe('the report', () => {
   test('says why there is no takeover', () => {
     const none: EndReport = { ...REPORT, takeover: null };
     expect(describeEnd({ ...none, majorityLeft: false })).toContain('start ada');
-    expect(describeEnd({ ...none, led: false })).toContain('it was not the leader');
-    expect(describeEnd({ ...none, led: false, hadLeader: false })).toContain(
+    expect(describeEnd({ ...none, wasLeader: false })).toContain('it was not the leader');
+    expect(describeEnd({ ...none, wasLeader: false, hadLeader: false })).toContain(
       'there is no leader yet',
     );
-    expect(describeEnd({ ...none, missing: 'no leader in time' })).toContain('no leader in time');
+    expect(describeEnd({ ...none, measurementProblem: 'no leader in time' })).toContain(
+      'no leader in time',
+    );
   });
 });
 
@@ -56,7 +58,7 @@ describe('a takeover', () => {
         const leader = await leaderOf(cluster);
         const begunMs = Date.now();
         const report = await endNode(cluster, leader, how, () => Promise.resolve(client));
-        expect(report).toMatchObject({ how, led: true, majorityLeft: true, missing: null });
+        expect(report).toMatchObject({ stopSignal: how, wasLeader: true, majorityLeft: true, measurementProblem: null });
         const { takeover } = report;
         expect(takeover?.leader).not.toBe(leader);
         expect(takeover?.electedMs).toBeLessThanOrEqual(takeover?.firstWriteMs ?? 0);
@@ -73,7 +75,7 @@ describe('a takeover', () => {
             : Promise.resolve().then(() => {
                 cluster.resume(leader);
               });
-        const comeback = await comeBack(cluster, leader, back, NEVER);
+        const comeback = await rejoin(cluster, leader, back, NEVER);
         expect(comeback).toMatchObject({ type: 'back', role: 'follower', term: takeover?.term });
       }
     });
@@ -90,8 +92,8 @@ describe('a takeover', () => {
       });
       const connected = (): Promise<typeof client> => Promise.resolve(client);
       const report = await endNode(cluster, leader, 'SIGKILL', connected, interrupt.signal);
-      expect(report).toMatchObject({ name: leader, led: true, takeover: null });
-      expect(report.missing).toContain('the measurement was stopped');
+      expect(report).toMatchObject({ name: leader, wasLeader: true, takeover: null });
+      expect(report.measurementProblem).toContain('the measurement was stopped');
     });
   });
 });

@@ -23,10 +23,10 @@ import {
 const { decodeResponse } = results;
 
 const READERS: readonly ((payload: Uint8Array) => unknown)[] = [
-  (payload) => results.revisionOf(decodeResponse(PutResponse, payload)),
+  (payload) => results.requireRevision(decodeResponse(PutResponse, payload)),
   (payload) => results.rangePart(decodeResponse(RangeResponse, payload), true),
-  (payload) => results.deletionOf(decodeResponse(DeleteRangeResponse, payload)),
-  (payload) => results.branchOf(decodeResponse(TxnResponse, payload)),
+  (payload) => results.toDeleteResult(decodeResponse(DeleteRangeResponse, payload)),
+  (payload) => results.toTxnResult(decodeResponse(TxnResponse, payload)),
 ];
 
 /** The numbers of etcd's messages have a sign. */
@@ -80,7 +80,7 @@ export const requestIds: Target = {
     if (id === null) return 'refused';
     checkCounts(id, 'a request id');
     checkSame(
-      results.parseRequestId(results.requestIdText(id)),
+      results.parseRequestId(results.formatRequestId(id)),
       id,
       'it differs when it is read again',
     );

@@ -2,7 +2,7 @@
 import { Connections } from '../../../services/client/cli/connections.js';
 import { ExitCode, UsageError } from '../../../services/client/cli/exit-code.js';
 import { runCommand } from '../../../services/client/cli/run-command.js';
-import { quoted, splitWords } from '../../../services/client/cli/prompt/shell-words.js';
+import { shellQuote, splitWords } from '../../../services/client/cli/prompt/shell-words.js';
 import { TestWorld } from '../../../services/client/cli/testing/test-world.js';
 import { COMMANDS } from '../../../services/client/cli/commands/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
@@ -102,14 +102,14 @@ export const promptLine: Target = {
   weight: 20,
   shows: 'text',
   make(random) {
-    const line = random.pick(LINES).map(quoted).join(' ');
+    const line = random.pick(LINES).map(shellQuote).join(' ');
     return [bytesOf(random.chance(0.2) ? line : mutateText(random, mutateText(random, line)))];
   },
   take([bytes]) {
     const words = unlessRefused(() => splitWords(textOf(bytes)), UsageError);
     if (words === null) return 'refused';
     checkSame(
-      splitWords(words.map(quoted).join(' ')),
+      splitWords(words.map(shellQuote).join(' ')),
       words,
       'the words differ after they were quoted',
     );

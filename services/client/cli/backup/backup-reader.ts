@@ -20,9 +20,9 @@ import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
 
 /** How many bytes are read at once. */
-const PART_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 
-export class BackupSource {
+export class BackupReader {
   readonly #file: string;
   readonly #progress: Progress;
   /** The checksum that the file had when it was first read. */
@@ -37,8 +37,8 @@ export class BackupSource {
   check(): { readonly header: BackupHeader; readonly head: RestoredHead } {
     const check = new BackupCheck();
     const reader = backupReader(check);
-    for (const part of this.#parts('checked')) reader.feed(part);
-    const header = this.#headerOf(reader);
+    for (const chunk of this.#readChunks('checked')) reader.feed(chunk);
+    const header = this.#finishPass(reader);
     try {
       return { header, head: check.restored() };
     } catch (error) {
@@ -69,36 +69,36 @@ export class BackupSource {
         if (line !== null) lines.push(line);
       },
     });
-    for (const part of this.#parts('restored')) {
-      reader.feed(part);
+    for (const chunk of this.#readChunks('restored')) {
+      reader.feed(chunk);
       yield* lines;
       lines = [];
     }
-    this.#headerOf(reader);
+    this.#finishPass(reader);
   }
 
   /** Ends one pass over the file and returns its header. Throws a UsageError if the file is damaged or was replaced. */
-  #headerOf(reader: LineFileReader<BackupHeader>): BackupHeader {
-    const whole = reader.end();
-    if (typeof whole === 'string')
-      throw new UsageError(`${this.#file}: ${whole}; use another backup`);
-    this.#crc ??= whole.crc;
-    if (whole.crc === this.#crc) return whole.header;
+  #finishPass(reader: LineFileReader<BackupHeader>): BackupHeader {
+    const result = reader.end();
+    if (typeof result === 'string')
+      throw new UsageError(`${this.#file}: ${result}; use another backup`);
+    this.#crc ??= result.crc;
+    if (result.crc === this.#crc) return result.header;
     throw new UsageError(`${this.#file} was replaced while it was read; run this command again`);
   }
 
-  *#parts(what: string): Generator<Uint8Array, void> {
+  *#readChunks(progressLabel: string): Generator<Uint8Array, void> {
     const file = tryRead(this.#file, () => openSync(this.#file, 'r'));
     try {
       const { size } = fstatSync(file);
-      const buffer = new Uint8Array(PART_BYTES);
+      const buffer = new Uint8Array(CHUNK_BYTES);
       for (let at = 0; ;) {
         const from = at;
         const read = tryRead(this.#file, () => readSync(file, buffer, 0, buffer.length, from));
         if (read === 0) return;
         at += read;
         yield buffer.subarray(0, read);
-        this.#progress.moved(what, at, size);
+        this.#progress.update(progressLabel, at, size);
       }
     } finally {
       closeSync(file);

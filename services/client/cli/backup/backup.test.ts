@@ -9,17 +9,17 @@ import { ExitCode } from '../exit-code.js';
 import { TestWorld } from '../testing/test-world.js';
 
 let world: TestWorld;
-const at = (name: string): string => join(world.folder, name);
+const at = (name: string): string => join(world.userDirectory, name);
 const restore = () => world.run('restore', at('backup'), at('node'), '--nodes', '1=127.0.0.1:1001');
 
 beforeEach(() => {
   world = new TestWorld();
-  world.folder = mkdtempSync(join(tmpdir(), 'relevo-backup-'));
+  world.userDirectory = mkdtempSync(join(tmpdir(), 'relevo-backup-'));
   world.cluster = { clusterId: 'memory', servedBy: 'proxy', queued: 0, nodes: [] };
 });
 afterEach(async () => {
   await world.close();
-  rmSync(world.folder, { recursive: true });
+  rmSync(world.userDirectory, { recursive: true });
 });
 
 test('a backup is not written to a terminal', async () => {
@@ -93,5 +93,5 @@ posixTest('a restore fails if the next backup replaces its file after the check'
   };
   const { exit, err } = await restore();
   expect([exit, err]).toEqual([ExitCode.usage, expect.stringContaining('was replaced')]);
-  expect(readdirSync(world.folder)).toEqual(['backup']);
+  expect(readdirSync(world.userDirectory)).toEqual(['backup']);
 });

@@ -11,20 +11,20 @@ import type { Progress } from '../output/progress.js';
 import { tryRead } from './backup-reader.js';
 
 /** How many bytes are hashed at once. */
-const PART_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 
 /** All methods throw a UsageError if the file can't be read, is damaged, or changes meanwhile. */
 export class EtcdSnapshotFile {
   readonly #path: string;
   readonly #progress: Progress;
-  readonly #file: number;
-  readonly #opened: Stats;
+  readonly #descriptor: number;
+  readonly #statsAtOpen: Stats;
   #bytesRead = 0;
 
   /** Opens the file. Returns null if it is not an etcd database. */
   static open(path: string, progress: Progress): EtcdSnapshotFile | null {
     const snapshot = new EtcdSnapshotFile(path, progress);
-    if (isDatabase(snapshot.#bytes(snapshot.#opened.size))) return snapshot;
+    if (isDatabase(snapshot.#bytes(snapshot.#statsAtOpen.size))) return snapshot;
     snapshot.close();
     return null;
   }
@@ -32,18 +32,18 @@ export class EtcdSnapshotFile {
   private constructor(path: string, progress: Progress) {
     this.#path = path;
     this.#progress = progress;
-    this.#file = tryRead(path, () => openSync(path, 'r'));
-    this.#opened = fstatSync(this.#file);
+    this.#descriptor = tryRead(path, () => openSync(path, 'r'));
+    this.#statsAtOpen = fstatSync(this.#descriptor);
   }
 
   /** Reads and verifies the whole file. With `skipsHash`, a missing or wrong checksum is accepted. */
   check(skipsHash: boolean): EtcdImport {
-    const { size } = this.#opened;
+    const { size } = this.#statsAtOpen;
     if (!skipsHash) this.#checkHash();
     try {
       return new EtcdImport(this.#bytes(hasChecksum(size) ? size - CHECKSUM_BYTES : size));
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#explainError(error);
     }
   }
 
@@ -52,29 +52,29 @@ export class EtcdSnapshotFile {
     try {
       yield* state.lines(keepsRevisions);
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#explainError(error);
     }
-    if (this.#hasChanged()) throw this.#changed();
+    if (this.#hasChanged()) throw this.#fileChangedError();
   }
 
   close(): void {
-    closeSync(this.#file);
+    closeSync(this.#descriptor);
   }
 
   #checkHash(): void {
-    if (!hasChecksum(this.#opened.size)) {
+    if (!hasChecksum(this.#statsAtOpen.size)) {
       throw new UsageError(
         `${this.#path} is a database of etcd without a checksum at its end. If \`etcdctl snapshot save\` wrote it, it is ` +
           'incomplete; use another snapshot. If it is the file member/snap/db of a stopped etcd, add --skip-hash-check',
       );
     }
-    const end = this.#opened.size - CHECKSUM_BYTES;
+    const end = this.#statsAtOpen.size - CHECKSUM_BYTES;
     const hash = createHash('sha256');
-    for (let at = 0; at < end; at += PART_BYTES) {
-      hash.update(this.#read(at, Math.min(PART_BYTES, end - at)));
+    for (let at = 0; at < end; at += CHUNK_BYTES) {
+      hash.update(this.#read(at, Math.min(CHUNK_BYTES, end - at)));
     }
     if (hash.digest().equals(this.#read(end, CHECKSUM_BYTES))) return;
-    throw this.#explained(new DatabaseDamaged('its SHA-256 does not match its contents'));
+    throw this.#explainError(new DatabaseDamaged('its SHA-256 does not match its contents'));
   }
 
   #bytes(size: number): FileBytes {
@@ -85,28 +85,28 @@ export class EtcdSnapshotFile {
     const bytes = Buffer.allocUnsafe(length);
     for (let at = 0; at < length;) {
       const read = tryRead(this.#path, () =>
-        readSync(this.#file, bytes, at, length - at, offset + at),
+        readSync(this.#descriptor, bytes, at, length - at, offset + at),
       );
-      if (read === 0) throw this.#changed();
+      if (read === 0) throw this.#fileChangedError();
       at += read;
     }
     this.#bytesRead += length;
-    this.#progress.moved('reading the snapshot several times; so far', this.#bytesRead, null);
+    this.#progress.update('reading the snapshot several times; so far', this.#bytesRead, null);
     return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
   }
 
   #hasChanged(): boolean {
-    const { size, mtimeMs } = fstatSync(this.#file);
-    return size !== this.#opened.size || mtimeMs !== this.#opened.mtimeMs;
+    const { size, mtimeMs } = fstatSync(this.#descriptor);
+    return size !== this.#statsAtOpen.size || mtimeMs !== this.#statsAtOpen.mtimeMs;
   }
 
-  #changed(): UsageError {
+  #fileChangedError(): UsageError {
     return new UsageError(`${this.#path} changed while it was read; stop etcd, or use a snapshot`);
   }
 
-  #explained(error: unknown): unknown {
+  #explainError(error: unknown): unknown {
     if (!(error instanceof DatabaseDamaged)) return error;
-    if (this.#hasChanged()) return this.#changed();
+    if (this.#hasChanged()) return this.#fileChangedError();
     return new UsageError(
       `${this.#path} can't be restored as a snapshot of etcd: ${error.message}; use another snapshot`,
     );

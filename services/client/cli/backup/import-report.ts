@@ -10,15 +10,15 @@ import type { Printer } from '../output/printer.js';
 
 const MIB = 1024 * 1024;
 /** The suggested quota leaves this much room for new data. */
-const ROOM_FACTOR = 1.5;
+const HEADROOM_FACTOR = 1.5;
 /** The last write of a full cluster goes beyond its quota. Its backup must still fit the same hosts. */
-const FULL_FACTOR = 1.02;
+const QUOTA_TOLERANCE = 1.02;
 
 type Size = Pick<EtcdImport['counts'], 'memory' | 'historyMemory' | 'pairBytesMax'>;
 type Limits = Pick<NodeConfig, 'dataBytesMax' | 'historyBytes' | 'historyRevisions'>;
 
-const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
-const quotaOf = ({ dataBytesMax }: Limits): number => dataBytesMax ?? capacityOfHost();
+const toMib = (bytes: number): number => Math.ceil(bytes / MIB);
+const quotaBytes = ({ dataBytesMax }: Limits): number => dataBytesMax ?? capacityOfHost();
 
 /** Throws a UsageError if a node with these settings can't hold the data, or can't send a key. Warns if it will be full. */
 export function checkSize(size: Size, limits: Limits, print: Printer): void {
@@ -30,21 +30,25 @@ export function checkSize(size: Size, limits: Limits, print: Printer): void {
     );
   }
   const needed = memory + historyMemory;
-  const quota = quotaOf(limits);
+  const quota = quotaBytes(limits);
   if (needed < quota) return;
-  const wanted = needed * ROOM_FACTOR;
-  const history = historyMemory > 0 ? `, of which ${inMib(historyMemory)} MiB are history` : '';
+  const suggestedQuota = needed * HEADROOM_FACTOR;
+  const history = historyMemory > 0 ? `, of which ${toMib(historyMemory)} MiB are history` : '';
   const remedy =
-    limits.dataBytesMax === null && wanted <= capacityOfHost(Infinity)
-      ? `Use hosts with ${inMib(memoryFor(wanted))} MiB of memory`
-      : `Set MAX_DATA_BYTES=${inMib(wanted)}MiB for this command and for the nodes`;
-  const problem = `the data need ${inMib(needed)} MiB of memory${history}, and the quota of this node is ${inMib(quota)} MiB`;
-  if (needed > quota * FULL_FACTOR) throw new UsageError(`${problem}. ${remedy}`);
+    limits.dataBytesMax === null && suggestedQuota <= capacityOfHost(Infinity)
+      ? `Use hosts with ${toMib(memoryFor(suggestedQuota))} MiB of memory`
+      : `Set MAX_DATA_BYTES=${toMib(suggestedQuota)}MiB for this command and for the nodes`;
+  const problem = `the data need ${toMib(needed)} MiB of memory${history}, and the quota of this node is ${toMib(quota)} MiB`;
+  if (needed > quota * QUOTA_TOLERANCE) throw new UsageError(`${problem}. ${remedy}`);
   print.note(`${problem}, so the new cluster will refuse new data. ${remedy}, or delete keys`);
 }
 
 /** Returns one warning for each part of the etcd snapshot that the new cluster does not get, or will soon compact. */
-export function omissionsOf(state: EtcdImport, keepsRevisions: boolean, limits: Limits): string[] {
+export function listOmissions(
+  state: EtcdImport,
+  keepsRevisions: boolean,
+  limits: Limits,
+): string[] {
   const { oldVersions, keysWithoutLease, replacedChanges } = state.counts;
   const notes = [
     !keepsRevisions &&
@@ -65,11 +69,11 @@ export function omissionsOf(state: EtcdImport, keepsRevisions: boolean, limits: 
 }
 
 function historyNote({ revision, compacted, counts }: EtcdImport, limits: Limits): string | false {
-  const bytesMax = Math.min(limits.historyBytes, (quotaOf(limits) - counts.memory) / 2);
+  const bytesMax = Math.min(limits.historyBytes, (quotaBytes(limits) - counts.memory) / 2);
   const isLong = limits.historyRevisions > 0 && revision - compacted > limits.historyRevisions;
   return (
     (isLong || counts.historyMemory > bytesMax) &&
-    `the history has ${revision - compacted} revisions and ${inMib(counts.historyMemory)} MiB, so the leader will compact its ` +
+    `the history has ${revision - compacted} revisions and ${toMib(counts.historyMemory)} MiB, so the leader will compact its ` +
       'oldest part. To keep it, raise HISTORY_BYTES, HISTORY_REVISIONS or MAX_DATA_BYTES'
   );
 }

@@ -15,19 +15,25 @@ let world: TestWorld;
 
 beforeEach(() => {
   world = new TestWorld();
-  world.folder = mkdtempSync(join(tmpdir(), 'relevo-restore-'));
+  world.userDirectory = mkdtempSync(join(tmpdir(), 'relevo-restore-'));
 });
-afterEach(() => rmSync(world.folder, { recursive: true }));
+afterEach(() => rmSync(world.userDirectory, { recursive: true }));
 
 function restore(bytes: Uint8Array, node: number, ...options: string[]) {
-  const file = join(world.folder, 'snapshot');
+  const file = join(world.userDirectory, 'snapshot');
   writeFileSync(file, bytes);
   const whose = ['--nodes', '1=127.0.0.1:1001,2=127.0.0.1:1002', '--node-id', String(node)];
-  return world.run('restore', file, join(world.folder, `node-${node}`), ...whose, ...options);
+  return world.run(
+    'restore',
+    file,
+    join(world.userDirectory, `node-${node}`),
+    ...whose,
+    ...options,
+  );
 }
 
 const stateOf = (node: number): string =>
-  readFileSync(join(world.folder, `node-${node}/data/00000000000000000001.jsonl`), 'utf8');
+  readFileSync(join(world.userDirectory, `node-${node}/data/00000000000000000001.jsonl`), 'utf8');
 
 test('each node gets the same state, also from the file of a stopped member', async () => {
   const first = await restore(SNAPSHOT, 1, '--keep-revisions');
@@ -66,5 +72,5 @@ test.each<[string, Uint8Array, string[], RegExp]>([
   world.environment = { MAX_DATA_BYTES: '1MiB' };
   const { exit, err } = await restore(bytes, 1, ...options);
   expect([exit, err]).toEqual([ExitCode.usage, expect.stringMatching(message)]);
-  expect(readdirSync(world.folder)).toEqual(['snapshot']);
+  expect(readdirSync(world.userDirectory)).toEqual(['snapshot']);
 });

@@ -20,11 +20,11 @@ import {
   type Identity,
   type Inspection,
 } from '../../../../core/storage/index.js';
-import { BackupSource } from './backup-reader.js';
+import { BackupReader } from './backup-reader.js';
 import { readDirectory } from '../files/directory.js';
 import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
-import { inspected } from '../inspect/data-directory.js';
+import { inspectDirectory } from '../inspect/data-directory.js';
 
 /** The state after all entries of the log. */
 interface State extends BackupTables {
@@ -44,14 +44,14 @@ export interface Survivor extends State {
   readonly lastTerm: number;
 }
 
-type DataFile = Inspection['snapshots'][number];
+type SnapshotFile = Inspection['snapshots'][number];
 
 /**
  * Reads the state after every valid log entry, including entries that this node did not know to be committed: the lost
  * leader may have acknowledged them to clients. Throws a UsageError if the directory has no complete state.
  */
-export function survivorIn(directory: string, progress: Progress): Survivor {
-  const inspection = inspected(directory);
+export function readSurvivor(directory: string, progress: Progress): Survivor {
+  const inspection = inspectDirectory(directory);
   const { identity, entries, base, snapshots } = inspection;
   if (identity === null) throw new UsageError(`${directory}: no node has used this directory`);
   const newest = snapshots.find(({ fault }) => fault === null);
@@ -62,17 +62,17 @@ export function survivorIn(directory: string, progress: Progress): Survivor {
   }
   const state =
     newest !== undefined && isUpToDate(newest, inspection)
-      ? stateOfFile(join(directory, newest.path), progress)
-      : stateOfLog(directory, newest, inspection);
+      ? readSnapshotState(join(directory, newest.path), progress)
+      : replayLog(directory, newest, inspection);
   const { index: last, term: lastTerm } = entries.at(-1) ?? {
     index: base,
     term: newest?.term ?? 0,
   };
-  const highestMember = Math.max(state.highestMember, ...entries.flatMap(membersIn));
+  const highestMember = Math.max(state.highestMember, ...entries.flatMap(listMemberIds));
   return { ...state, highestMember, identity, inspection, last, lastTerm };
 }
 
-function membersIn({ kind, text }: Inspection['entries'][number]): readonly number[] {
+function listMemberIds({ kind, text }: Inspection['entries'][number]): readonly number[] {
   const body = kind === 'membership' ? bodyOf(contentOf(text)) : null;
   return body?.kind === 'membership'
     ? [...body.membership.voters, ...body.membership.learners]
@@ -80,7 +80,7 @@ function membersIn({ kind, text }: Inspection['entries'][number]): readonly numb
 }
 
 /** These commands change no key, and neither does a compaction. */
-const WITHOUT_KEYS: ReadonlySet<Command['kind']> = new Set<Command['kind']>([
+const KEYLESS_COMMANDS: ReadonlySet<Command['kind']> = new Set<Command['kind']>([
   'open-session',
   'close-session',
   'member',
@@ -89,17 +89,17 @@ const WITHOUT_KEYS: ReadonlySet<Command['kind']> = new Set<Command['kind']>([
 ]);
 
 /** Whether the data file has all keys, because the entries after it changed none. */
-function isUpToDate({ index }: DataFile, { entries }: Inspection): boolean {
+function isUpToDate({ index }: SnapshotFile, { entries }: Inspection): boolean {
   return entries.every((entry) => {
     if (entry.index <= index || entry.kind !== 'command') return true;
-    const command = commandOf(entry);
+    const command = decodeEntry(entry);
     if (command.kind === 'write') return command.operation.kind === 'compact';
-    return WITHOUT_KEYS.has(command.kind);
+    return KEYLESS_COMMANDS.has(command.kind);
   });
 }
 
 /** Throws a UsageError if the entry cannot be decoded, because skipping it would silently lose a write. */
-function commandOf({ index, text }: Inspection['entries'][number]): Command {
+function decodeEntry({ index, text }: Inspection['entries'][number]): Command {
   try {
     return decodeCommand(contentOf(text));
   } catch (error) {
@@ -111,14 +111,14 @@ function commandOf({ index, text }: Inspection['entries'][number]): Command {
 }
 
 /** Reads the file in parts, so its size does not matter. */
-function stateOfFile(path: string, progress: Progress): State {
-  const source = new BackupSource(path, progress);
+function readSnapshotState(path: string, progress: Progress): State {
+  const source = new BackupReader(path, progress);
   const { head } = source.check();
   const { keys, revision, highestMember, leases, auth } = head;
   return { keys, revision, highestMember, leases, auth, keyLines: () => source.keyLines(head) };
 }
 
-const EVERYTHING: Range = {
+const ALL_KEYS: Range = {
   kind: 'range',
   // In etcd's API, this pair of bounds selects all keys.
   key: '\0',
@@ -130,9 +130,9 @@ const EVERYTHING: Range = {
 };
 
 /** Applies the log, as the node would. This needs as much memory as the node. */
-function stateOfLog(
+function replayLog(
   directory: string,
-  newest: DataFile | undefined,
+  newest: SnapshotFile | undefined,
   { entries }: Inspection,
 ): State {
   const restorer = new SnapshotRestorer();
@@ -141,17 +141,17 @@ function stateOfLog(
   for (const entry of entries) {
     const { index, kind } = entry;
     if (index <= store.appliedIndex) continue;
-    if (kind === 'command') store.apply(index, '', commandOf(entry));
+    if (kind === 'command') store.apply(index, '', decodeEntry(entry));
     else store.skip(index);
   }
   const { keyCount: keys, revision } = store;
   const leases = new Map(store.leases().map(({ lease, ttl }) => [lease, ttl]));
   const { auth, highestMember } = store;
-  return { keys, revision, highestMember, leases, auth, keyLines: () => linesOf(store) };
+  return { keys, revision, highestMember, leases, auth, keyLines: () => encodeKeys(store) };
 }
 
-function* linesOf(store: Store): Iterable<string> {
-  const found = store.read(EVERYTHING);
+function* encodeKeys(store: Store): Iterable<string> {
+  const found = store.read(ALL_KEYS);
   if (found.kind !== 'range') throw new Error(`reading all keys gave ${found.kind}`);
   for (const pair of found.pairs) yield keyLine(pair);
 }

@@ -11,10 +11,10 @@ import {
 } from '../../../../core/session/versions.js';
 
 /** Describes the first two nodes that are not compatible, with the remedy. Returns null if all are compatible. */
-export function problemAmong(states: readonly NodeState[]): string | null {
-  for (const [at, one] of states.entries()) {
+export function findVersionConflict(states: readonly NodeState[]): string | null {
+  for (const [at, node] of states.entries()) {
     for (const other of states.slice(at + 1)) {
-      const problem = nodesProblem(speakerOf(one), speakerOf(other));
+      const problem = nodesProblem(namedVersions(node), namedVersions(other));
       if (problem !== null) return problem;
     }
   }
@@ -25,7 +25,7 @@ export function problemAmong(states: readonly NodeState[]): string | null {
  * Explains why a node with the versions `newcomer` could not join these nodes, or returns null if it could. `who` names
  * it in the message.
  */
-export function problemOfNewcomer(
+export function findUpgradeConflict(
   newcomer: Versions,
   who: string,
   states: readonly NodeState[],
@@ -33,15 +33,15 @@ export function problemOfNewcomer(
   for (const state of states) {
     // A member of etcd has no versions of our protocol.
     if (state.protocolMax === 0) continue;
-    const comes = { who, versions: newcomer };
+    const joining = { who, versions: newcomer };
     const problem =
-      protocolProblem(comes, speakerOf(state)) ?? formatProblem(comes, state.formatLevel);
+      protocolProblem(joining, namedVersions(state)) ?? formatProblem(joining, state.formatLevel);
     if (problem !== null) return problem;
   }
   return null;
 }
 
-const speakerOf = (state: NodeState): { who: string; versions: NodeState } => ({
+const namedVersions = (state: NodeState): { who: string; versions: NodeState } => ({
   who: state.name,
   versions: state,
 });

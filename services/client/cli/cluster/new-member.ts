@@ -26,39 +26,40 @@ export interface NewMember {
  * Reads the arguments `NAME HOST[:PORT]`, `ID=HOST[:PORT]` or `ID`. If a learner has this name and address, the result is
  * that learner. Throws a `UsageError`, also if another member has the name or the address.
  */
-export function newMember(list: MemberList, first: string, second: string): NewMember {
-  const wanted = parse(list, first, second);
-  const { name, address } = wanted;
-  const same = list.members.find(
+export function resolveNewMember(list: MemberList, first: string, second: string): NewMember {
+  const requested = parseArguments(list, first, second);
+  const { name, address } = requested;
+  const existing = list.members.find(
     (each) => (name !== '' && each.name === name) || (address !== '' && each.address === address),
   );
-  if (same === undefined) {
-    if (!list.members.some(({ id }) => id === wanted.id)) return wanted;
-    throw new PreconditionFailed(`node ${wanted.id} is already a member; choose another id`);
+  if (existing === undefined) {
+    if (!list.members.some(({ id }) => id === requested.id)) return requested;
+    throw new PreconditionFailed(`node ${requested.id} is already a member; choose another id`);
   }
-  const isMeant = name === '' ? same.id === wanted.id : same.name === name;
-  if (same.learner && isMeant && same.address === address) return { ...wanted, id: same.id };
-  const what = same.address === address ? `address ${address}` : `name ${name}`;
+  const isSameNode = name === '' ? existing.id === requested.id : existing.name === name;
+  if (existing.learner && isSameNode && existing.address === address)
+    return { ...requested, id: existing.id };
+  const duplicate = existing.address === address ? `address ${address}` : `name ${name}`;
   throw new PreconditionFailed(
-    `node ${same.id} already has the ${what}; choose another, or first run: relevo member remove ${same.id}`,
+    `node ${existing.id} already has the ${duplicate}; choose another, or first run: relevo member remove ${existing.id}`,
   );
 }
 
-function parse({ nextId }: MemberList, first: string, second: string): NewMember {
+function parseArguments({ nextId }: MemberList, first: string, second: string): NewMember {
   const [, id, address] = /^(\d{1,10})(?:=(.+))?$/.exec(first) ?? [];
   if (id !== undefined && (address === undefined || second === '')) {
     const given = address ?? second;
-    return { id: Number(id), name: '', address: given === '' ? '' : withPort(given) };
+    return { id: Number(id), name: '', address: given === '' ? '' : normalizeAddress(given) };
   }
   const example = 'expected a name and an address, as in: member add dee 10.0.0.4';
   if (second === '') throw new UsageError(example);
   if (nodeName.parse(first) === null || /^[\d.]+$/.test(first)) {
     throw new UsageError(`"${first}" is not a name; ${example}`);
   }
-  return { id: nextId, name: first, address: withPort(second) };
+  return { id: nextId, name: first, address: normalizeAddress(second) };
 }
 
-function withPort(text: string): string {
+function normalizeAddress(text: string): string {
   const [node, ...others] = (text.includes('=') ? null : parseNodeList(text)) ?? [];
   if (node !== undefined && others.length === 0) return formatNodeAddress(node);
   throw new UsageError(`"${text}" is not an address; expected HOST, or HOST:PORT`);
@@ -86,25 +87,25 @@ export function joinInstructions(
     'CLUSTER_STATE=existing',
     ...(hasTls ? ['TLS_DIR=NODE_CERTS'] : []),
     ...(hasTls || isLocal ? [] : ['PLAINTEXT=all']),
-  ].map(indented);
+  ].map(indent);
   const security = hasTls ? '--certificates NODE_CERTS' : '--plaintext';
   const certificate = [
     "Create its certificate beside the cluster's others, and copy the new directory (NODE_CERTS below) to its host:",
-    indented(`${invocation.cli.command} certs DIRECTORY --nodes ${id}=${name || 'NAME'}@${host}`),
+    indent(`${invocation.cli.command} certs DIRECTORY --nodes ${id}=${name || 'NAME'}@${host}`),
   ];
   const start = isLocal
     ? ['Start a follower with an empty data directory, and these settings:', ...settings]
     : [
         'Start it on its host, with an empty data directory:',
-        indented(`sudo bash install.sh follower ${nodes} --join ${security}`),
+        indent(`sudo bash install.sh follower ${nodes} --join ${security}`),
         '   Or start a follower by hand, with these lines in its .env:',
         ...settings,
       ];
-  const promote = ['Make it a voter:', indented(`${invocation.cli.command} member promote ${id}`)];
+  const promote = ['Make it a voter:', indent(`${invocation.cli.command} member promote ${id}`)];
   const steps = [...(hasTls ? [certificate] : []), start, promote];
-  const who = name === '' ? `node ${id}` : `${name} (node ${id})`;
+  const label = name === '' ? `node ${id}` : `${name} (node ${id})`;
   const numbered = steps.map((lines, at) => `${at + 1}. ${lines.join('\n')}\n`);
-  return `${who} is a learner now: it does not vote yet.\n${numbered.join('')}`;
+  return `${label} is a learner now: it does not vote yet.\n${numbered.join('')}`;
 }
 
-const indented = (line: string): string => `     ${line}`;
+const indent = (line: string): string => `     ${line}`;

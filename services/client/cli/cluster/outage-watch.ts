@@ -24,27 +24,27 @@ import { StatusUnavailable } from './status-client.js';
  * This is longer than a failover, and gives the nodes time to diagnose their connections. The error still comes within
  * 10 s.
  */
-const PATIENCE_MS = 5_000;
-const CHECK_MS_MAX = 2_000;
-const CHECK_PAUSE_MS = 1_000;
+const FIRST_CHECK_MS = 5_000;
+const CHECK_TIMEOUT_MS = 2_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 /** Monitors one run of one command. */
-export class OutageWatch {
+export class OutageMonitor {
   readonly #settings: Settings;
   readonly #cli: CliEnvironment;
   /** Whether the command needs a leader until its end. Others may outlast an outage once they are connected. */
-  readonly #isBrief: boolean;
-  readonly #command = new AbortController();
-  readonly #watching = new AbortController();
-  #hasBegun = false;
+  readonly #failsFast: boolean;
+  readonly #commandAbort = new AbortController();
+  readonly #monitorAbort = new AbortController();
+  #hasStarted = false;
   #isConnecting = false;
   /** Why the monitor aborted the command, or null if it did not. */
   #cause: string | null = null;
 
-  constructor(settings: Settings, cli: CliEnvironment, isBrief: boolean) {
+  constructor(settings: Settings, cli: CliEnvironment, failsFast: boolean) {
     this.#settings = settings;
     this.#cli = cli;
-    this.#isBrief = isBrief && settings.consistency !== 'stale';
+    this.#failsFast = failsFast && settings.consistency !== 'stale';
   }
 
   /** Runs the command. Its signal is aborted with `interrupt`, or if waiting is useless: then it rejects with the cause. */
@@ -52,51 +52,51 @@ export class OutageWatch {
     interrupt: AbortSignal,
     command: (signal: AbortSignal) => Promise<ExitCode>,
   ): Promise<ExitCode> {
-    const abort = (): void => this.#command.abort(interrupt.reason);
+    const abort = (): void => this.#commandAbort.abort(interrupt.reason);
     if (interrupt.aborted) abort();
     interrupt.addEventListener('abort', abort);
     try {
-      const exit = await command(this.#command.signal);
+      const exit = await command(this.#commandAbort.signal);
       if (exit === ExitCode.interrupted && this.#cause !== null) throw new Interrupted();
       return exit;
     } catch (error) {
-      throw await this.#explained(error);
+      throw await this.#explainError(error);
     } finally {
       interrupt.removeEventListener('abort', abort);
-      this.#watching.abort();
+      this.#monitorAbort.abort();
     }
   }
 
   /** Starts the monitoring when the command first connects. Later attempts are ignored. */
-  readonly connecting = (attempt: Promise<unknown>): void => {
-    if (this.#hasBegun) return;
-    this.#hasBegun = true;
+  readonly onConnecting = (attempt: Promise<unknown>): void => {
+    if (this.#hasStarted) return;
+    this.#hasStarted = true;
     this.#isConnecting = true;
     const ended = (): void => {
       this.#isConnecting = false;
     };
     attempt.then(ended, ended);
-    this.#watch().catch((error: unknown) => {
-      if (!this.#watching.signal.aborted) throw error;
+    this.#monitor().catch((error: unknown) => {
+      if (!this.#monitorAbort.signal.aborted) throw error;
     });
   };
 
-  async #watch(): Promise<void> {
-    const { signal } = this.#watching;
+  async #monitor(): Promise<void> {
+    const { signal } = this.#monitorAbort;
     const { timeoutMs, isTimeoutGiven } = this.#settings;
-    const firstMs = Math.min(PATIENCE_MS, timeoutMs - CHECK_MS_MAX - CHECK_PAUSE_MS);
-    if (firstMs < CHECK_PAUSE_MS) return;
+    const firstMs = Math.min(FIRST_CHECK_MS, timeoutMs - CHECK_TIMEOUT_MS - CHECK_INTERVAL_MS);
+    if (firstMs < CHECK_INTERVAL_MS) return;
     await pause(firstMs, undefined, { signal });
-    while (this.#isConnecting || this.#isBrief) {
+    while (this.#isConnecting || this.#failsFast) {
       const cause = await this.#check(() => this.#isConnecting);
       signal.throwIfAborted();
-      if (cause === null) await pause(CHECK_PAUSE_MS, undefined, { signal });
-      else if (isTimeoutGiven || cause.mayPass) {
+      if (cause === null) await pause(CHECK_INTERVAL_MS, undefined, { signal });
+      else if (isTimeoutGiven || cause.mayBeTransient) {
         this.#cli.stderr.write(`relevo: still waiting: ${printable(cause.text)}\n`);
         return;
       } else {
         this.#cause = cause.text;
-        this.#command.abort();
+        this.#commandAbort.abort();
         return;
       }
     }
@@ -106,24 +106,28 @@ export class OutageWatch {
    * Returns the outage if it affects all endpoints, and otherwise null. An unreachable endpoint counts only while the
    * command is connecting, because later it may be a proxy that restarts.
    */
-  async #check(isConnecting: () => boolean): Promise<Obstacle | null> {
+  async #check(isConnecting: () => boolean): Promise<Outage | null> {
     const causes = await Promise.all(
       this.#settings.endpoints.map(async (endpoint) => {
-        const { unreachable, cutOff } = await examine(endpoint, this.#settings, this.#cli);
-        if (isConnecting()) return unreachable ?? cutOff;
-        return this.#isBrief ? cutOff : null;
+        const { unreachable, noQuorum } = await diagnoseEndpoint(
+          endpoint,
+          this.#settings,
+          this.#cli,
+        );
+        if (isConnecting()) return unreachable ?? noQuorum;
+        return this.#failsFast ? noQuorum : null;
       }),
     );
     const found = causes.filter((cause) => cause !== null);
     if (found.length < causes.length) return null;
     const text = [...new Set(found.map((cause) => cause.text))].join('\n');
-    return { text, mayPass: found.some(({ mayPass }) => mayPass) };
+    return { text, mayBeTransient: found.some(({ mayBeTransient }) => mayBeTransient) };
   }
 
   /** Replaces the generic error of the command by one that names the cause, if the cause is known. */
-  async #explained(error: unknown): Promise<unknown> {
+  async #explainError(error: unknown): Promise<unknown> {
     if (this.#cause === null) {
-      if (failureOf(error)?.code !== status.UNAVAILABLE || !this.#hasBegun) return error;
+      if (findGrpcError(error)?.code !== status.UNAVAILABLE || !this.#hasStarted) return error;
       const cause = await this.#check(() => true);
       return cause === null ? error : new StatusUnavailable(cause.text);
     }
@@ -136,49 +140,52 @@ export class OutageWatch {
   }
 }
 
-interface Obstacle {
+interface Outage {
   readonly text: string;
   /** True if a restart would look the same. The command then keeps waiting. */
-  readonly mayPass: boolean;
+  readonly mayBeTransient: boolean;
 }
 
-interface Examined {
+interface Diagnosis {
   /** Why the endpoint can't be reached. */
-  readonly unreachable?: Obstacle;
+  readonly unreachable?: Outage;
   /** Why the endpoint cannot reach a majority of the nodes. It is null if it can, or if that is unknown. */
-  readonly cutOff: Obstacle | null;
+  readonly noQuorum: Outage | null;
 }
 
-async function examine(
+async function diagnoseEndpoint(
   endpoint: string,
   { tls, clusterId }: Settings,
   cli: CliEnvironment,
-): Promise<Examined> {
+): Promise<Diagnosis> {
   const { host, port } = parseEndpoint(endpoint) ?? { host: endpoint, port: 0 };
   const probed = probeCause({ kind: 'proxy', host, port, otherPort: null });
   const reader = cli.openStatus([endpoint], tls, clusterId);
   try {
-    const view = await reader.read(CHECK_MS_MAX);
+    const view = await reader.read(CHECK_TIMEOUT_MS);
     const head = 'the cluster is not available, because too few nodes are connected:';
     const text = [head, ...connectionCauses(view)].join('\n  ');
-    return { cutOff: isCutOff(view) ? { text, mayPass: mayComeBack(view) } : null };
+    return { noQuorum: isCutOff(view) ? { text, mayBeTransient: mayComeBack(view) } : null };
   } catch (error) {
-    const failure = failureOf(error);
-    if (failure === null) return { cutOff: null };
+    const failure = findGrpcError(error);
+    if (failure === null) return { noQuorum: null };
     const end = streamEnd(endpoint, failure);
     // With an open port, these two mean a proxy that is busy, or that has just started.
-    const isPassing = failure.code === status.DEADLINE_EXCEEDED || end.refused;
-    const text = (await probed)?.text ?? (isPassing ? null : end.message);
+    const isTransient = failure.code === status.DEADLINE_EXCEEDED || end.refused;
+    const text = (await probed)?.text ?? (isTransient ? null : end.message);
     return text === null
-      ? { cutOff: null }
-      : { unreachable: { text: `cannot connect: ${text}`, mayPass: end.refused }, cutOff: null };
+      ? { noQuorum: null }
+      : {
+          unreachable: { text: `cannot connect: ${text}`, mayBeTransient: end.refused },
+          noQuorum: null,
+        };
   } finally {
     reader.close();
   }
 }
 
 /** Returns the gRPC error that caused a `StatusUnavailable`, or null. */
-function failureOf(error: unknown): ServiceError | null {
+function findGrpcError(error: unknown): ServiceError | null {
   const cause = error instanceof StatusUnavailable ? error.cause : null;
   return cause instanceof Error && 'details' in cause ? (cause as ServiceError) : null;
 }

@@ -19,21 +19,23 @@ const REMEDY = 'delete keys that you do not need, or give every node more memory
  * Reports the fullest node, because the others may not have applied everything yet. Returns null if no node reports a
  * quota.
  */
-export function quotaUsageOf({ nodes }: ClusterView): QuotaUsage | null {
+export function describeQuotaUsage({ nodes }: ClusterView): QuotaUsage | null {
   const [fullest] = nodes
     .flatMap(({ state }) => (state !== undefined && state.dataLimitBytes > 0 ? [state] : []))
-    .sort((one, other) => shareOf(other) - shareOf(one));
+    .sort((a, b) => usedShare(b) - usedShare(a));
   if (fullest === undefined) return null;
   const { dataBytes, dataLimitBytes } = fullest;
-  const share = shareOf(fullest);
-  const text = `${mib(dataBytes)} of ${mib(dataLimitBytes)} MiB (${Math.floor(share * 100)} %)`;
+  const share = usedShare(fullest);
+  const text = `${formatMib(dataBytes)} of ${formatMib(dataLimitBytes)} MiB (${Math.floor(share * 100)} %)`;
   if (share < LOW_SHARE) return { state: 'enough', text, remedy: '' };
   if (share < 1) return { state: 'low', text, remedy: REMEDY };
   return { state: 'refused', text: `${text}; writes that add data are refused`, remedy: REMEDY };
 }
 
-const shareOf = (state: { readonly dataBytes: number; readonly dataLimitBytes: number }): number =>
-  state.dataBytes / state.dataLimitBytes;
+const usedShare = (state: {
+  readonly dataBytes: number;
+  readonly dataLimitBytes: number;
+}): number => state.dataBytes / state.dataLimitBytes;
 
-const mib = (bytes: number): string =>
+const formatMib = (bytes: number): string =>
   bytes < 10 * MIB ? (bytes / MIB).toFixed(1) : String(Math.round(bytes / MIB));

@@ -11,7 +11,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import type { Profile, TlsIdentity } from '../../../../runtime/tls/index.js';
-import { identityOf } from '../../library/security.js';
+import { loadIdentity } from '../../library/security.js';
 import {
   adminClient,
   evaluateHealth,
@@ -52,14 +52,14 @@ export class AdminUnknown extends Error {
   override readonly name = 'AdminUnknown';
 }
 
-type Ask<Response> = (
+type UnaryCall<Response> = (
   client: AdminClient,
   options: CallOptions,
   done: (error: Error | null, response: Response) => void,
 ) => unknown;
 
 /** An endpoint that accepts no connection within this time is asked after the others. */
-const CONNECT_MS_MAX = 700;
+const CONNECT_TIMEOUT_MS = 700;
 
 export class StatusClient {
   readonly #endpoints: readonly string[];
@@ -80,7 +80,7 @@ export class StatusClient {
   ) {
     this.#endpoints = endpoints;
     this.#clusterId = clusterId;
-    this.#identity = tls === null ? null : identityOf(tls);
+    this.#identity = tls === null ? null : loadIdentity(tls);
     this.#clients = endpoints.map((endpoint) => adminClient(endpoint, this.#identity));
   }
 
@@ -89,13 +89,14 @@ export class StatusClient {
    * `StatusUnavailable`, or with a `WrongCluster`.
    */
   async read(timeoutMs: number): Promise<ClusterView> {
-    const response = await this.#inTurn<ClusterResponse>(timeoutMs, (client, options, done) =>
-      client.cluster({}, new Metadata(), options, done),
+    const response = await this.#callWithFailover<ClusterResponse>(
+      timeoutMs,
+      (client, options, done) => client.cluster({}, new Metadata(), options, done),
     );
-    const plain = plainly(response);
-    if (isOfCluster(response.clusterId, this.#clusterId ?? '')) return plain;
+    const view = toClusterView(response);
+    if (isOfCluster(response.clusterId, this.#clusterId ?? '')) return view;
     throw new WrongCluster(
-      `${this.#endpoints[this.#preferred] ?? ''} belongs to cluster ${plain.clusterId}, but the cluster of this folder ` +
+      `${this.#endpoints[this.#preferred] ?? ''} belongs to cluster ${view.clusterId}, but the cluster of this folder ` +
         `is ${this.#clusterId}; choose one with --endpoints HOST:PORT`,
     );
   }
@@ -105,7 +106,7 @@ export class StatusClient {
    * token. Rejects like `read`, or with `AdminRefused` or `AdminUnknown`.
    */
   transfer(to: number, timeoutMs: number, token?: string): Promise<TransferLeadershipResponse> {
-    return this.#once(timeoutMs, (client, options, done) =>
+    return this.#callAtMostOnce(timeoutMs, (client, options, done) =>
       client.transferLeadership({ to }, metadataOf({ token }), options, done),
     );
   }
@@ -113,18 +114,18 @@ export class StatusClient {
   /** Lists the members as the leader knows them. */
   async members(timeoutMs: number): Promise<MemberList> {
     if (this.#clusterId !== null) await this.read(timeoutMs);
-    const list = await this.#inTurn<MemberList>(timeoutMs, (client, options, done) =>
+    const list = await this.#callWithFailover<MemberList>(timeoutMs, (client, options, done) =>
       client.listMembers({}, new Metadata(), options, done),
     );
-    return statusErrorText(list);
+    return escapeStrings(list);
   }
 
   /** Resolves with the new members when the change is committed. Rejects like `transfer`. */
   async changeMember(change: MemberChange, timeoutMs: number, token?: string): Promise<MemberList> {
-    const list = await this.#once<MemberList>(timeoutMs, (client, options, done) =>
+    const list = await this.#callAtMostOnce<MemberList>(timeoutMs, (client, options, done) =>
       client.changeMember(change, metadataOf({ token }), options, done),
     );
-    return statusErrorText(list);
+    return escapeStrings(list);
   }
 
   /** Gets the checksum of one node's keys. Rejects with `StatusUnavailable` or `AdminRefused`. */
@@ -133,10 +134,11 @@ export class StatusClient {
     timeoutMs: number,
     token?: string,
   ): Promise<HashKeysResponse> {
-    const response = await this.#inTurn<HashKeysResponse>(timeoutMs, (client, options, done) =>
-      client.hashKeys(request, metadataOf({ token }), options, done),
+    const response = await this.#callWithFailover<HashKeysResponse>(
+      timeoutMs,
+      (client, options, done) => client.hashKeys(request, metadataOf({ token }), options, done),
     );
-    return statusErrorText(response);
+    return escapeStrings(response);
   }
 
   close(): void {
@@ -148,12 +150,13 @@ export class StatusClient {
    * Sends a request that changes the cluster. After a timeout it does not fail over, because the change could happen
    * twice.
    */
-  async #once<Response>(timeoutMs: number, ask: Ask<Response>): Promise<Response> {
+  async #callAtMostOnce<Response>(timeoutMs: number, call: UnaryCall<Response>): Promise<Response> {
     if (this.#clusterId !== null) await this.read(timeoutMs);
-    return this.#inTurn(timeoutMs, (client, options, done) =>
-      ask(client, options, (error, response) => {
-        const isLate = (error as Partial<ServiceError> | null)?.code === status.DEADLINE_EXCEEDED;
-        done(isLate ? unanswered(timeoutMs) : error, response);
+    return this.#callWithFailover(timeoutMs, (client, options, done) =>
+      call(client, options, (error, response) => {
+        const hasTimedOut =
+          (error as Partial<ServiceError> | null)?.code === status.DEADLINE_EXCEEDED;
+        done(hasTimedOut ? timeoutError(timeoutMs) : error, response);
       }),
     );
   }
@@ -161,38 +164,45 @@ export class StatusClient {
   /**
    * Tries the endpoints in turn until one answers. An endpoint that is slow to connect moves to the end of the order.
    */
-  async #inTurn<Response>(timeoutMs: number, ask: Ask<Response>): Promise<Response> {
-    let last: unknown = 'there are no endpoints';
+  async #callWithFailover<Response>(
+    timeoutMs: number,
+    call: UnaryCall<Response>,
+  ): Promise<Response> {
+    let lastError: unknown = 'there are no endpoints';
     const count = this.#clients.length;
     const order = this.#clients.map((_, at) => (this.#preferred + at) % count);
     for (const [tried, position] of order.entries()) {
       const mayWait = count === 1 || tried >= count;
-      if (!mayWait && (await isSilent(this.#clients[position], timeoutMs))) {
+      if (!mayWait && (await isSlowToConnect(this.#clients[position], timeoutMs))) {
         order.push(position);
         continue;
       }
       try {
-        const response = await this.#ask(position, timeoutMs, ask);
+        const response = await this.#callEndpoint(position, timeoutMs, call);
         this.#preferred = position;
         return response;
       } catch (error) {
         // This is an answer, and another endpoint would give the same one.
         if (error instanceof AdminUnknown) throw error;
-        const outcome = outcomeOf(error);
-        if (outcome === 'unknown') throw new AdminUnknown(describe(error), { cause: error });
-        if (outcome === 'refused') throw new AdminRefused(describe(error), { cause: error });
-        last = error;
+        const outcome = readOutcome(error);
+        if (outcome === 'unknown') throw new AdminUnknown(describeError(error), { cause: error });
+        if (outcome === 'refused') throw new AdminRefused(describeError(error), { cause: error });
+        lastError = error;
       }
     }
-    throw new StatusUnavailable(describe(last), { cause: last });
+    throw new StatusUnavailable(describeError(lastError), { cause: lastError });
   }
 
-  #ask<Response>(position: number, timeoutMs: number, ask: Ask<Response>): Promise<Response> {
+  #callEndpoint<Response>(
+    position: number,
+    timeoutMs: number,
+    call: UnaryCall<Response>,
+  ): Promise<Response> {
     return new Promise((resolve, reject) => {
       const client = this.#clients[position];
       if (client === undefined) throw new RangeError(`there is no endpoint ${position}`);
       const options = { deadline: Date.now() + timeoutMs };
-      ask(client, options, (error, response) => {
+      call(client, options, (error, response) => {
         if (error === null) resolve(response);
         else reject(error);
       });
@@ -201,22 +211,25 @@ export class StatusClient {
 }
 
 /** Whether the endpoint neither accepts nor refuses a connection in time. */
-async function isSilent(client: AdminClient | undefined, timeoutMs: number): Promise<boolean> {
+async function isSlowToConnect(
+  client: AdminClient | undefined,
+  timeoutMs: number,
+): Promise<boolean> {
   const channel = client?.getChannel();
-  const deadline = Date.now() + Math.min(CONNECT_MS_MAX, timeoutMs);
+  const deadline = Date.now() + Math.min(CONNECT_TIMEOUT_MS, timeoutMs);
   while (channel !== undefined) {
     const state = channel.getConnectivityState(true);
     if (state !== connectivityState.IDLE && state !== connectivityState.CONNECTING) break;
-    const late = await new Promise((resolve) =>
+    const timeout = await new Promise((resolve) =>
       channel.watchConnectivityState(state, deadline, resolve),
     );
-    if (late !== undefined) return true;
+    if (timeout !== undefined) return true;
   }
   return false;
 }
 
 /** Returns the connected node that claims to lead in the highest term, or null if there is none. */
-export function leaderOf(response: ClusterResponse): NodeState | null {
+export function findLeader(response: ClusterResponse): NodeState | null {
   let leader: NodeState | null = null;
   for (const { state, connected } of response.nodes) {
     if (!connected || state?.role !== NodeRole.NODE_ROLE_LEADER) continue;
@@ -226,31 +239,31 @@ export function leaderOf(response: ClusterResponse): NodeState | null {
 }
 
 /** Makes all texts safe for a terminal, because they come from another program. */
-function statusErrorText<Answer>(answer: Answer): Answer {
+function escapeStrings<Answer>(answer: Answer): Answer {
   return JSON.parse(JSON.stringify(answer), (_name, value: unknown) =>
     typeof value === 'string' ? printable(value) : value,
   ) as Answer;
 }
 
-function plainly(response: ClusterResponse): ClusterView {
-  const { health, ...plain } = statusErrorText(response);
+function toClusterView(response: ClusterResponse): ClusterView {
+  const { health, ...view } = escapeStrings(response);
   // Protobuf cannot require a field. If the health is missing, it follows from the states of the nodes.
-  return health === undefined ? { ...plain, ...evaluateHealth(plain.nodes) } : { ...plain, health };
+  return health === undefined ? { ...view, ...evaluateHealth(view.nodes) } : { ...view, health };
 }
 
 /** Returns the outcome that the server put into the trailers, or undefined if the error comes from gRPC itself. */
-function outcomeOf(error: unknown): unknown {
+function readOutcome(error: unknown): unknown {
   return (error as Partial<ServiceError>).metadata?.get(OUTCOME_TRAILER)[0];
 }
 
-function unanswered(timeoutMs: number): AdminUnknown {
+function timeoutError(timeoutMs: number): AdminUnknown {
   return new AdminUnknown(
     `no answer within ${timeoutMs / 1_000} s, so it is unknown whether it was done; ` +
       '`relevo cluster` shows the leader and the members',
   );
 }
 
-function describe(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { code, details } = error as Partial<ServiceError>;
   if (code === status.UNIMPLEMENTED) {

@@ -16,11 +16,11 @@ import { BackupStream, BackupWriter } from '../backup/backup-output.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { Progress } from '../output/progress.js';
-import { refuseExisting, required, type Command } from '../command.js';
+import { refuseExisting, requiredArgument, type Command } from '../command.js';
 
 /** The limit for the whole backup. `copyKeys` gives up earlier if no data arrives. */
 const TIMEOUT_MS = 3_600_000;
-const END_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
+const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 export const backup: Command = {
   name: 'backup',
@@ -31,7 +31,7 @@ export const backup: Command = {
     parser.option('--force', 'replace the file if it exists');
   },
   async run(invocation, args, options) {
-    const file = required(args, 0);
+    const file = requiredArgument(args, 0);
     if (file !== '-') refuseExisting(file, options);
     // Check the permission first, so that a refused backup writes nothing.
     await readAuth(invocation, { secrets: false });
@@ -43,28 +43,30 @@ export const backup: Command = {
     const writer = new BackupWriter(output, clusterId);
     let result: RangeResult;
     let sha256: string;
-    const endBy = (signal: NodeJS.Signals): void => {
+    const abandonAndExit = (signal: NodeJS.Signals): void => {
       output.abandon();
       process.kill(process.pid, signal);
     };
-    for (const signal of END_SIGNALS) process.once(signal, endBy);
+    for (const signal of TERMINATION_SIGNALS) process.once(signal, abandonAndExit);
     try {
-      result = await readAll(invocation, writer);
+      result = await copyKeys(invocation, writer);
       await addTables(invocation, writer);
       sha256 = writer.end(result.count);
     } finally {
       output.abandon();
-      for (const signal of END_SIGNALS) process.off(signal, endBy);
+      for (const signal of TERMINATION_SIGNALS) process.off(signal, abandonAndExit);
     }
     if (file === '-') return ExitCode.ok;
     const { revision, servedBy } = result;
-    const by = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;
+    const nodeName = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;
     const { keys, bytes } = writer;
     const { print } = invocation;
     if (print.isJson) {
-      print.json({ file, revision, keys, bytes, sha256, servedBy: by });
+      print.json({ file, revision, keys, bytes, sha256, servedBy: nodeName });
     } else {
-      print.line(`${file}: revision ${revision}, ${keys} keys, ${bytes} bytes, read from ${by}`);
+      print.line(
+        `${file}: revision ${revision}, ${keys} keys, ${bytes} bytes, read from ${nodeName}`,
+      );
       print.line(`sha256 ${sha256}`);
     }
     return ExitCode.ok;
@@ -78,9 +80,9 @@ export const backup: Command = {
 async function addTables(invocation: Invocation, writer: BackupWriter): Promise<void> {
   const { consistency } = invocation.settings;
   const client = await invocation.client();
-  const hasNone = consistency === 'stale' && !writer.hasLeases;
-  const leases = hasNone ? [] : await client.lease.list(invocation.callOptions());
-  const auth = authOf(await readAuth(invocation, { secrets: true }));
+  const skipsLeases = consistency === 'stale' && !writer.hasLeases;
+  const leases = skipsLeases ? [] : await client.lease.list(invocation.callOptions());
+  const auth = toStoredAuth(await readAuth(invocation, { secrets: true }));
   writer.addTables({ leases: new Map(leases.map(({ lease, ttl }) => [lease, ttl])), auth });
 }
 
@@ -97,8 +99,8 @@ async function readAuth(
   );
 }
 
-function authOf({ enabled, revision, users, roles }: AuthStatus): Auth {
-  const permissionOf = ({ key, end, access }: Permission) => {
+function toStoredAuth({ enabled, revision, users, roles }: AuthStatus): Auth {
+  const toStoredPermission = ({ key, end, access }: Permission) => {
     return { key: fromBytes(key), end: end && fromBytes(end), access };
   };
   return new Auth({
@@ -110,29 +112,31 @@ function authOf({ enabled, revision, users, roles }: AuthStatus): Auth {
         { verifier, passwordRevision: 0, roles: granted },
       ]),
     ),
-    roles: new Map(roles.map(({ name, permissions }) => [name, permissions.map(permissionOf)])),
+    roles: new Map(
+      roles.map(({ name, permissions }) => [name, permissions.map(toStoredPermission)]),
+    ),
   });
 }
 
 /** Streams all keys into the backup. The user's timeout applies to the wait for each part, not to the whole backup. */
-async function readAll(invocation: Invocation, writer: BackupWriter): Promise<RangeResult> {
+async function copyKeys(invocation: Invocation, writer: BackupWriter): Promise<RangeResult> {
   const client = await invocation.client();
   const { timeoutMs } = invocation.settings;
-  const silence = new AbortController();
-  const timer = setTimeout(() => silence.abort(), timeoutMs);
+  const stalled = new AbortController();
+  const timer = setTimeout(() => stalled.abort(), timeoutMs);
   const progress = new Progress(invocation);
   const onPart = ({ isFirst, revision, pairs }: RangePart): void => {
     timer.refresh();
     if (isFirst) writer.begin(revision);
-    writer.add(pairs.map(kvPair));
-    progress.moved('wrote', writer.bytes, null);
+    writer.add(pairs.map(toStoredPair));
+    progress.update('wrote', writer.bytes, null);
   };
-  const signal = AbortSignal.any([invocation.signal, silence.signal]);
+  const signal = AbortSignal.any([invocation.signal, stalled.signal]);
   try {
     const options = { ...invocation.readOptions(), timeoutMs: Math.max(timeoutMs, TIMEOUT_MS) };
     return await client.range({ all: true }, { ...options, signal, onPart });
   } catch (error) {
-    if (!silence.signal.aborted) throw error;
+    if (!stalled.signal.aborted) throw error;
     const text = `no data arrived for ${timeoutMs} ms; try again, or wait longer with --timeout`;
     throw new RelevoError('timeout', 'not-done', text);
   } finally {
@@ -140,7 +144,7 @@ async function readAll(invocation: Invocation, writer: BackupWriter): Promise<Ra
   }
 }
 
-function kvPair(pair: Pair): KvPair {
+function toStoredPair(pair: Pair): KvPair {
   const { createRevision, modRevision, version, lease } = pair;
   const [key, value] = [fromBytes(pair.key), fromBytes(pair.value)];
   return { key, value, createRevision, modRevision, version, lease };

@@ -3,14 +3,14 @@
  * reads the key, so that the user sees the current value.
  */
 import type { Compare, Data, Pair, TxnResult } from '../../index.js';
-import { shown } from '../output/bytes.js';
+import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { wholeNumber } from '../option-values.js';
+import { parseWholeNumber } from '../option-values.js';
 import {
-  list,
+  variadicArgument,
   numberOption,
-  required,
+  requiredArgument,
   VALUES_HELP,
   type Options,
   type Command,
@@ -26,21 +26,26 @@ export const cas: Command = {
   usage: '<key> <values...>',
   summary: 'write NEW only if the value is OLD: cas KEY OLD NEW; exit code 1 if it is not',
   completes: 'key',
-  isBrief: true,
+  failsFast: true,
   options(parser) {
     parser
       .option('--absent', 'write only if the key does not exist: cas KEY NEW --absent')
       .option(
         '--rev <revision>',
         'write only if this is the revision of the last change: cas KEY NEW --rev N',
-        wholeNumber,
+        parseWholeNumber,
       )
       .addHelpText('after', VALUES_HELP);
   },
   async run(invocation, args, options) {
-    const name = required(args, 0);
+    const name = requiredArgument(args, 0);
     const key = invocation.key(name);
-    const { compare, value } = await comparison(invocation, key, list(args, 1), options);
+    const { compare, value } = await parseCondition(
+      invocation,
+      key,
+      variadicArgument(args, 1),
+      options,
+    );
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
     const result = await client.txn(
@@ -51,7 +56,7 @@ export const cas: Command = {
       },
       invocation.writeOptions(),
     );
-    if (!result.succeeded) return reportLost(invocation, name, result);
+    if (!result.succeeded) return reportMismatch(invocation, name, result);
     reportWritten(invocation, 'OK', result, startedMs, { succeeded: true });
     return ExitCode.ok;
   },
@@ -61,7 +66,7 @@ export const cas: Command = {
  * Returns the condition and the new value. Throws a UsageError unless the arguments have one of the three forms of
  * `USAGE`.
  */
-async function comparison(
+async function parseCondition(
   invocation: Invocation,
   key: Data,
   values: readonly string[],
@@ -69,12 +74,12 @@ async function comparison(
 ): Promise<{ compare: Compare; value: Data }> {
   const revision = numberOption(options, 'rev');
   const absent = options['absent'] === true;
-  const isConditional = absent || revision !== undefined;
+  const omitsOldValue = absent || revision !== undefined;
   const [first = '', second = first] = values;
-  if (values.length !== (isConditional ? 1 : 2) || (absent && revision !== undefined)) {
+  if (values.length !== (omitsOldValue ? 1 : 2) || (absent && revision !== undefined)) {
     throw new UsageError(USAGE);
   }
-  if (!isConditional && first === '-' && second === '-') {
+  if (!omitsOldValue && first === '-' && second === '-') {
     throw new UsageError('only one of OLD and NEW can come from standard input');
   }
   const value = await invocation.value(second);
@@ -86,7 +91,7 @@ async function comparison(
   return { value, compare: { key, result, target: 'value', value: await invocation.value(first) } };
 }
 
-function reportLost({ print }: Invocation, name: string, result: TxnResult): ExitCode {
+function reportMismatch({ print }: Invocation, name: string, result: TxnResult): ExitCode {
   const [read] = result.results;
   const pair: Pair | undefined = read?.kind === 'range' ? read.pairs[0] : undefined;
   if (print.isJson) {
@@ -105,7 +110,7 @@ function reportLost({ print }: Invocation, name: string, result: TxnResult): Exi
     print.note(`not written: the key ${name} does not exist`);
   } else {
     const { value, modRevision } = pair;
-    print.note(`not written: ${name} is ${shown(value)} (rev ${modRevision})`);
+    print.note(`not written: ${name} is ${formatBytes(value)} (rev ${modRevision})`);
   }
   return ExitCode.negative;
 }

@@ -10,10 +10,10 @@ import type {
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { whileLocked } from '../files/locked-directory.js';
-import { wholeNumber } from '../option-values.js';
-import { numberOption, required, type Options, type Command } from '../command.js';
+import { parseWholeNumber } from '../option-values.js';
+import { numberOption, requiredArgument, type Options, type Command } from '../command.js';
 
-const DAYS = 90;
+const VALIDITY_DAYS = 90;
 const RENEW_DAYS = 30;
 /** An authority lasts ten years, because replacing it means new files for every process. */
 const AUTHORITY_DAYS = 3_650;
@@ -31,7 +31,12 @@ export const certs: Command = {
       )
       .option('--proxies <list>', 'the proxies, as name@host,...')
       .option('--clients <list>', 'the clients, as name,...')
-      .option('--days <days>', 'how many days new certificates are valid', wholeNumber, DAYS)
+      .option(
+        '--days <days>',
+        'how many days new certificates are valid',
+        parseWholeNumber,
+        VALIDITY_DAYS,
+      )
       .option(
         '--rotate-authority <step>',
         'replace both authorities without an outage, in three steps: trust, issue, drop; copy the files to every host ' +
@@ -40,13 +45,13 @@ export const certs: Command = {
       .option(
         '--renew <days>',
         'renew certificates that expire within this number of days',
-        wholeNumber,
+        parseWholeNumber,
         RENEW_DAYS,
       );
   },
   async run(invocation, args, options) {
-    const directory = required(args, 0);
-    const days = numberOption(options, 'days') ?? DAYS;
+    const directory = requiredArgument(args, 0);
+    const days = numberOption(options, 'days') ?? VALIDITY_DAYS;
     const renewDays = numberOption(options, 'renew') ?? RENEW_DAYS;
     if (days < 1 || days > AUTHORITY_DAYS) {
       throw new UsageError(`--days ${days}: expected 1 to ${AUTHORITY_DAYS} days`);
@@ -54,8 +59,8 @@ export const certs: Command = {
     // The X.509 library is loaded late, because only this command needs it.
     const { CertificateDirectory, IncompleteDirectory } =
       await import('../../../../runtime/tls/authority/index.js');
-    const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
-    const folder = new CertificateDirectory(directory, terms);
+    const validity = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
+    const store = new CertificateDirectory(directory, validity);
     const { rotateAuthority } = options;
     if (
       rotateAuthority !== undefined &&
@@ -65,8 +70,8 @@ export const certs: Command = {
         '--rotate-authority adds no certificates; do that in a command of its own',
       );
     }
-    const given = asked(options);
-    if (given.length === 0 && !folder.hasProcesses) {
+    const given = parseProcesses(options);
+    if (given.length === 0 && !store.hasProcesses) {
       throw new UsageError(
         `${directory} has no certificates yet; list the processes that need one: --nodes 6787=ada@10.0.0.1,... --proxies p1@10.0.0.9 --clients me`,
       );
@@ -74,8 +79,8 @@ export const certs: Command = {
     const hint = `copy the folder of each process to its host, and set TLS_DIR to it; keep ${directory}/authorities secret`;
     try {
       return await whileLocked(directory, async () => {
-        if (typeof rotateAuthority === 'string') return rotate(invocation, folder, rotateAuthority);
-        show(invocation, await folder.ensure(merged(folder, given)), hint);
+        if (typeof rotateAuthority === 'string') return rotate(invocation, store, rotateAuthority);
+        printCertificates(invocation, await store.ensure(mergeProcesses(store, given)), hint);
         return ExitCode.ok;
       });
     } catch (error) {
@@ -95,7 +100,7 @@ const NEXT_STEPS = {
 
 async function rotate(
   invocation: Invocation,
-  folder: CertificateDirectory,
+  store: CertificateDirectory,
   given: string,
 ): Promise<ExitCode> {
   const { OutOfOrder, ROTATION_STEPS } = await import('../../../../runtime/tls/authority/index.js');
@@ -104,7 +109,7 @@ async function rotate(
     throw new UsageError(`--rotate-authority ${given}: expected ${ROTATION_STEPS.join(', ')}`);
   }
   try {
-    show(invocation, await folder.rotate(step), NEXT_STEPS[step]);
+    printCertificates(invocation, await store.rotate(step), NEXT_STEPS[step]);
     return ExitCode.ok;
   } catch (error) {
     if (!(error instanceof OutOfOrder)) throw error;
@@ -112,8 +117,12 @@ async function rotate(
   }
 }
 
-function show({ print }: Invocation, certificates: readonly Certificate[], hint: string): void {
-  if (print.form !== 'table') {
+function printCertificates(
+  { print }: Invocation,
+  certificates: readonly Certificate[],
+  hint: string,
+): void {
+  if (print.format !== 'table') {
     print.line(JSON.stringify(certificates));
     return;
   }
@@ -128,23 +137,23 @@ function show({ print }: Invocation, certificates: readonly Certificate[], hint:
  * Adds the given processes to those that already have certificates. A given one replaces a known one of the same kind
  * and name.
  */
-function merged(folder: CertificateDirectory, given: readonly Process[]): Process[] {
-  const all = [...folder.listProcesses(given), ...given];
+function mergeProcesses(store: CertificateDirectory, given: readonly Process[]): Process[] {
+  const all = [...store.listProcesses(given), ...given];
   const ids = all.flatMap(({ nodeId }) => (nodeId === undefined ? [] : [nodeId]));
-  const twice = ids.find((id, at) => ids.indexOf(id) !== at);
-  if (twice !== undefined) throw new UsageError(`two nodes have the id ${twice}`);
+  const duplicate = ids.find((id, at) => ids.indexOf(id) !== at);
+  if (duplicate !== undefined) throw new UsageError(`two nodes have the id ${duplicate}`);
   return all;
 }
 
-function asked(options: Options): Process[] {
+function parseProcesses(options: Options): Process[] {
   return [
-    ...entries(options, 'nodes').map(nodeOf),
-    ...entries(options, 'proxies').map(proxyOf),
-    ...entries(options, 'clients').map(clientOf),
+    ...splitList(options, 'nodes').map(parseNode),
+    ...splitList(options, 'proxies').map(parseProxy),
+    ...splitList(options, 'clients').map(parseClient),
   ];
 }
 
-function entries(options: Options, name: string): string[] {
+function splitList(options: Options, name: string): string[] {
   const text = options[name];
   return typeof text === 'string' ? text.split(',').map((each) => each.trim()) : [];
 }
@@ -152,21 +161,21 @@ function entries(options: Options, name: string): string[] {
 const NAME = /^[\p{L}\p{N}][\p{L}\p{N}._-]{0,39}$/u;
 const HOST = /^[a-z0-9:]([a-z0-9.:_-]{0,252}[a-z0-9:])?$/i;
 
-function nodeOf(text: string): Process {
+function parseNode(text: string): Process {
   const [, id = '', rest = ''] = /^(\d{1,10})=(.*)$/.exec(text) ?? [];
-  const { name, hosts } = namedHosts(rest);
+  const { name, hosts } = parseNameAndHosts(rest);
   const nodeId = Number(id);
   if (hosts.length === 0 || nodeId < 1) throw new UsageError(`"${text}": expected id=name@host`);
   return { kind: 'node', name, nodeId, hosts };
 }
 
-function proxyOf(text: string): Process {
-  const { name, hosts } = namedHosts(text);
+function parseProxy(text: string): Process {
+  const { name, hosts } = parseNameAndHosts(text);
   if (hosts.length === 0) throw new UsageError(`"${text}": expected name@host`);
   return { kind: 'proxy', name, hosts };
 }
 
-function clientOf(name: string): Process {
+function parseClient(name: string): Process {
   if (!NAME.test(name))
     throw new UsageError(
       `"${name}": expected a name of letters, digits, dots, underscores and dashes`,
@@ -175,9 +184,12 @@ function clientOf(name: string): Process {
 }
 
 /** Parses `name@host1+host2`. The list of hosts is empty if the text is not valid. */
-function namedHosts(text: string): { readonly name: string; readonly hosts: readonly string[] } {
+function parseNameAndHosts(text: string): {
+  readonly name: string;
+  readonly hosts: readonly string[];
+} {
   const [, name = '', list = ''] = /^([^@]+)@(.+)$/.exec(text) ?? [];
   const hosts = list.split('+');
-  const isRight = NAME.test(name) && hosts.every((host) => HOST.test(host));
-  return { name, hosts: isRight ? hosts : [] };
+  const isValid = NAME.test(name) && hosts.every((host) => HOST.test(host));
+  return { name, hosts: isValid ? hosts : [] };
 }

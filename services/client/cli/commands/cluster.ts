@@ -10,15 +10,15 @@ import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { printableRelease } from '../../../../core/session/versions.js';
 import type { Invocation } from '../invocation.js';
-import { quotaUsageOf } from '../cluster/quota-usage.js';
-import { ExitCode, exitCodeOf, exitCodeOfHealth } from '../exit-code.js';
-import { tableLines, type Printer } from '../output/printer.js';
+import { describeQuotaUsage } from '../cluster/quota-usage.js';
+import { ExitCode, exitCodeForError, exitCodeForHealth } from '../exit-code.js';
+import { formatTable, type Printer } from '../output/printer.js';
 import type { Command } from '../command.js';
 
 const REDRAW_MS = 500;
-const CLEAR = '\x1b[H\x1b[J';
+const CLEAR_SCREEN = '\x1b[H\x1b[J';
 
-const HEAD = [
+const COLUMNS = [
   'NAME', 'ROLE', 'HEALTHY', 'TERM', 'LAST', 'COMMITTED', 'APPLIED', 'LAG', 'SNAPSHOT', 'READS', 'WRITES',
   'ADDRESS', 'PID', 'RELEASE', 'PROTOCOL', 'FORMAT',
 ]; // prettier-ignore
@@ -56,8 +56,8 @@ export const cluster = clusterCommand();
 export function clusterCommand(
   withProcess: (node: NodeView) => NodeView = (node) => node,
 ): Command {
-  const statusOf = async (invocation: Invocation): Promise<ClusterView> => {
-    const status = await withNames(invocation, await invocation.status());
+  const readStatus = async (invocation: Invocation): Promise<ClusterView> => {
+    const status = await fillInNames(invocation, await invocation.status());
     return { ...status, nodes: status.nodes.map(withProcess) };
   };
   return {
@@ -72,11 +72,11 @@ export function clusterCommand(
       parser.option('-w, --watch', 'refresh the table until you press Ctrl+C');
     },
     async run(invocation, _args, options) {
-      if (options['watch'] !== true) return show(invocation, await statusOf(invocation));
+      if (options['watch'] !== true) return printStatus(invocation, await readStatus(invocation));
       while (!invocation.signal.aborted) {
-        const response = await statusOf(invocation);
-        if (invocation.print.decorated) invocation.cli.stdout.write(CLEAR);
-        show(invocation, response);
+        const response = await readStatus(invocation);
+        if (invocation.print.isInteractive) invocation.cli.stdout.write(CLEAR_SCREEN);
+        printStatus(invocation, response);
         await pause(REDRAW_MS, undefined, { signal: invocation.signal }).catch(() => undefined);
       }
       return ExitCode.interrupted;
@@ -88,10 +88,10 @@ export function clusterCommand(
  * A proxy knows the name of a node only after it has reached the node. The leader knows all names, so it is asked if one
  * is missing. If it does not answer, the names stay empty.
  */
-async function withNames(invocation: Invocation, view: ClusterView): Promise<ClusterView> {
+async function fillInNames(invocation: Invocation, view: ClusterView): Promise<ClusterView> {
   if (!view.health.serves || view.nodes.every(({ state }) => state?.name !== '')) return view;
   const { members } = await invocation.members().catch((error: unknown) => {
-    if (exitCodeOf(error) === null) throw error;
+    if (exitCodeForError(error) === null) throw error;
     return { members: [] };
   });
   const nodes = view.nodes.map((node) => {
@@ -102,18 +102,18 @@ async function withNames(invocation: Invocation, view: ClusterView): Promise<Clu
 }
 
 /** Returns one row for each node, in the order of `COLUMNS`. */
-function clusterRows(response: ClusterView): readonly (readonly string[])[] {
+function formatRows(response: ClusterView): readonly (readonly string[])[] {
   const committed = Math.max(0, ...response.nodes.map(({ state }) => state?.commitIndex ?? 0));
-  return response.nodes.map((view) => rowOf(view, committed));
+  return response.nodes.map((view) => formatRow(view, committed));
 }
 
-function rowOf(view: NodeView, committed: number): readonly string[] {
+function formatRow(view: NodeView, committed: number): readonly string[] {
   const { state, address } = view;
-  if (state === undefined || state.incarnation === '') return unheardRow(view);
-  const role = isHalted(state) ? 'halted' : (titleOf(state.role) ?? 'unknown');
+  if (state === undefined || state.incarnation === '') return formatPartialRow(view);
+  const role = isHalted(state) ? 'halted' : (roleLabel(state.role) ?? 'unknown');
   return [
     state.name,
-    standingOf(view, withProblem(role, view.problem)),
+    formatRoleCell(view, withProblem(role, view.problem)),
     healthyText(view),
     ...[state.term, state.lastIndex, state.commitIndex, state.appliedIndex].map(String),
     String(Math.max(0, committed - state.appliedIndex)),
@@ -137,18 +137,18 @@ function versionCells(state: NodeState): readonly string[] {
 }
 
 /** The row of a node that is unreachable, or that is known only from the report of another node. */
-function unheardRow(view: NodeView): readonly string[] {
+function formatPartialRow(view: NodeView): readonly string[] {
   const { state, address } = view;
-  const role = titleOf(state?.role ?? NodeRole.NODE_ROLE_UNSPECIFIED);
+  const role = roleLabel(state?.role ?? NodeRole.NODE_ROLE_UNSPECIFIED);
   const cells: Readonly<Record<string, string | number | undefined>> = {
     NAME: state?.name || '?',
-    ROLE: standingOf(view, withProblem(role ?? 'reachable', view.problem)),
+    ROLE: formatRoleCell(view, withProblem(role ?? 'reachable', view.problem)),
     HEALTHY: healthyText(view),
     TERM: state?.term || undefined,
     LAST: state?.lastIndex || undefined,
     ADDRESS: address,
   };
-  return HEAD.map((column) => String(cells[column] ?? '-'));
+  return COLUMNS.map((column) => String(cells[column] ?? '-'));
 }
 
 const healthyText = ({ problem }: NodeView): string => (problem === '' ? 'yes' : 'no');
@@ -157,14 +157,14 @@ const healthyText = ({ problem }: NodeView): string => (problem === '' ? 'yes' :
  * The last reported role of a silent or unreachable node may be outdated, so its cell shows how long it has not
  * answered.
  */
-function standingOf({ connected, silentMs, problem }: NodeView, role: string): string {
+function formatRoleCell({ connected, silentMs, problem }: NodeView, role: string): string {
   const seconds = (silentMs / 1_000).toFixed(silentMs < 10_000 ? 1 : 0);
   if (!connected) return silentMs === 0 ? 'unreachable' : `unreachable ${seconds} s`;
   return problem === 'silent' ? `silent ${seconds} s` : role;
 }
 
 /** Returns undefined for a role that this release does not know. */
-const titleOf = (role: number): string | undefined =>
+const roleLabel = (role: number): string | undefined =>
   role === LEADER ? 'leader ★' : ROLE_NAMES[role];
 
 const withProblem = (name: string, problem: string): string =>
@@ -179,23 +179,23 @@ function viewJson(view: NodeView): unknown {
 }
 
 /** On a narrow terminal, the least important columns are left out, so that no line is wrapped. */
-function showTable(print: Printer, rows: readonly (readonly string[])[], columns: number): void {
-  const left: string[] = [];
+function printTable(print: Printer, rows: readonly (readonly string[])[], columns: number): void {
+  const hidden: string[] = [];
   for (;;) {
-    const shown = HEAD.flatMap((name, at) => (left.includes(name) ? [] : [at]));
-    const cells = (row: readonly string[]): string[] => shown.map((at) => row[at] ?? '');
-    const lines = tableLines(cells(HEAD), rows.map(cells));
-    const next = OPTIONAL_COLUMNS[left.length];
+    const visible = COLUMNS.flatMap((name, at) => (hidden.includes(name) ? [] : [at]));
+    const cells = (row: readonly string[]): string[] => visible.map((at) => row[at] ?? '');
+    const lines = formatTable(cells(COLUMNS), rows.map(cells));
+    const next = OPTIONAL_COLUMNS[hidden.length];
     if (next === undefined || lines.every((line) => line.length < columns)) {
-      print.table(cells(HEAD), rows.map(cells));
-      if (left.length > 0) print.line(print.colors.dim(leftOut(left, columns)));
+      print.table(cells(COLUMNS), rows.map(cells));
+      if (hidden.length > 0) print.line(print.colors.dim(describeHiddenColumns(hidden, columns)));
       return;
     }
-    left.push(next);
+    hidden.push(next);
   }
 }
 
-function leftOut(names: readonly string[], columns: number): string {
+function describeHiddenColumns(names: readonly string[], columns: number): string {
   const all = `not shown: ${names.join(', ')}`;
   if (all.length < columns) return all;
   return `not shown: ${names.slice(0, 2).join(', ')} and ${names.length - 2} more (see -o json)`;
@@ -211,9 +211,9 @@ function healthLines(view: ClusterView): readonly string[] {
 }
 
 function dataLines(view: ClusterView): readonly string[] {
-  const room = quotaUsageOf(view);
-  if (room === null) return [];
-  return [`data: ${room.text}${room.remedy === '' ? '' : `; ${room.remedy}`}`];
+  const usage = describeQuotaUsage(view);
+  if (usage === null) return [];
+  return [`data: ${usage.text}${usage.remedy === '' ? '' : `; ${usage.remedy}`}`];
 }
 
 /** Explains the election timeouts of the nodes, and how long the last failover took. */
@@ -231,17 +231,17 @@ function failoverLines({ nodes, lastFailover }: ClusterView): readonly string[] 
   );
 }
 
-function show({ print, cli }: Invocation, response: ClusterView): ExitCode {
-  if (print.form === 'json') {
+function printStatus({ print, cli }: Invocation, response: ClusterView): ExitCode {
+  if (print.format === 'json') {
     print.json({ ...response, nodes: response.nodes.map(viewJson) });
-  } else if (print.form === 'ndjson') {
+  } else if (print.format === 'ndjson') {
     for (const view of response.nodes) print.json(viewJson(view));
-  } else if (print.decorated) {
-    showTable(print, clusterRows(response), cli.stdout.columns);
+  } else if (print.isInteractive) {
+    printTable(print, formatRows(response), cli.stdout.columns);
     for (const line of [...healthLines(response), ...failoverLines(response)]) print.line(line);
     if (response.queued > 0) print.line(`requests that wait for a leader: ${response.queued}`);
   } else {
-    print.table(HEAD, clusterRows(response));
+    print.table(COLUMNS, formatRows(response));
   }
-  return exitCodeOfHealth(response);
+  return exitCodeForHealth(response);
 }

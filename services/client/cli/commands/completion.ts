@@ -4,18 +4,18 @@
  */
 import { Command as Parser } from 'commander';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { addGlobalOptions, FORMS } from '../settings.js';
-import { required, type Command } from '../command.js';
+import { addGlobalOptions, OUTPUT_FORMATS } from '../settings.js';
+import { requiredArgument, type Command } from '../command.js';
 
 /** Creates the command. `commands` is a function because the list contains this command too. */
-export function completionOf(commands: () => readonly Command[]): Command {
+export function completionCommand(commands: () => readonly Command[]): Command {
   return {
     name: 'completion',
     usage: '<shell>',
     summary: 'print the completion script for bash or zsh: source <(relevo completion bash)',
     completes: 'none',
     run({ print }, args) {
-      const shell = required(args, 0);
+      const shell = requiredArgument(args, 0);
       if (shell === 'bash') print.line(bashScript(commands()));
       else if (shell === 'zsh')
         print.line(`autoload -Uz bashcompinit\nbashcompinit\n${bashScript(commands())}`);
@@ -40,7 +40,7 @@ function bashScript(commands: readonly Command[]): string {
   return `_relevo() {
   local current="\${COMP_WORDS[COMP_CWORD]}" before="\${COMP_WORDS[COMP_CWORD-1]}"
   case "$before" in
-    -o|--output) COMPREPLY=($(compgen -W '${FORMS.join(' ')}' -- "$current")); return ;;
+    -o|--output) COMPREPLY=($(compgen -W '${OUTPUT_FORMATS.join(' ')}' -- "$current")); return ;;
     --consistency) COMPREPLY=($(compgen -W 'linearizable stale' -- "$current")); return ;;
     completion) COMPREPLY=($(compgen -W 'bash zsh' -- "$current")); return ;;
     ${withKeys.join('|')})

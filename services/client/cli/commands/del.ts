@@ -2,7 +2,7 @@
 import type { KeySelector } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { optional, type Options, type Command } from '../command.js';
+import { optionalArgument, type Options, type Command } from '../command.js';
 import { reportWritten, reportMissing } from './missing.js';
 
 export const del: Command = {
@@ -11,13 +11,13 @@ export const del: Command = {
   usage: '[key]',
   summary: 'delete a key, or all keys with a prefix; exit code 1 if there were none',
   completes: 'key',
-  isBrief: true,
+  failsFast: true,
   options(parser) {
     parser.option('--prefix <prefix>', 'delete all keys that start with this text');
   },
   async run(invocation, args, options) {
-    const argument = optional(args, 0);
-    const { selector, name } = selection(invocation, argument, options);
+    const argument = optionalArgument(args, 0);
+    const { selector, name } = parseSelector(invocation, argument, options);
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
     const result = await client.delete(selector, invocation.writeOptions());
@@ -33,7 +33,7 @@ export const del: Command = {
  * Returns the keys to delete, and their name for messages. Throws a UsageError unless there is either a key or a
  * prefix.
  */
-function selection(
+function parseSelector(
   invocation: Invocation,
   key: string | undefined,
   options: Options,

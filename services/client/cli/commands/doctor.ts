@@ -15,25 +15,31 @@ import {
 import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 import { nodeProfiles, proxyProfiles, TlsProblem } from '../../../../runtime/tls/index.js';
 import type { Invocation } from '../invocation.js';
-import { certificateFindings, profilesOf, type Profiles } from '../doctor/certificates.js';
+import { checkCertificates, tryLoadProfiles, type Profiles } from '../doctor/certificates.js';
 import {
-  ask,
-  clockFinding,
-  healthFindings,
-  identityFindings,
-  viewOfNodes,
+  queryStatus,
+  checkClock,
+  checkHealth,
+  checkIdentity,
+  combineNodeViews,
   type Answer,
 } from '../doctor/cluster.js';
-import { diskFindings } from '../doctor/disk.js';
-import { bad, poor, skipped, well, type Finding } from '../doctor/finding.js';
-import { reachFindings, type Target } from '../doctor/reach.js';
-import { ExitCode, exitCodeOfHealth, UsageError } from '../exit-code.js';
+import { checkDisk } from '../doctor/disk.js';
+import {
+  badFinding,
+  warnFinding,
+  skippedFinding,
+  okFinding,
+  type Finding,
+} from '../doctor/finding.js';
+import { checkReachability, type Target } from '../doctor/reach.js';
+import { ExitCode, exitCodeForHealth, UsageError } from '../exit-code.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import type { Options, Command } from '../command.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
 const NODE_MAJOR_MIN = 20;
-const STATUS_MS_MAX = 3_000;
+const STATUS_TIMEOUT_MS = 3_000;
 
 export const doctor: Command = {
   name: 'doctor',
@@ -48,23 +54,26 @@ export const doctor: Command = {
     );
   },
   async run(invocation, _args, options) {
-    const { findings, view, isAsked } = await examined(invocation, roleOf(invocation, options));
+    const { findings, view, wasQueried } = await runChecks(
+      invocation,
+      chooseRole(invocation, options),
+    );
     const { print } = invocation;
     if (print.isJson) print.json(findings);
-    else for (const finding of findings) print.line(lineOf(invocation, finding));
-    const health = view === null ? ExitCode.ok : exitCodeOfHealth(view);
+    else for (const finding of findings) print.line(formatFinding(invocation, finding));
+    const health = view === null ? ExitCode.ok : exitCodeForHealth(view);
     if (health !== ExitCode.ok) return health;
-    if (view === null && isAsked) return ExitCode.unavailable;
+    if (view === null && wasQueried) return ExitCode.unavailable;
     return findings.some(({ grade }) => grade === 'bad') ? ExitCode.negative : ExitCode.ok;
   },
 };
 
-function roleOf({ cli, settings }: Invocation, options: Options): HostRole {
+function chooseRole({ cli, settings }: Invocation, options: Options): HostRole {
   const given = options['as'] as string | undefined;
   if (given === undefined) {
     const { endpoints, node } = options;
-    const isNamed = (endpoints ?? node ?? settings.clusterId ?? null) !== null;
-    return isNamed ? 'client' : hostRole(cli.environment, cli.directory);
+    const hasExplicitTarget = (endpoints ?? node ?? settings.clusterId ?? null) !== null;
+    return hasExplicitTarget ? 'client' : hostRole(cli.environment, cli.directory);
   }
   const role = ROLES.find((each) => each === given);
   if (role === undefined) throw new UsageError(`--as ${given}: expected ${ROLES.join(', ')}`);
@@ -96,75 +105,77 @@ interface DoctorReport {
   /** The state of the cluster, or null if no process answered or none was queried. */
   readonly view: ClusterView | null;
   /** False if an invalid certificate prevented all queries. */
-  readonly isAsked: boolean;
+  readonly wasQueried: boolean;
 }
 
-async function examined(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
-  const host = hostOf(invocation, role);
+async function runChecks(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
+  const host = loadHost(invocation, role);
   const { targets, profiles, dataDirectory } = host;
   // This runs first and alone, because the time for reading certificates would otherwise count as network latency.
-  const reached = await Promise.all(targets.map(reachFindings));
-  const answers = await answersOf(invocation, host);
-  const view = answers === null ? null : viewOf(host, answers);
+  const reachability = await Promise.all(targets.map(checkReachability));
+  const answers = await queryTargets(invocation, host);
+  const view = answers === null ? null : combineAnswers(host, answers);
   const findings = [
-    runtime(),
-    ...host.remarks.map((remark) => poor('settings', remark, '')),
-    ...certificateFindings(profiles),
-    ...(dataDirectory === null ? [] : diskFindings(dataDirectory)),
-    ...reached.flat(),
-    ...(answers === null ? [UNASKED] : answerFindings(host, answers)),
-    ...(view === null ? [] : healthFindings(view)),
+    checkNodeVersion(),
+    ...host.remarks.map((remark) => warnFinding('settings', remark, '')),
+    ...checkCertificates(profiles),
+    ...(dataDirectory === null ? [] : checkDisk(dataDirectory)),
+    ...reachability.flat(),
+    ...(answers === null ? [CLUSTER_SKIPPED] : answerFindings(host, answers)),
+    ...(view === null ? [] : checkHealth(view)),
   ];
-  return { findings, view, isAsked: answers !== null };
+  return { findings, view, wasQueried: answers !== null };
 }
 
-const UNASKED = skipped(
+const CLUSTER_SKIPPED = skippedFinding(
   'cluster',
   'this needs a valid certificate; correct the certificates first',
 );
 
 /** Reads the status of each target. Returns null if this host has no valid certificate for that. */
-async function answersOf(invocation: Invocation, host: Host): Promise<readonly Answer[] | null> {
+async function queryTargets(invocation: Invocation, host: Host): Promise<readonly Answer[] | null> {
   const { profiles } = host;
   if (profiles instanceof TlsProblem) return null;
   try {
     const readers = host.addresses.map((address) => {
       return invocation.cli.openStatus([address], profiles.client, host.clusterId);
     });
-    return await Promise.all(readers.map((reader) => ask(reader, STATUS_MS_MAX)));
+    return await Promise.all(readers.map((reader) => queryStatus(reader, STATUS_TIMEOUT_MS)));
   } catch (error) {
     if (error instanceof TlsProblem) return null;
     throw error;
   }
 }
 
-function viewOf({ expected }: Host, answers: readonly Answer[]): ClusterView | null {
-  if (expected !== null) return viewOfNodes(expected.nodes, answers);
+function combineAnswers({ expected }: Host, answers: readonly Answer[]): ClusterView | null {
+  if (expected !== null) return combineNodeViews(expected.nodes, answers);
   return answers.find(({ view }) => view !== null)?.view ?? null;
 }
 
 function answerFindings({ targets, expected }: Host, answers: readonly Answer[]): Finding[] {
   const clocks = answers.map((answer, at) => {
     const name = targets[at]?.name ?? '';
-    if (answer.view !== null) return clockFinding(name, answer);
-    return skipped(`clock of ${name}`, 'it does not answer');
+    if (answer.view !== null) return checkClock(name, answer);
+    return skippedFinding(`clock of ${name}`, 'it does not answer');
   });
   if (answers.every(({ view }) => view === null)) {
     const [first] = answers;
-    clocks.push(bad('cluster', first?.failure ?? '', 'start the services, and check their logs'));
+    clocks.push(
+      badFinding('cluster', first?.failure ?? '', 'start the services, and check their logs'),
+    );
   }
-  if (expected !== null) return [...clocks, ...identityFindings(expected, answers)];
+  if (expected !== null) return [...clocks, ...checkIdentity(expected, answers)];
   const why =
     'a client has no NODES setting; on the host of a service, use --as node or --as proxy';
-  return [...clocks, skipped('list of nodes', why)];
+  return [...clocks, skippedFinding('list of nodes', why)];
 }
 
 /** Loads the settings of the role. Throws a ConfigError that names all mistakes, as the service itself would. */
-function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
+function loadHost({ cli, settings }: Invocation, role: HostRole): Host {
   const { environment, directory } = cli;
   if (role === 'client') {
-    const { endpoints, clusterId, unreachableReason: silence, tls } = settings;
-    if (silence !== null) throw new StatusUnavailable(silence);
+    const { endpoints, clusterId, unreachableReason, tls } = settings;
+    if (unreachableReason !== null) throw new StatusUnavailable(unreachableReason);
     const targets = endpoints.map(endpointTarget);
     return {
       targets,
@@ -185,7 +196,7 @@ function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
     expected: { clusterName, nodes },
     // Accept any cluster here, because a wrong cluster is reported as a finding of its own.
     clusterId: null,
-    profiles: profilesOf(() =>
+    profiles: tryLoadProfiles(() =>
       'backend' in config ? proxyProfiles(config, config.backend === null) : nodeProfiles(config),
     ),
     remarks: config.warnings,
@@ -194,12 +205,12 @@ function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
 }
 
 const CLIENT_PORT = {
-  what: 'port for clients',
-  ifSlow: 'this delays each request; check the network',
+  purpose: 'port for clients',
+  slowRemedy: 'this delays each request; check the network',
 };
 const PEER_PORT = {
-  what: 'port for peers',
-  ifSlow:
+  purpose: 'port for peers',
+  slowRemedy:
     'this delays each write and each failover, and a fixed ELECTION_TIMEOUT must be many times longer; check the network',
 };
 
@@ -210,21 +221,21 @@ function endpointTarget(endpoint: string): Target {
 }
 
 /** `needsPeerPort` is true if this host is a node too. */
-function nodeTarget({ id, host, port, peerPort }: NodeAddress, seesPeers: boolean): Target {
+function nodeTarget({ id, host, port, peerPort }: NodeAddress, needsPeerPort: boolean): Target {
   const ports = [
     { ...CLIENT_PORT, port, otherPort: peerPort },
-    ...(seesPeers ? [{ ...PEER_PORT, port: peerPort, otherPort: port }] : []),
+    ...(needsPeerPort ? [{ ...PEER_PORT, port: peerPort, otherPort: port }] : []),
   ];
   return { name: `node ${id}`, kind: 'node', host, ports, setting: 'NODES' };
 }
 
-function runtime(): Finding {
+function checkNodeVersion(): Finding {
   const major = Number(process.versions.node.split('.')[0]);
-  if (major >= NODE_MAJOR_MIN) return well('Node.js', process.version);
-  return bad('Node.js', process.version, `install Node.js ${NODE_MAJOR_MIN} or later`);
+  if (major >= NODE_MAJOR_MIN) return okFinding('Node.js', process.version);
+  return badFinding('Node.js', process.version, `install Node.js ${NODE_MAJOR_MIN} or later`);
 }
 
-function lineOf({ print }: Invocation, { grade, what, seen, remedy }: Finding): string {
+function formatFinding({ print }: Invocation, { grade, what, seen, remedy }: Finding): string {
   const { green, yellow, red, dim } = print.colors;
   const marks = { ok: green('ok  '), warn: yellow('warn'), bad: red('BAD '), skipped: dim('--  ') };
   return `${marks[grade]}  ${what}: ${seen}${remedy === '' ? '' : `; ${remedy}`}`;

@@ -4,11 +4,11 @@
  */
 import { printableLine } from '../../../../core/text/safe-text.js';
 import type { Invocation } from '../invocation.js';
-import { leaderOf } from '../cluster/status-client.js';
+import { findLeader } from '../cluster/status-client.js';
 import { listDataFiles, type DataFile } from '../files/data-files.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkReadable } from '../inspect/data-directory.js';
-import { required, type Command } from '../command.js';
+import { requiredArgument, type Command } from '../command.js';
 
 const SHA256_DIGITS = 16;
 const PREVIEW_COLUMNS_MIN = 20;
@@ -20,13 +20,13 @@ export const files: Command = {
     'list the files of a node with size, sha256 and first line; give its name or its data directory',
   completes: 'node',
   async run(invocation, args) {
-    const directory = await directoryOf(invocation, required(args, 0));
+    const directory = await resolveDirectory(invocation, requiredArgument(args, 0));
     checkReadable(directory);
     const found = await listDataFiles(directory);
     const { print } = invocation;
-    if (print.form === 'json') print.json({ directory, files: found });
-    else if (print.form === 'ndjson') for (const file of found) print.json(file);
-    else if (print.form === 'raw')
+    if (print.format === 'json') print.json({ directory, files: found });
+    else if (print.format === 'ndjson') for (const file of found) print.json(file);
+    else if (print.format === 'raw')
       for (const file of found) print.line(`${file.sha256}  ${file.path}`);
     else reportTable(invocation, directory, found);
     return ExitCode.ok;
@@ -38,31 +38,31 @@ function reportTable(
   directory: string,
   found: readonly DataFile[],
 ): void {
-  if (print.decorated) print.line(directory);
+  if (print.isInteractive) print.line(directory);
   const rows = found.map(({ path, size, sha256 }) => [
     path,
     String(size),
     sha256.slice(0, SHA256_DIGITS),
   ]);
   print.table(['FILE', 'BYTES', 'SHA256'], rows);
-  if (!print.decorated) return;
+  if (!print.isInteractive) return;
   for (const { path, firstLine } of found) {
     if (!path.endsWith('.jsonl')) continue;
-    const room = Math.max(PREVIEW_COLUMNS_MIN, cli.stdout.columns - `${path}: `.length - 2);
-    const text = printableLine(firstLine).slice(0, room);
+    const width = Math.max(PREVIEW_COLUMNS_MIN, cli.stdout.columns - `${path}: `.length - 2);
+    const text = printableLine(firstLine).slice(0, width);
     print.line(print.colors.dim(`${path}: ${text}`));
   }
 }
 
 /** A path is used as it is. For the name of a node, returns the directory that this node reports. */
-async function directoryOf(invocation: Invocation, argument: string): Promise<string> {
+async function resolveDirectory(invocation: Invocation, argument: string): Promise<string> {
   if (argument.includes('/') || argument.includes('\\')) return argument;
   const response = await invocation.status();
   const { nodes } = response;
   const named = nodes.find(
     ({ state }) => state?.name === argument || String(state?.nodeId) === argument,
   )?.state;
-  const found = named ?? (argument === 'leader' ? leaderOf(response) : null);
+  const found = named ?? (argument === 'leader' ? findLeader(response) : null);
   if (found === null) {
     const names = nodes
       .flatMap(({ state }) => (state === undefined ? [] : [state.name]))

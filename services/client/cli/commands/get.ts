@@ -1,10 +1,10 @@
 /** `relevo get` reads the value of one key, now or at an earlier revision. */
 import type { Pair } from '../../index.js';
-import { shown } from '../output/bytes.js';
+import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { wholeNumber } from '../option-values.js';
-import { numberOption, required, type Command } from '../command.js';
+import { parseWholeNumber } from '../option-values.js';
+import { numberOption, requiredArgument, type Command } from '../command.js';
 import { pairJson, reportMissing } from './missing.js';
 
 export const get: Command = {
@@ -13,30 +13,30 @@ export const get: Command = {
   summary: 'read a value; exit code 1 if the key does not exist',
   example: ['get greeting', 'read it'],
   completes: 'key',
-  isBrief: true,
+  failsFast: true,
   options(parser) {
     parser
-      .option('--rev <revision>', 'read the value at this revision', wholeNumber)
+      .option('--rev <revision>', 'read the value at this revision', parseWholeNumber)
       .option(
         '--min-rev <revision>',
         'read data that is at least as new as this revision',
-        wholeNumber,
+        parseWholeNumber,
       );
   },
   async run(invocation, args, options) {
-    const argument = required(args, 0);
+    const argument = requiredArgument(args, 0);
     const key = invocation.key(argument);
     const client = await invocation.client();
     const revision = numberOption(options, 'rev');
     const minRevision = numberOption(options, 'minRev');
-    const { pair, ...served } = await client.getWithMeta(key, {
+    const { pair, ...metadata } = await client.getWithMeta(key, {
       ...invocation.readOptions(),
       ...(revision === undefined ? {} : { revision }),
       ...(minRevision === undefined ? {} : { minRevision }),
     });
     if (pair === null) return reportMissing(invocation, argument);
     if (invocation.print.isJson)
-      invocation.print.json({ found: true, ...pairJson(pair), ...served });
+      invocation.print.json({ found: true, ...pairJson(pair), ...metadata });
     else reportValue(invocation, pair);
     return ExitCode.ok;
   },
@@ -44,10 +44,10 @@ export const get: Command = {
 
 /** A terminal gets the value with escapes, or a mark if it is empty. A pipe gets the unchanged bytes. */
 function reportValue({ print }: Invocation, { value }: Pair): void {
-  if (print.decorated) {
-    print.line(value.length === 0 ? print.colors.dim('(empty value)') : shown(value));
+  if (print.isInteractive) {
+    print.line(value.length === 0 ? print.colors.dim('(empty value)') : formatBytes(value));
     return;
   }
   print.bytes(value);
-  if (print.form === 'table') print.line('');
+  if (print.format === 'table') print.line('');
 }

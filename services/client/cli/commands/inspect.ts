@@ -18,18 +18,22 @@ import {
 import type { Invocation } from '../invocation.js';
 import { readDirectory } from '../files/directory.js';
 import { compareNodes } from '../inspect/compare-nodes.js';
-import { inspected, keysFileText, ownDirectories } from '../inspect/data-directory.js';
+import {
+  inspectDirectory,
+  describeKeysFile,
+  findLocalDirectories,
+} from '../inspect/data-directory.js';
 import { describeEntry } from '../inspect/entry-description.js';
 import { followLog } from '../inspect/follow-log.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { tableLines, type Printer } from '../output/printer.js';
-import { wholeNumber } from '../option-values.js';
-import { list, numberOption, type Options, type Command } from '../command.js';
+import { formatTable, type Printer } from '../output/printer.js';
+import { parseWholeNumber } from '../option-values.js';
+import { variadicArgument, numberOption, type Options, type Command } from '../command.js';
 
-const ENTRIES_SHOWN = 10;
+const DEFAULT_ENTRY_COUNT = 10;
 
 /** The legend for entries that are not committed yet. */
-const WHY: Readonly<Record<Exclude<Standing, 'committed'>, string>> = {
+const STATE_LEGEND: Readonly<Record<Exclude<Standing, 'committed'>, string>> = {
   confirmed: 'the entry is on disk, but the log does not say yet that it is committed',
   unconfirmed: 'the entry may not be synced to disk, so a crash could lose it',
 };
@@ -54,8 +58,8 @@ export const inspect: Command = {
       .option(
         '--entries <count>',
         'how many of the newest log entries to show',
-        wholeNumber,
-        ENTRIES_SHOWN,
+        parseWholeNumber,
+        DEFAULT_ENTRY_COUNT,
       )
       .addOption(
         new Option('--snapshot', 'also print the lines of the newest snapshot').conflicts([
@@ -65,48 +69,63 @@ export const inspect: Command = {
       );
   },
   async run(invocation, args, options) {
-    const given = list(args, 0);
+    const paths = variadicArgument(args, 0);
     const isJson = options['json'] === true || invocation.print.isJson;
     if (options['cluster'] === true) {
-      if (given.length > 0)
+      if (paths.length > 0)
         throw new UsageError('--cluster asks the nodes, and takes no directory');
       return compareNodes(invocation, isJson);
     }
-    const names = given.length > 0 ? given : ownDirectories(invocation.cli);
-    if (options['follow'] !== true) return explainAll(invocation, names, options, isJson);
+    const names = paths.length > 0 ? paths : findLocalDirectories(invocation.cli);
+    if (options['follow'] !== true) return printDirectories(invocation, names, options, isJson);
     const [name = '', ...others] = names;
     if (others.length > 0) {
       throw new UsageError(`--follow takes one directory, such as: inspect --follow ${name}`);
     }
-    return followLog(invocation, name, numberOption(options, 'entries') ?? ENTRIES_SHOWN, isJson);
+    return followLog(
+      invocation,
+      name,
+      numberOption(options, 'entries') ?? DEFAULT_ENTRY_COUNT,
+      isJson,
+    );
   },
 };
 
-function explainAll(
+function printDirectories(
   invocation: Invocation,
   names: readonly string[],
   options: Options,
   isJson: boolean,
 ): ExitCode {
-  const directories = names.map((name): NamedInspection => ({ name, inspection: inspected(name) }));
+  const directories = names.map((name): NamedInspection => ({
+    name,
+    inspection: inspectDirectory(name),
+  }));
   const comparison = directories.length > 1 ? compare(directories) : null;
   const { print } = invocation;
   if (isJson) {
-    const json = JSON.stringify({ directories, comparison }, null, print.form === 'ndjson' ? 0 : 2);
+    const json = JSON.stringify(
+      { directories, comparison },
+      null,
+      print.format === 'ndjson' ? 0 : 2,
+    );
     print.line(escapeLines(json));
   } else {
-    for (const directory of directories) explain(invocation, directory, options);
-    if (comparison !== null) explainComparison(print, comparison);
+    for (const directory of directories) printDirectory(invocation, directory, options);
+    if (comparison !== null) printComparison(print, comparison);
   }
-  return isSound(directories, comparison) ? ExitCode.ok : ExitCode.negative;
+  return isConsistent(directories, comparison) ? ExitCode.ok : ExitCode.negative;
 }
 
-function isSound(directories: readonly NamedInspection[], comparison: Comparison | null): boolean {
+function isConsistent(
+  directories: readonly NamedInspection[],
+  comparison: Comparison | null,
+): boolean {
   const refused = directories.some(({ inspection }) => inspection.verdict.code === 'refused');
   return !refused && (comparison === null || comparison.differences.length === 0);
 }
 
-function explain(
+function printDirectory(
   invocation: Invocation,
   { name, inspection }: NamedInspection,
   options: Options,
@@ -114,10 +133,10 @@ function explain(
   const { print } = invocation;
   const { verdict } = inspection;
   print.line(`${print.colors.bold(name)}: ${verdict.message}`);
-  const rows = [...identityRows(inspection), ...logRows(inspection), ...dataRows(inspection)];
-  rows.push(['keys', `${KEYS}, ${keysFileText(name)}`]);
+  const rows = [...identityRows(inspection), ...logRows(inspection), ...snapshotRows(inspection)];
+  rows.push(['keys', `${KEYS}, ${describeKeysFile(name)}`]);
   for (const [title, text] of rows) print.line(`  ${title.padEnd(11)}${text}`);
-  explainEntries(print, inspection, numberOption(options, 'entries') ?? ENTRIES_SHOWN);
+  printEntries(print, inspection, numberOption(options, 'entries') ?? DEFAULT_ENTRY_COUNT);
   if (options['snapshot'] !== true) return;
   const newest = inspection.snapshots.find(({ fault }) => fault === null);
   print.line(newest === undefined ? '  there is no snapshot yet' : `  lines of ${newest.path}:`);
@@ -161,30 +180,30 @@ function logRows(inspection: Inspection): readonly Row[] {
   return [...rows, ['bad line', `${bad.path}, line ${bad.line}: ${bad.why}${damage}`]];
 }
 
-function dataRows({ snapshots }: Inspection): readonly Row[] {
+function snapshotRows({ snapshots }: Inspection): readonly Row[] {
   return snapshots.map(({ path, index, size, checksum, fault }): Row => {
     const state = fault === null ? `state after entry ${index}` : `damaged: ${fault}`;
     return ['snapshot', `${path}, ${size} bytes, crc ${checksum}, ${state}`];
   });
 }
 
-function explainEntries(print: Printer, { entries }: Inspection, count: number): void {
-  const shown = count === 0 ? [] : entries.slice(-count);
-  if (shown.length === 0) return;
-  const rows = shown.map(({ index, term, standing, text }) => {
+function printEntries(print: Printer, { entries }: Inspection, count: number): void {
+  const newest = count === 0 ? [] : entries.slice(-count);
+  if (newest.length === 0) return;
+  const rows = newest.map(({ index, term, standing, text }) => {
     return [String(index), String(term), standing, describeEntry(contentOf(text))];
   });
-  for (const line of tableLines(['INDEX', 'TERM', 'STATE', 'ENTRY'], rows)) {
+  for (const line of formatTable(['INDEX', 'TERM', 'STATE', 'ENTRY'], rows)) {
     print.line(`  ${line}`);
   }
   for (const standing of ['confirmed', 'unconfirmed'] as const) {
-    if (shown.some((entry) => entry.standing === standing)) {
-      print.line(`  ${print.colors.dim(`${standing}: ${WHY[standing]}`)}`);
+    if (newest.some((entry) => entry.standing === standing)) {
+      print.line(`  ${print.colors.dim(`${standing}: ${STATE_LEGEND[standing]}`)}`);
     }
   }
 }
 
-function explainComparison(print: Printer, { positions, differences }: Comparison): void {
+function printComparison(print: Printer, { positions, differences }: Comparison): void {
   const rows = positions.map(({ name, last, committed, snapshot }) => {
     return [name, String(last), String(committed), String(snapshot)];
   });

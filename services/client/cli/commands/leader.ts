@@ -8,20 +8,20 @@ export const leader: Command = {
   usage: '',
   summary: 'show the name, address and term of the node that leads; exit code 7 if there is none',
   completes: 'none',
-  async run(call) {
-    const { nodes, health } = await call.status();
+  async run(invocation) {
+    const { nodes, health } = await invocation.status();
     // A deposed leader may still claim the role, so the highest term decides.
     const [newest] = nodes
       .filter(({ state }) => state?.role === NodeRole.NODE_ROLE_LEADER)
-      .sort((one, other) => (other.state?.term ?? 0) - (one.state?.term ?? 0));
+      .sort((a, b) => (b.state?.term ?? 0) - (a.state?.term ?? 0));
     if (!health.serves || newest?.state === undefined) {
-      call.print.note('no node leads at the moment (see: cluster)');
+      invocation.print.note('no node leads at the moment (see: cluster)');
       return ExitCode.notServing;
     }
     const { name, nodeId, term } = newest.state;
     const { address } = newest;
-    if (call.print.isJson) call.print.json({ name, nodeId, address, term });
-    else call.print.table(['NAME', 'ADDRESS', 'TERM'], [[name, address, `${term}`]]);
+    if (invocation.print.isJson) invocation.print.json({ name, nodeId, address, term });
+    else invocation.print.table(['NAME', 'ADDRESS', 'TERM'], [[name, address, `${term}`]]);
     return ExitCode.ok;
   },
 };

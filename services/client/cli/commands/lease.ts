@@ -1,36 +1,36 @@
 /** `relevo lease` grants, renews, revokes and lists leases. A lease is a time to live that several keys can share. */
 import { RelevoError, type LeaseId } from '../../index.js';
-import { shown } from '../output/bytes.js';
+import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
-import { leaseId, seconds } from '../option-values.js';
+import { parseLeaseId, parseSeconds } from '../option-values.js';
 import { leaseOption, type Options } from '../command.js';
 import { withSubcommands, type Actions } from './subcommands.js';
 import { reportWritten } from './missing.js';
 
-type Action = (invocation: Invocation, word: string, options: Options) => Promise<ExitCode>;
+type Action = (invocation: Invocation, argument: string, options: Options) => Promise<ExitCode>;
 
 const ACTIONS: Actions<Action> = {
   grant: ['TIME', grant],
   revoke: ['ID', revoke],
   'keep-alive': ['ID', keepAlive],
   timetolive: ['ID', timetolive],
-  list: ['', listAll],
+  list: ['', listLeases],
 };
 
 export const lease = withSubcommands(
   'lease',
   'manage leases, whose keys are deleted when their time to live ends',
   ACTIONS,
-  (run, { invocation, words: [word = ''], options }) => run(invocation, word, options),
+  (run, { invocation, words: [argument = ''], options }) => run(invocation, argument, options),
   {
     options: (parser) =>
       parser
         .option(
           '--id <id>',
           'the id of the new lease (grant); default: the cluster chooses it',
-          leaseId,
+          parseLeaseId,
         )
         .option('--once', 'renew the lease once and exit (keep-alive)')
         .option('--keys', 'show the keys of the lease (timetolive)'),
@@ -43,8 +43,12 @@ For a single key, this is enough: set KEY VALUE --ttl 30s`,
   },
 );
 
-async function grant(invocation: Invocation, word: string, options: Options): Promise<ExitCode> {
-  const ttl = timeOf(word);
+async function grant(
+  invocation: Invocation,
+  argument: string,
+  options: Options,
+): Promise<ExitCode> {
+  const ttl = parseTtl(argument);
   const id = leaseOption(options, 'id');
   const client = await invocation.client();
   const granted = await client.lease.grant(ttl, {
@@ -52,19 +56,19 @@ async function grant(invocation: Invocation, word: string, options: Options): Pr
     ...(id === undefined ? {} : { lease: id }),
   });
   const { print } = invocation;
-  const { lease: made, requestId } = granted;
-  if (print.isJson) print.json({ ok: true, lease: made, ttl: granted.ttl, requestId });
-  else if (print.decorated) print.line(`lease ${made}, for ${granted.ttl} s`);
+  const { lease: grantedId, requestId } = granted;
+  if (print.isJson) print.json({ ok: true, lease: grantedId, ttl: granted.ttl, requestId });
+  else if (print.isInteractive) print.line(`lease ${grantedId}, for ${granted.ttl} s`);
   // In a script, the id is all that is needed.
-  else print.line(String(made));
+  else print.line(String(grantedId));
   return ExitCode.ok;
 }
 
-async function revoke(invocation: Invocation, word: string): Promise<ExitCode> {
-  const id = idOf(word);
+async function revoke(invocation: Invocation, argument: string): Promise<ExitCode> {
+  const id = parseId(argument);
   const client = await invocation.client();
   const startedMs = invocation.cli.now();
-  return orMissing(invocation, id, async () => {
+  return catchMissingLease(invocation, id, async () => {
     reportWritten(
       invocation,
       'OK',
@@ -76,53 +80,53 @@ async function revoke(invocation: Invocation, word: string): Promise<ExitCode> {
 
 async function keepAlive(
   invocation: Invocation,
-  word: string,
+  argument: string,
   options: Options,
 ): Promise<ExitCode> {
-  const id = idOf(word);
+  const id = parseId(argument);
   const client = await invocation.client();
-  const code = await orMissing(invocation, id, async () => {
+  const code = await catchMissingLease(invocation, id, async () => {
     const ttl = await client.lease.keepAliveOnce(id, invocation.callOptions());
     if (invocation.print.isJson) invocation.print.json({ ok: true, lease: id, ttl });
     else invocation.print.line(`lease ${id} lives for ${ttl} s`);
   });
   if (code !== ExitCode.ok || options['once'] === true) return code;
-  const kept = client.lease.keepAlive(id);
-  const stop = (): void => kept.stop();
+  const renewal = client.lease.keepAlive(id);
+  const stop = (): void => renewal.stop();
   invocation.signal.addEventListener('abort', stop, { once: true });
   if (invocation.signal.aborted) stop();
-  const lost = await kept.ended;
+  const failure = await renewal.ended;
   invocation.signal.removeEventListener('abort', stop);
-  if (lost === null) return ExitCode.interrupted;
-  return orMissing(invocation, id, () => Promise.reject(lost));
+  if (failure === null) return ExitCode.interrupted;
+  return catchMissingLease(invocation, id, () => Promise.reject(failure));
 }
 
 async function timetolive(
   invocation: Invocation,
-  word: string,
+  argument: string,
   options: Options,
 ): Promise<ExitCode> {
-  const id = idOf(word);
+  const id = parseId(argument);
   const client = await invocation.client();
   const found = await client.lease.timeToLive(id, {
     ...invocation.callOptions(),
     keys: options['keys'] === true,
   });
-  if (found === null) return missing(invocation, id);
+  if (found === null) return reportMissingLease(invocation, id);
   const { print } = invocation;
   const { ttl, grantedTtl, keys } = found;
   if (print.isJson) {
-    const shownKeys =
+    const keysJson =
       options['keys'] === true ? { keys: keys.map((key) => bytesJson('key', key)) } : {};
-    print.json({ found: true, lease: id, ttl, grantedTtl, ...shownKeys });
+    print.json({ found: true, lease: id, ttl, grantedTtl, ...keysJson });
     return ExitCode.ok;
   }
   print.line(`lease ${id}: ${ttl} of ${grantedTtl} s left`);
-  for (const key of keys) print.line(shown(key));
+  for (const key of keys) print.line(formatBytes(key));
   return ExitCode.ok;
 }
 
-async function listAll(invocation: Invocation): Promise<ExitCode> {
+async function listLeases(invocation: Invocation): Promise<ExitCode> {
   const client = await invocation.client();
   const leases = await client.lease.list(invocation.callOptions());
   if (invocation.print.isJson) invocation.print.json({ leases });
@@ -135,7 +139,7 @@ async function listAll(invocation: Invocation): Promise<ExitCode> {
 }
 
 /** Runs `work`. If the lease has ended, that is a negative answer (exit code 1) and not a usage error. */
-async function orMissing(
+async function catchMissingLease(
   invocation: Invocation,
   id: LeaseId,
   work: () => Promise<void>,
@@ -145,29 +149,29 @@ async function orMissing(
     return ExitCode.ok;
   } catch (error) {
     if (error instanceof RelevoError && error.code === 'lease-not-found')
-      return missing(invocation, id);
+      return reportMissingLease(invocation, id);
     throw error;
   }
 }
 
-function missing({ print }: Invocation, id: LeaseId): ExitCode {
+function reportMissingLease({ print }: Invocation, id: LeaseId): ExitCode {
   if (print.isJson) print.json({ found: false, lease: id });
   else print.note(`no such lease: ${id}; it has expired or was revoked`);
   return ExitCode.negative;
 }
 
-function timeOf(word: string): number {
+function parseTtl(argument: string): number {
   try {
-    return seconds(word);
+    return parseSeconds(argument);
   } catch (error) {
-    throw new UsageError(`"${word}": ${(error as Error).message}`);
+    throw new UsageError(`"${argument}": ${(error as Error).message}`);
   }
 }
 
-function idOf(word: string): LeaseId {
+function parseId(argument: string): LeaseId {
   try {
-    return leaseId(word);
+    return parseLeaseId(argument);
   } catch {
-    throw new UsageError(`"${word}" is not a lease id; \`lease list\` shows the ids`);
+    throw new UsageError(`"${argument}" is not a lease id; \`lease list\` shows the ids`);
   }
 }

@@ -4,14 +4,21 @@
  */
 import { once } from 'node:events';
 import type { LockOptions, Ownership } from '../../index.js';
-import { shown } from '../output/bytes.js';
+import { formatBytes } from '../output/bytes.js';
 import { printableLine } from '../../../../core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { Job } from '../lock/job.js';
 import { pairJson } from './missing.js';
-import { seconds } from '../option-values.js';
-import { list, numberOption, optional, required, type Options, type Command } from '../command.js';
+import { parseSeconds } from '../option-values.js';
+import {
+  variadicArgument,
+  numberOption,
+  optionalArgument,
+  requiredArgument,
+  type Options,
+  type Command,
+} from '../command.js';
 
 const TTL_HELP = 'if this command dies, the next candidate wins after this time (default: 10s)';
 const RELEASE_TIMEOUT_MS = 2_000;
@@ -23,7 +30,7 @@ export const lock: Command = {
   completes: 'none',
   options(parser) {
     parser
-      .option('--ttl <time>', TTL_HELP, seconds)
+      .option('--ttl <time>', TTL_HELP, parseSeconds)
       .option('--try', 'do not wait; exit code 1 if somebody else holds the lock')
       .addHelpText(
         'after',
@@ -40,15 +47,15 @@ protects. The program gets RELEVO_LOCK_KEY and RELEVO_LOCK_REVISION. The system
 that it writes to must refuse a lower revision than it has seen.`,
       );
   },
-  async run(call, args, options) {
-    const name = nameOf(required(args, 0));
-    const client = await call.client();
-    const settings = lockOptions(call, options);
-    const held = await (options['try'] === true
+  async run(invocation, args, options) {
+    const name = requireName(requiredArgument(args, 0));
+    const client = await invocation.client();
+    const settings = lockOptions(invocation, options);
+    const ownership = await (options['try'] === true
       ? client.tryLock(name, settings)
       : client.lock(name, settings));
-    if (held !== null) return hold(call, held, list(args, 1));
-    call.print.note(`somebody else holds ${name}`);
+    if (ownership !== null) return hold(invocation, ownership, variadicArgument(args, 1));
+    invocation.print.note(`somebody else holds ${name}`);
     return ExitCode.negative;
   },
 };
@@ -60,29 +67,29 @@ export const elect: Command = {
     'campaign with a value, and lead until you press Ctrl+C; without a value, show each leader',
   completes: 'none',
   options(parser) {
-    parser.option('--ttl <time>', TTL_HELP, seconds);
+    parser.option('--ttl <time>', TTL_HELP, parseSeconds);
   },
-  async run(call, args, options) {
-    const [name, value] = [nameOf(required(args, 0)), optional(args, 1)];
-    const election = (await call.client()).election(name);
+  async run(invocation, args, options) {
+    const [name, value] = [requireName(requiredArgument(args, 0)), optionalArgument(args, 1)];
+    const election = (await invocation.client()).election(name);
     if (value !== undefined) {
       const leadership = await election.campaign(
-        await call.value(value),
-        lockOptions(call, options),
+        await invocation.value(value),
+        lockOptions(invocation, options),
       );
-      return hold(call, leadership, []);
+      return hold(invocation, leadership, []);
     }
-    const { print, signal } = call;
+    const { print, signal } = invocation;
     for await (const leader of election.observe({ signal })) {
       if (print.isJson) print.json(leader && pairJson(leader));
       else if (leader === null) print.note(`nobody leads ${name}`);
-      else print.line(`${shown(leader.key)}\t${shown(leader.value)}`);
+      else print.line(`${formatBytes(leader.key)}\t${formatBytes(leader.value)}`);
     }
     return ExitCode.interrupted;
   },
 };
 
-function nameOf(argument: string): string {
+function requireName(argument: string): string {
   if (argument === '') throw new UsageError('the name is empty');
   return argument;
 }
@@ -95,32 +102,32 @@ function lockOptions({ signal, settings }: Invocation, options: Options): LockOp
 
 /** Keeps the ownership while the program runs, or until Ctrl+C if there is no program. Then releases it. */
 async function hold(
-  call: Invocation,
-  held: Ownership,
+  invocation: Invocation,
+  ownership: Ownership,
   [program, ...args]: readonly string[],
 ): Promise<ExitCode> {
-  const ending = AbortSignal.any([call.signal, held.signal]);
+  const stopSignal = AbortSignal.any([invocation.signal, ownership.signal]);
   try {
     const exit = await (program === undefined
-      ? showUntil(ending, call, held)
-      : runJob(call, held, program, args));
-    if (!held.signal.aborted) return exit;
-    call.print.note(`relevo: ${(held.signal.reason as Error).message}`);
+      ? printAndWait(stopSignal, invocation, ownership)
+      : runJob(invocation, ownership, program, args));
+    if (!ownership.signal.aborted) return exit;
+    invocation.print.note(`relevo: ${(ownership.signal.reason as Error).message}`);
     return ExitCode.unavailable;
   } finally {
     // A failed release must not hide the exit code. The lease expires by itself.
-    await held.release({ timeoutMs: RELEASE_TIMEOUT_MS }).catch(() => undefined);
+    await ownership.release({ timeoutMs: RELEASE_TIMEOUT_MS }).catch(() => undefined);
   }
 }
 
-async function showUntil(
-  ending: AbortSignal,
+async function printAndWait(
+  stopSignal: AbortSignal,
   { print }: Invocation,
   { key, revision }: Ownership,
 ): Promise<ExitCode> {
   if (print.isJson) print.json({ key, revision });
   else print.line(`${printableLine(key)}\t${revision}`);
-  if (!ending.aborted) await once(ending, 'abort');
+  if (!stopSignal.aborted) await once(stopSignal, 'abort');
   return ExitCode.interrupted;
 }
 

@@ -4,16 +4,16 @@
  */
 import { Option } from 'commander';
 import type { Pair, RangeOptions } from '../../index.js';
-import { shown } from '../output/bytes.js';
+import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { pages } from '../pages.js';
+import { readPages } from '../pages.js';
 import { bytesJson } from '../../library/results.js';
 import { pairJson } from './missing.js';
-import { wholeNumber } from '../option-values.js';
-import { numberOption, optional, type Options, type Command } from '../command.js';
+import { parseWholeNumber } from '../option-values.js';
+import { numberOption, optionalArgument, type Options, type Command } from '../command.js';
 
-const PAIR_HEAD = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
+const COLUMNS = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
 const LINE_FEED = new Uint8Array([0x0a]);
 
 export const ls: Command = {
@@ -23,16 +23,16 @@ export const ls: Command = {
   summary: 'list keys and values, sorted by key',
   example: ['ls', 'list all keys'],
   completes: 'key',
-  isBrief: true,
+  failsFast: true,
   options(parser) {
     parser
-      .option('--limit <count>', 'show at most this many keys', wholeNumber)
+      .option('--limit <count>', 'show at most this many keys', parseWholeNumber)
       .option('--keys', 'show only the keys')
       .addOption(new Option('--count', 'show only the number of keys').conflicts('limit'))
-      .option('--rev <revision>', 'read the keys at this revision', wholeNumber);
+      .option('--rev <revision>', 'read the keys at this revision', parseWholeNumber);
   },
   async run(invocation, args, options) {
-    const prefix = invocation.key(optional(args, 0) ?? '');
+    const prefix = invocation.key(optionalArgument(args, 0) ?? '');
     const revision = numberOption(options, 'rev');
     const keysOnly = options['keys'] === true;
     const range: RangeOptions = {
@@ -69,23 +69,23 @@ async function reportPairs(
   const { print } = invocation;
   const keysOnly = range.keysOnly === true;
   const asJson = keysOnly ? (pair: Pair) => bytesJson('key', pair.key) : pairJson;
-  const kept: Pair[] = [];
+  const collected: Pair[] = [];
   let count: number | null = null;
   let revision = 0;
   const limit = numberOption(options, 'limit') ?? 0;
-  for await (const page of pages(await invocation.client(), prefix, limit, range)) {
+  for await (const page of readPages(await invocation.client(), prefix, limit, range)) {
     count ??= page.count;
     revision = page.revision;
-    if (print.form === 'ndjson') for (const pair of page.pairs) print.json(asJson(pair));
-    else if (print.form === 'raw')
+    if (print.format === 'ndjson') for (const pair of page.pairs) print.json(asJson(pair));
+    else if (print.format === 'raw')
       for (const pair of page.pairs) reportRaw(invocation, pair, keysOnly);
-    else kept.push(...page.pairs);
+    else collected.push(...page.pairs);
   }
-  if (print.form === 'json') print.json({ revision, count, pairs: kept.map(asJson) });
-  if (print.form !== 'table') return;
-  if (keysOnly) for (const pair of kept) print.line(shown(pair.key));
-  else if (kept.length > 0) print.table(PAIR_HEAD, kept.map(pairRow));
-  if (print.decorated) reportRest(invocation, kept.length, count ?? 0, revision);
+  if (print.format === 'json') print.json({ revision, count, pairs: collected.map(asJson) });
+  if (print.format !== 'table') return;
+  if (keysOnly) for (const pair of collected) print.line(formatBytes(pair.key));
+  else if (collected.length > 0) print.table(COLUMNS, collected.map(pairRow));
+  if (print.isInteractive) reportTotal(invocation, collected.length, count ?? 0, revision);
 }
 
 /** Prints the unchanged bytes of the key and of the value, each on its own line. */
@@ -97,12 +97,17 @@ function reportRaw({ print }: Invocation, pair: Pair, keysOnly: boolean): void {
   print.bytes(LINE_FEED);
 }
 
-function reportRest({ print }: Invocation, listed: number, count: number, revision: number): void {
+function reportTotal({ print }: Invocation, listed: number, count: number, revision: number): void {
   const keys = count === 1 ? '1 key' : `${count} keys`;
   const first = listed < count ? `, of which the first ${listed} are shown` : '';
   print.line(print.colors.dim(`${keys} at rev ${revision}${first}`));
 }
 
 function pairRow(pair: Pair): readonly string[] {
-  return [shown(pair.key), shown(pair.value), String(pair.modRevision), String(pair.version)];
+  return [
+    formatBytes(pair.key),
+    formatBytes(pair.value),
+    String(pair.modRevision),
+    String(pair.version),
+  ];
 }

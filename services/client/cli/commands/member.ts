@@ -11,23 +11,23 @@ import {
 } from '../../../../proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
-import { joinInstructions, newMember } from '../cluster/new-member.js';
-import { duration } from '../option-values.js';
-import { leaderOf, StatusUnavailable } from '../cluster/status-client.js';
+import { joinInstructions, resolveNewMember } from '../cluster/new-member.js';
+import { parseDurationMs } from '../option-values.js';
+import { findLeader, StatusUnavailable } from '../cluster/status-client.js';
 import { numberOption } from '../command.js';
 import { withSubcommands, type Actions } from './subcommands.js';
 
-const WAIT_MS_MAX = 600_000;
-const LOOK_MS = 200;
-const ELECTION_MS_MAX = 5_000;
-const TELL_EVERY_MS = 5_000;
+const DEFAULT_WAIT_MS = 600_000;
+const RETRY_INTERVAL_MS = 200;
+const CHANGE_TIMEOUT_MS = 5_000;
+const PROGRESS_INTERVAL_MS = 5_000;
 
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;
 const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
 
-type Action = (invocation: Invocation, change: Change) => Promise<MemberList>;
+type Action = (invocation: Invocation, change: MemberArguments) => Promise<MemberList>;
 
-interface Change {
+interface MemberArguments {
   /** The id or the name of a member; for `add`: a new name, or `ID=HOST:PORT`. */
   readonly node: string;
   readonly address: string;
@@ -40,20 +40,20 @@ const ACTIONS: Actions<Action> = {
   promote: [
     'NODE',
     async (invocation, { node, waitMs }) =>
-      promoted(invocation, memberOf(await invocation.members(), node).id, waitMs),
+      promoteMember(invocation, findMember(await invocation.members(), node).id, waitMs),
   ],
   remove: [
     'NODE',
     async (invocation, { node }) =>
-      removed(invocation, memberOf(await invocation.members(), node).id),
+      removeMember(invocation, findMember(await invocation.members(), node).id),
   ],
   replace: ['NODE', replace],
   update: [
     'NODE HOST:PORT',
     async (invocation, { node, address }) =>
-      changed(invocation, {
+      changeWithRetry(invocation, {
         type: UPDATE,
-        id: memberOf(await invocation.members(), node).id,
+        id: findMember(await invocation.members(), node).id,
         address,
       }),
   ],
@@ -64,8 +64,8 @@ export const member = withSubcommands(
   'show or change the members',
   ACTIONS,
   async (run, { invocation, words: [node = '', address = ''], options }) => {
-    const waitMs = numberOption(options, 'wait') ?? WAIT_MS_MAX;
-    show(invocation, await run(invocation, { node, address, waitMs }));
+    const waitMs = numberOption(options, 'wait') ?? DEFAULT_WAIT_MS;
+    printMembers(invocation, await run(invocation, { node, address, waitMs }));
     return ExitCode.ok;
   },
   {
@@ -73,7 +73,7 @@ export const member = withSubcommands(
       parser.option(
         '--wait <time>',
         'how long `promote` and `replace` wait until the node has the log (default: 600s)',
-        duration,
+        parseDurationMs,
       ),
     help: `
 To replace a host that is gone:
@@ -88,43 +88,49 @@ Until then the new node is a learner: it gets the data and answers reads, but do
 );
 
 /** A second run with the same arguments changes nothing, and prints the instructions again. */
-async function add(invocation: Invocation, { node, address }: Change): Promise<MemberList> {
+async function add(
+  invocation: Invocation,
+  { node, address }: MemberArguments,
+): Promise<MemberList> {
   const before = await invocation.members();
-  const joining = newMember(before, node, address);
+  const joining = resolveNewMember(before, node, address);
   const isAdded = before.members.some(({ id, learner }) => id === joining.id && learner);
-  const after = isAdded ? before : await changed(invocation, { type: ADD, ...joining });
+  const after = isAdded ? before : await changeWithRetry(invocation, { type: ADD, ...joining });
   invocation.print.note(joinInstructions(invocation, after, joining));
   return after;
 }
 
 /** Removes a node, adds it again as a learner, and promotes it. It skips the steps that an interrupted run has done. */
-async function replace(invocation: Invocation, { node, waitMs }: Change): Promise<MemberList> {
+async function replace(
+  invocation: Invocation,
+  { node, waitMs }: MemberArguments,
+): Promise<MemberList> {
   const before = await invocation.members();
   const found = before.members.find((each) => isNamed(each, node));
   // An interrupted run may have removed the node. Then only its id can name it.
   const isId = Number.isInteger(Number(node)) && Number(node) >= 1;
-  const id = found === undefined && isId ? Number(node) : memberOf(before, node).id;
+  const id = found === undefined && isId ? Number(node) : findMember(before, node).id;
   const address = found?.address ?? '';
   if (found !== undefined && !found.learner) {
-    await removed(invocation, id);
+    await removeMember(invocation, id);
     invocation.print.note(`node ${id}: removed`);
   }
   if (found === undefined || !found.learner) {
-    await changed(invocation, { type: ADD, id, address, name: found?.name ?? '' });
+    await changeWithRetry(invocation, { type: ADD, id, address, name: found?.name ?? '' });
     invocation.print.note(
       `node ${id}: added again, as a learner; if it does not run yet, start it with its empty disk`,
     );
   }
-  return promoted(invocation, id, waitMs);
+  return promoteMember(invocation, id, waitMs);
 }
 
 /**
  * Removes a member. A leader first transfers its leadership, so that writes continue. The transfer is skipped if the
  * other voters have no majority, because the removal will then be refused.
  */
-async function removed(invocation: Invocation, id: number): Promise<MemberList> {
+async function removeMember(invocation: Invocation, id: number): Promise<MemberList> {
   const status = await invocation.status();
-  if (leaderOf(status)?.nodeId === id) {
+  if (findLeader(status)?.nodeId === id) {
     const { members } = await invocation.members();
     const others = members.filter((each) => each.id !== id && !each.learner).map((each) => each.id);
     const down = status.nodes.filter(
@@ -132,65 +138,69 @@ async function removed(invocation: Invocation, id: number): Promise<MemberList> 
     );
     if (2 * down.length < others.length) await invocation.transfer(0);
   }
-  return changed(invocation, { type: REMOVE, id, address: '' });
+  return changeWithRetry(invocation, { type: REMOVE, id, address: '' });
 }
 
 /** Retries the change while there is no leader, or while the previous change is not committed yet. */
-async function changed(invocation: Invocation, change: MemberChange): Promise<MemberList> {
-  const end = invocation.cli.now() + ELECTION_MS_MAX;
+async function changeWithRetry(invocation: Invocation, change: MemberChange): Promise<MemberList> {
+  const deadline = invocation.cli.now() + CHANGE_TIMEOUT_MS;
   for (;;) {
     try {
       return await invocation.changeMember(change);
     } catch (error) {
-      if (!(error instanceof StatusUnavailable) || invocation.cli.now() >= end) throw error;
-      await pause(LOOK_MS);
+      if (!(error instanceof StatusUnavailable) || invocation.cli.now() >= deadline) throw error;
+      await pause(RETRY_INTERVAL_MS);
     }
   }
 }
 
 /** Retries the promotion until the leader accepts it, which it does when the learner has almost the whole log. */
-async function promoted(invocation: Invocation, id: number, waitMs: number): Promise<MemberList> {
-  const end = invocation.cli.now() + waitMs;
-  let tellAt = invocation.cli.now();
+async function promoteMember(
+  invocation: Invocation,
+  id: number,
+  waitMs: number,
+): Promise<MemberList> {
+  const deadline = invocation.cli.now() + waitMs;
+  let nextProgressAt = invocation.cli.now();
   for (;;) {
-    const now = await invocation.members();
-    const found = now.members.find((each) => each.id === id);
+    const current = await invocation.members();
+    const found = current.members.find((each) => each.id === id);
     if (found === undefined) throw new UsageError(`node ${id} is not a member; add it first`);
-    if (!found.learner) return now;
-    const reason = await invocation
+    if (!found.learner) return current;
+    const result = await invocation
       .changeMember({ type: PROMOTE, id, address: '' })
-      .catch(whyNotYet);
-    if (typeof reason !== 'string') return reason;
+      .catch(describeRetryableError);
+    if (typeof result !== 'string') return result;
     if (invocation.signal.aborted) throw new Interrupted();
-    if (invocation.cli.now() >= end) {
+    if (invocation.cli.now() >= deadline) {
       throw new PreconditionFailed(
-        `${reason}. Node ${id} is still a learner; check that it runs, and try again`,
+        `${result}. Node ${id} is still a learner; check that it runs, and try again`,
       );
     }
-    if (invocation.cli.now() >= tellAt) {
-      tellAt += TELL_EVERY_MS;
-      invocation.print.note(`waiting: ${reason}`);
+    if (invocation.cli.now() >= nextProgressAt) {
+      nextProgressAt += PROGRESS_INTERVAL_MS;
+      invocation.print.note(`waiting: ${result}`);
     }
-    await pause(LOOK_MS);
+    await pause(RETRY_INTERVAL_MS);
   }
 }
 
-function whyNotYet(error: unknown): string {
+function describeRetryableError(error: unknown): string {
   if (error instanceof StatusUnavailable) return error.message.replace(/#(\d+)/g, 'node $1');
   throw error;
 }
 
-const isNamed = ({ id, name }: Member, wanted: string): boolean =>
-  String(id) === wanted || name === wanted;
+const isNamed = ({ id, name }: Member, nameOrId: string): boolean =>
+  String(id) === nameOrId || name === nameOrId;
 
-function memberOf({ members }: MemberList, wanted: string): Member {
-  const found = members.find((each) => isNamed(each, wanted));
+function findMember({ members }: MemberList, nameOrId: string): Member {
+  const found = members.find((each) => isNamed(each, nameOrId));
   if (found !== undefined) return found;
   const known = members.map(({ id, name }) => (name === '' ? String(id) : `${id} (${name})`));
-  throw new UsageError(`there is no member ${wanted}; the members are ${known.join(', ')}`);
+  throw new UsageError(`there is no member ${nameOrId}; the members are ${known.join(', ')}`);
 }
 
-function show({ print }: Invocation, { clusterId, members }: MemberList): void {
+function printMembers({ print }: Invocation, { clusterId, members }: MemberList): void {
   if (print.isJson) {
     print.json({ clusterId, members });
     return;

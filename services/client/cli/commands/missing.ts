@@ -31,7 +31,7 @@ export function reportWritten(
 ): void {
   const { print } = invocation;
   const { revision, requestId, readGone } = written;
-  switch (print.form) {
+  switch (print.format) {
     case 'raw':
       return;
     case 'json':
@@ -40,7 +40,7 @@ export function reportWritten(
       return;
     case 'table': {
       const took = `(${(invocation.cli.now() - startedMs).toFixed(1)} ms)`;
-      const time = print.decorated ? ` ${print.colors.dim(took)}` : '';
+      const time = print.isInteractive ? ` ${print.colors.dim(took)}` : '';
       print.line(`${print.colors.green(label)} rev ${revision}${time}`);
     }
   }

@@ -11,7 +11,7 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { Display, type Verdict } from '../probe/display.js';
 import { Probe, type Summary } from '../probe/run.js';
 import { libraryStore, type ProbeStore } from '../probe/store.js';
-import { seconds, wholeNumber } from '../option-values.js';
+import { parseSeconds, parseWholeNumber } from '../option-values.js';
 import { numberOption, type Options, type Command } from '../command.js';
 
 const WRITES_PER_SECOND = 20;
@@ -21,9 +21,9 @@ const REDRAW_MS = 100;
  * These signals end a probe like Ctrl+C, so that it removes its keys. They come from `timeout` and from a closed
  * terminal.
  */
-const END_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
+const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
-const EXIT_CODE_OF: Readonly<Record<Verdict, ExitCode>> = {
+const EXIT_CODES: Readonly<Record<Verdict, ExitCode>> = {
   ok: ExitCode.ok,
   failed: ExitCode.negative,
   broken: ExitCode.negative,
@@ -50,8 +50,8 @@ export const probe: Command = {
   completes: 'none',
   options(parser) {
     parser
-      .option('--seconds <number>', 'stop after this time (default: at Ctrl+C)', seconds)
-      .option('--rate <number>', 'writes per second, at most', rate, WRITES_PER_SECOND)
+      .option('--seconds <number>', 'stop after this time (default: at Ctrl+C)', parseSeconds)
+      .option('--rate <number>', 'writes per second, at most', parseRate, WRITES_PER_SECOND)
       .option('--prefix <text>', 'the keys begin with this text', 'probe/')
       .addHelpText('after', HELP);
   },
@@ -75,34 +75,34 @@ async function runProbe(
   options: Options,
 ): Promise<ExitCode> {
   const writesPerSecond = numberOption(options, 'rate') ?? WRITES_PER_SECOND;
-  const limit = numberOption(options, 'seconds');
+  const durationSeconds = numberOption(options, 'seconds');
   const store = await openStore(invocation, prefix);
   const display = new Display(invocation);
   const stop = new AbortController();
-  const running = new Probe(invocation, store, {
+  const probeRun = new Probe(invocation, store, {
     prefix,
     writesPerSecond,
     stop: stop.signal,
-    report: (event) => display.event(event),
+    report: (event) => display.printEvent(event),
   });
-  display.begin(prefix, writesPerSecond, limit);
-  const end = invocation.cli.now() + (limit ?? Infinity) * 1_000;
+  display.begin(prefix, writesPerSecond, durationSeconds);
+  const deadline = invocation.cli.now() + (durationSeconds ?? Infinity) * 1_000;
   const abort = (): void => stop.abort();
-  for (const signal of END_SIGNALS) process.on(signal, abort);
+  for (const signal of TERMINATION_SIGNALS) process.on(signal, abort);
   invocation.cli.stdout.whenClosed?.(abort);
   const timer = setInterval(() => {
-    if (invocation.signal.aborted || invocation.cli.now() >= end) stop.abort();
-    display.progress(running.counts, running.waitingMs);
+    if (invocation.signal.aborted || invocation.cli.now() >= deadline) stop.abort();
+    display.updateStatusLine(probeRun.counts, probeRun.waitingMs);
   }, REDRAW_MS);
-  const summary = await running.run().finally(() => {
-    for (const signal of END_SIGNALS) process.off(signal, abort);
+  const summary = await probeRun.run().finally(() => {
+    for (const signal of TERMINATION_SIGNALS) process.off(signal, abort);
     clearInterval(timer);
     display.clear();
     store.close();
   });
-  const verdict = verdictOf(summary);
-  display.summary(summary, verdict, store.command);
-  return EXIT_CODE_OF[verdict];
+  const verdict = decideVerdict(summary);
+  display.printSummary(summary, verdict, store.command);
+  return EXIT_CODES[verdict];
 }
 
 /** Uses the client library. A proxy in front of etcd refuses the library, and gets etcd's API instead. */
@@ -131,14 +131,20 @@ async function openStore(invocation: Invocation, prefix: string): Promise<ProbeS
   }
 }
 
-function verdictOf({ lost, appliedTwice, appliedAfterRefusal, checked, failed }: Summary): Verdict {
+function decideVerdict({
+  lost,
+  appliedTwice,
+  appliedAfterRefusal,
+  checked,
+  failed,
+}: Summary): Verdict {
   if (lost + appliedTwice + appliedAfterRefusal > 0) return 'broken';
   if (!checked) return 'unchecked';
   return failed > 0 ? 'failed' : 'ok';
 }
 
-function rate(text: string): number {
-  const value = wholeNumber(text);
+function parseRate(text: string): number {
+  const value = parseWholeNumber(text);
   if (value >= 1 && value <= WRITES_PER_SECOND_MAX) return value;
   throw new InvalidArgumentError(`Expected a number from 1 to ${WRITES_PER_SECOND_MAX}.`);
 }

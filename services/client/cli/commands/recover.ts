@@ -21,8 +21,8 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { checkReadable } from '../inspect/data-directory.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { Progress } from '../output/progress.js';
-import { survivorIn, type Survivor } from '../backup/survivor.js';
-import { optional, refuseExisting, required, type Command } from '../command.js';
+import { readSurvivor, type Survivor } from '../backup/survivor.js';
+import { optionalArgument, refuseExisting, requiredArgument, type Command } from '../command.js';
 
 export const recover: Command = {
   name: 'recover',
@@ -36,24 +36,25 @@ export const recover: Command = {
       .option('--force', 'replace the file if it exists');
   },
   async run(invocation, args, options) {
-    const directory = required(args, 0);
-    const file = optional(args, 1);
+    const directory = requiredArgument(args, 0);
+    const file = optionalArgument(args, 1);
     if (file !== undefined) refuseExisting(file, options);
     const read = (): Survivor => {
-      const survivor = survivorIn(directory, new Progress(invocation));
-      if (file !== undefined) write(survivor, file, options['force'] === true);
+      const survivor = readSurvivor(directory, new Progress(invocation));
+      if (file !== undefined) writeBackup(survivor, file, options['force'] === true);
       return survivor;
     };
-    if (options['newCluster'] === true) await renew(invocation, resolve(directory), read);
+    if (options['newCluster'] === true)
+      await replaceWithNewCluster(invocation, resolve(directory), read);
     else {
-      tell(invocation, directory, read());
-      advise(invocation, directory, file);
+      printSurvivor(invocation, directory, read());
+      printNextStep(invocation, directory, file);
     }
     return ExitCode.ok;
   },
 };
 
-function write(survivor: Survivor, file: string, replaces: boolean): void {
+function writeBackup(survivor: Survivor, file: string, replaces: boolean): void {
   const output = new AtomicFile(file, { replaces });
   const writer = new BackupWriter(output, survivor.identity.clusterId);
   try {
@@ -67,19 +68,22 @@ function write(survivor: Survivor, file: string, replaces: boolean): void {
 }
 
 /** Writes the data directory of a new cluster to `newDirectory`, and returns the id of that cluster. */
-async function makeCluster(made: string, survivor: Survivor): Promise<string> {
+async function createCluster(newDirectory: string, survivor: Survivor): Promise<string> {
   const { identity } = survivor;
   const clusterId = `${clusterNameOf(identity.clusterId)}-${randomBytes(4).toString('hex')}`;
   const storeId = randomBytes(8).toString('hex');
-  const whose = { clusterId, nodeId: identity.nodeId, name: identity.name, storeId };
-  rmSync(made, { recursive: true, force: true });
+  const newIdentity = { clusterId, nodeId: identity.nodeId, name: identity.name, storeId };
+  rmSync(newDirectory, { recursive: true, force: true });
   try {
     // Locking leaves a released lock file. Without one, the node would wait ten seconds before it takes the directory.
-    await whileLocked(made, () => {
-      makeDirectory(made, restoreDirectory(whose, [identity.nodeId], newLines(survivor)));
+    await whileLocked(newDirectory, () => {
+      makeDirectory(
+        newDirectory,
+        restoreDirectory(newIdentity, [identity.nodeId], encodeState(survivor)),
+      );
     });
   } catch (error) {
-    rmSync(made, { recursive: true, force: true });
+    rmSync(newDirectory, { recursive: true, force: true });
     throw error;
   }
   return clusterId;
@@ -89,35 +93,38 @@ async function makeCluster(made: string, survivor: Survivor): Promise<string> {
  * Replaces the directory by that of a new cluster, and keeps the old one beside it. The old one is read under its lock,
  * because a node that is still shutting down may add entries.
  */
-async function renew(
+async function replaceWithNewCluster(
   invocation: Invocation,
   directory: string,
   read: () => Survivor,
 ): Promise<void> {
-  const [made, kept] = [`${directory}.new-${process.pid}`, `${directory}.before-recovery`];
-  if (existsSync(kept)) throw new UsageError(`${kept} already exists; move it away`);
+  const [newDirectory, oldCopy] = [
+    `${directory}.new-${process.pid}`,
+    `${directory}.before-recovery`,
+  ];
+  if (existsSync(oldCopy)) throw new UsageError(`${oldCopy} already exists; move it away`);
   checkReadable(directory);
   const { survivor, clusterId } = await whileLocked(directory, async () => {
     const found = read();
-    return { survivor: found, clusterId: await makeCluster(made, found) };
+    return { survivor: found, clusterId: await createCluster(newDirectory, found) };
   });
   try {
     // With sudo, the user of the service could otherwise not open it.
-    copyOwner(directory, made);
+    copyOwner(directory, newDirectory);
     // This fails if another run was faster, because `oldCopy` is not empty then.
-    renameSync(directory, kept);
-    renameSync(made, directory);
+    renameSync(directory, oldCopy);
+    renameSync(newDirectory, directory);
     syncDirectory(dirname(directory));
   } catch (error) {
-    rmSync(made, { recursive: true, force: true });
+    rmSync(newDirectory, { recursive: true, force: true });
     throw new WriteFailed(directory, error);
   }
-  tell(invocation, directory, survivor);
+  printSurvivor(invocation, directory, survivor);
   const { print, cli } = invocation;
   if (print.isJson) return;
   print.line(
     `${directory}: now the only member of the new cluster ${clusterId}, with the keys of revision ${survivor.revision}. The ` +
-      `old directory is ${kept}`,
+      `old directory is ${oldCopy}`,
   );
   print.line(
     `start this node, and restart the proxies. Writes work at once. Then add the other nodes, with empty disks: ` +
@@ -125,7 +132,7 @@ async function renew(
   );
 }
 
-function* newLines(survivor: Survivor): Iterable<string> {
+function* encodeState(survivor: Survivor): Iterable<string> {
   const { identity } = survivor;
   const highestMember = Math.max(survivor.highestMember, identity.nodeId, ...identity.voters);
   yield restoredHead(survivor.revision, survivor.keys, survivor, highestMember);
@@ -133,18 +140,18 @@ function* newLines(survivor: Survivor): Iterable<string> {
   yield* tableLines(survivor);
 }
 
-function tell({ print }: Invocation, directory: string, survivor: Survivor): void {
+function printSurvivor({ print }: Invocation, directory: string, survivor: Survivor): void {
   const { inspection, keys, revision, last, lastTerm } = survivor;
   const { committed, bad, base, verdict } = inspection;
   const beyond = Math.max(0, last - Math.max(committed, base));
-  const facts = { keys, revision, last, lastTerm, beyond };
+  const summary = { keys, revision, last, lastTerm, beyond };
   const refusal = verdict.code === 'refused' ? verdict.message : null;
   const damage = bad === null ? refusal : `${bad.path}, line ${bad.line}: ${bad.why}`;
   if (print.isJson) {
-    print.json({ directory, ...facts, damage });
+    print.json({ directory, ...summary, damage });
     return;
   }
-  print.line(`${directory}: ${facts.keys} keys at revision ${facts.revision}`);
+  print.line(`${directory}: ${summary.keys} keys at revision ${summary.revision}`);
   print.line(`  its log ends with entry ${last} of term ${lastTerm}`);
   if (beyond > 0) {
     print.line(
@@ -159,7 +166,11 @@ function tell({ print }: Invocation, directory: string, survivor: Survivor): voi
   );
 }
 
-function advise({ print, cli }: Invocation, directory: string, file: string | undefined): void {
+function printNextStep(
+  { print, cli }: Invocation,
+  directory: string,
+  file: string | undefined,
+): void {
   if (print.isJson) return;
   print.line(
     file === undefined

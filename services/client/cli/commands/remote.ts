@@ -6,7 +6,7 @@ import type { Command } from '../command.js';
 import { backup } from './backup.js';
 import { cas } from './cas.js';
 import { cluster } from './cluster.js';
-import { completionOf } from './completion.js';
+import { completionCommand } from './completion.js';
 import { del } from './del.js';
 import { get } from './get.js';
 import { history } from './history.js';
@@ -44,7 +44,7 @@ export function withRemoteCommands(others: readonly Command[]): readonly Command
     role,
     backup,
     ...others,
-    completionOf(() => commands),
+    completionCommand(() => commands),
   ];
   return commands;
 }

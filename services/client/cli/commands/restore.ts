@@ -9,16 +9,16 @@ import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/inde
 import { LOCK_FILES } from '../../../../runtime/lifecycle/index.js';
 import type { BackupTables } from '../../../../core/kv/index.js';
 import { LineTooLong, restoreDirectory } from '../../../../core/storage/index.js';
-import { BackupSource } from '../backup/backup-reader.js';
+import { BackupReader } from '../backup/backup-reader.js';
 import { makeDirectory } from '../files/directory.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { checkSize, omissionsOf } from '../backup/import-report.js';
+import { checkSize, listOmissions } from '../backup/import-report.js';
 import type { Invocation } from '../invocation.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { Progress } from '../output/progress.js';
-import { argvOf } from '../settings.js';
-import { optional, required, type Options, type Command } from '../command.js';
+import { toArgv } from '../settings.js';
+import { optionalArgument, requiredArgument, type Options, type Command } from '../command.js';
 
 /** Maps the options of this command to the flags of a node, so that the node's own loader checks them. */
 const NODE_FLAGS = {
@@ -51,25 +51,25 @@ export const restore: Command = {
       )
       .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
   },
-  async run(call, args, options) {
-    const file = required(args, 0);
-    const directory = optional(args, 1);
+  async run(invocation, args, options) {
+    const file = requiredArgument(args, 0);
+    const directory = optionalArgument(args, 1);
     const argv = [
       // This command opens no port, and may run on another machine than the node.
       '--plaintext=all',
       '--host=0.0.0.0',
-      ...argvOf(options, NODE_FLAGS),
+      ...toArgv(options, NODE_FLAGS),
       ...(directory === undefined ? [] : [`--data-dir=${directory}`]),
     ];
-    const config = loadNodeConfig(argv, call.cli.environment, call.cli.directory);
-    refuseFilled(config.dataDirectory);
-    const snapshot = EtcdSnapshotFile.open(file, new Progress(call));
+    const config = loadNodeConfig(argv, invocation.cli.environment, invocation.cli.directory);
+    requireEmpty(config.dataDirectory);
+    const snapshot = EtcdSnapshotFile.open(file, new Progress(invocation));
     try {
-      const restored =
+      const result =
         snapshot === null
-          ? await fromBackup(call, file, config, options)
-          : await fromEtcd(call, snapshot, config, options);
-      report(call, config, restored);
+          ? await restoreBackup(invocation, file, config, options)
+          : await restoreEtcdSnapshot(invocation, snapshot, config, options);
+      report(invocation, config, result);
     } finally {
       snapshot?.close();
     }
@@ -77,52 +77,52 @@ export const restore: Command = {
   },
 };
 
-interface Restored extends BackupTables {
+interface RestoreResult extends BackupTables {
   readonly clusterId: string;
   readonly keys: number;
   readonly revision: number;
   readonly keepsRevisions: boolean;
 }
 
-async function fromBackup(
-  call: Invocation,
+async function restoreBackup(
+  invocation: Invocation,
   file: string,
   config: NodeConfig,
   options: Options,
-): Promise<Restored> {
-  const source = new BackupSource(file, new Progress(call));
+): Promise<RestoreResult> {
+  const source = new BackupReader(file, new Progress(invocation));
   const { head } = source.check();
   if (options['keepRevisions'] === true) {
     throw new UsageError(
       `--keep-revisions needs the history, which a restore of ${file} does not have; use a file of \`etcdctl snapshot save\``,
     );
   }
-  checkSize({ ...head, historyMemory: 0 }, config, call.print);
-  const clusterId = await make(config, () => source.lines(head));
+  checkSize({ ...head, historyMemory: 0 }, config, invocation.print);
+  const clusterId = await writeDataDirectory(config, () => source.lines(head));
   return { ...head, clusterId, keepsRevisions: false };
 }
 
-async function fromEtcd(
-  call: Invocation,
+async function restoreEtcdSnapshot(
+  invocation: Invocation,
   snapshot: EtcdSnapshotFile,
   config: NodeConfig,
   options: Options,
-): Promise<Restored> {
+): Promise<RestoreResult> {
   const keepsRevisions = options['keepRevisions'] === true;
   const state = snapshot.check(options['skipHashCheck'] === true);
   const historyMemory = keepsRevisions ? state.counts.historyMemory : 0;
-  checkSize({ ...state.counts, historyMemory }, config, call.print);
-  const clusterId = await make(config, () => snapshot.lines(state, keepsRevisions));
-  for (const note of omissionsOf(state, keepsRevisions, config)) call.print.note(note);
+  checkSize({ ...state.counts, historyMemory }, config, invocation.print);
+  const clusterId = await writeDataDirectory(config, () => snapshot.lines(state, keepsRevisions));
+  for (const note of listOmissions(state, keepsRevisions, config)) invocation.print.note(note);
   const { revision, leases, auth, counts } = state;
   return { clusterId, keys: counts.keys, revision, leases, auth, keepsRevisions };
 }
 
-function report({ print }: Invocation, config: NodeConfig, restored: Restored): void {
-  const { clusterId, keys, revision, keepsRevisions } = restored;
+function report({ print }: Invocation, config: NodeConfig, result: RestoreResult): void {
+  const { clusterId, keys, revision, keepsRevisions } = result;
   const directory = config.dataDirectory;
-  const leases = restored.leases.size;
-  const users = restored.auth.tables.users.size;
+  const leases = result.leases.size;
+  const users = result.auth.tables.users.size;
   if (print.isJson) {
     print.json({ directory, clusterId, keys, revision, leases, users, keepsRevisions });
     return;
@@ -133,7 +133,7 @@ function report({ print }: Invocation, config: NodeConfig, restored: Restored): 
   );
   if (leases + users > 0) {
     print.line(
-      `it has ${leases} leases and ${users} users; authentication is ${restored.auth.enabled ? 'on' : 'off'}`,
+      `it has ${leases} leases and ${users} users; authentication is ${result.auth.enabled ? 'on' : 'off'}`,
     );
   }
   print.line(
@@ -145,16 +145,13 @@ function report({ print }: Invocation, config: NodeConfig, restored: Restored): 
  * Derives the cluster id from the data, because Raft cannot tell two restored states apart: both are "entry 1 of term
  * 1". So nodes refuse each other if they were restored from different backups, or if one belongs to the old cluster.
  */
-function restoredClusterId(
-  { clusterName, clusterId }: NodeConfig,
-  lines: Iterable<string>,
-): string {
+function deriveClusterId({ clusterName, clusterId }: NodeConfig, lines: Iterable<string>): string {
   const hash = createHash('sha256').update(clusterId);
   for (const line of lines) hash.update(line);
   return `${clusterName}-${hash.digest('hex').slice(0, 8)}`;
 }
 
-function refuseFilled(directory: string): void {
+function requireEmpty(directory: string): void {
   if (!existsSync(directory)) return;
   if (readdirSync(directory).every((name) => LOCK_FILES.test(name))) return;
   throw new UsageError(
@@ -163,16 +160,19 @@ function refuseFilled(directory: string): void {
 }
 
 /** Writes the data directory, and returns the id of the new cluster. After a failure it removes what it has written. */
-async function make(config: NodeConfig, lines: () => Iterable<string>): Promise<string> {
-  const clusterId = restoredClusterId(config, lines());
+async function writeDataDirectory(
+  config: NodeConfig,
+  lines: () => Iterable<string>,
+): Promise<string> {
+  const clusterId = deriveClusterId(config, lines());
   const { nodeId, name, nodes, dataDirectory } = config;
-  const whose = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
+  const identity = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
   const voters = nodes.map(({ id }) => id);
   const isNew = !existsSync(dataDirectory);
   await whileLocked(dataDirectory, () => {
-    refuseFilled(dataDirectory);
+    requireEmpty(dataDirectory);
     try {
-      makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines()));
+      makeDirectory(dataDirectory, restoreDirectory(identity, voters, lines()));
     } catch (error) {
       // The parent directories stay, because the restore of another node may use them.
       for (const entry of isNew ? ['.'] : readdirSync(dataDirectory)) {

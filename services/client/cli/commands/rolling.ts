@@ -7,18 +7,18 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { healthText } from '../../../../runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
-import { AdminUnknown, leaderOf } from '../cluster/status-client.js';
+import { AdminUnknown, findLeader } from '../cluster/status-client.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
-import { duration, wholeNumber } from '../option-values.js';
-import { problemAmong, problemOfNewcomer } from '../cluster/compatibility.js';
+import { parseDurationMs, parseWholeNumber } from '../option-values.js';
+import { findVersionConflict, findUpgradeConflict } from '../cluster/compatibility.js';
 import { numberOption, type Command } from '../command.js';
 
-const BACK_MS_MAX = 120_000;
+const DEFAULT_WAIT_MS = 120_000;
 /** The next node waits until no node is more than this many log entries behind. */
-const LAG_MAX = 1_000;
-const LOOK_MS = 100;
+const DEFAULT_LAG_MAX = 1_000;
+const POLL_MS = 100;
 /** How long the proxy may take to notice a new process. */
-const NOTICED_MS_MAX = 3_000;
+const RESTART_DETECTION_MS = 3_000;
 
 const LEADER = NodeRole.NODE_ROLE_LEADER;
 
@@ -37,29 +37,29 @@ export const rolling: Command = {
       .option(
         '--max-lag <entries>',
         'continue with the next node when none is more than this many log entries behind',
-        wholeNumber,
-        LAG_MAX,
+        parseWholeNumber,
+        DEFAULT_LAG_MAX,
       )
       .option(
         '--wait <time>',
         'how long a node may need to become healthy again',
-        duration,
-        BACK_MS_MAX,
+        parseDurationMs,
+        DEFAULT_WAIT_MS,
       );
   },
   async run(invocation, _args, options) {
     const template = String(options['run']);
-    const terms = {
-      lagMax: numberOption(options, 'maxLag') ?? LAG_MAX,
-      waitMs: numberOption(options, 'wait') ?? BACK_MS_MAX,
+    const limits = {
+      lagMax: numberOption(options, 'maxLag') ?? DEFAULT_LAG_MAX,
+      waitMs: numberOption(options, 'wait') ?? DEFAULT_WAIT_MS,
     };
-    await untilHealthy(invocation, terms, 'before the first node');
+    await waitUntilHealthy(invocation, limits, 'before the first node');
     await refuseIncompatible(invocation);
     const done = new Set<number>();
     for (;;) {
-      const node = await nextOf(invocation, done);
+      const node = await chooseNextNode(invocation, done);
       if (node === null) break;
-      await step(invocation, node, template, terms);
+      await restartNode(invocation, node, template, limits);
       done.add(node.nodeId);
     }
     invocation.print.line(`done: ${done.size} nodes, and all are healthy`);
@@ -77,10 +77,10 @@ interface RollingOptions {
  * compares its own versions with theirs.
  */
 async function refuseIncompatible(invocation: Invocation): Promise<void> {
-  const problem = problemOfNewcomer(
+  const problem = findUpgradeConflict(
     invocation.cli.program,
     'the new release',
-    await statesOf(invocation),
+    await readStates(invocation),
   );
   if (problem === null) return;
   throw new PreconditionFailed(
@@ -90,68 +90,71 @@ async function refuseIncompatible(invocation: Invocation): Promise<void> {
 }
 
 /** Chooses the followers in the order of their ids, and then the leader. Returns null when all are done. */
-async function nextOf(
+async function chooseNextNode(
   invocation: Invocation,
   done: ReadonlySet<number>,
 ): Promise<NodeState | null> {
-  const left = (await statesOf(invocation)).filter(({ nodeId }) => !done.has(nodeId));
-  return left.find(({ role }) => role !== LEADER) ?? left[0] ?? null;
+  const remaining = (await readStates(invocation)).filter(({ nodeId }) => !done.has(nodeId));
+  return remaining.find(({ role }) => role !== LEADER) ?? remaining[0] ?? null;
 }
 
-async function step(
+async function restartNode(
   invocation: Invocation,
   node: NodeState,
   template: string,
-  terms: RollingOptions,
+  limits: RollingOptions,
 ): Promise<void> {
   const { print } = invocation;
   const { name } = node;
-  const began = performance.now();
-  if (node.role === LEADER) await handOver(invocation, node);
-  const words = filledIn(template, node);
-  print.line(`${name}: ${words}`);
-  const exit = await shell(invocation, words);
+  const startedMs = performance.now();
+  if (node.role === LEADER) await transferLeadership(invocation, node);
+  const shellCommand = expandTemplate(template, node);
+  print.line(`${name}: ${shellCommand}`);
+  const exit = await runShell(invocation, shellCommand);
   if (exit !== 0) {
     throw new PreconditionFailed(
       `${name}: the command failed with exit code ${exit}, and the remaining nodes were not changed. Repair ${name}, ` +
         'check the cluster with `relevo cluster`, and run this command again',
     );
   }
-  const wasRestarted = await isRestarted(invocation, node);
-  await untilHealthy(invocation, terms, `after ${name}`);
-  // On a slow host, the new process may appear only after `isRestarted` has given up.
-  const restarted = wasRestarted || (await isReplaced(invocation, node));
-  const seconds = ((performance.now() - began) / 1_000).toFixed(1);
+  const wasRestarted = await waitForRestart(invocation, node);
+  await waitUntilHealthy(invocation, limits, `after ${name}`);
+  // On a slow host, the new process may appear only after `waitForRestart` has given up.
+  const restarted = wasRestarted || (await hasNewProcess(invocation, node));
+  const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
   print.line(`${name}: healthy after ${seconds} s${restarted ? '' : ' (it was not restarted)'}`);
 }
 
 /** Waits for a new process. The proxy may not have noticed yet that the old one is gone. */
-async function isRestarted(invocation: Invocation, node: NodeState): Promise<boolean> {
-  const end = performance.now() + NOTICED_MS_MAX;
-  while (performance.now() < end) {
-    if (await isReplaced(invocation, node)) return true;
-    await pause(LOOK_MS);
+async function waitForRestart(invocation: Invocation, node: NodeState): Promise<boolean> {
+  const deadline = performance.now() + RESTART_DETECTION_MS;
+  while (performance.now() < deadline) {
+    if (await hasNewProcess(invocation, node)) return true;
+    await pause(POLL_MS);
   }
   return false;
 }
 
 /** Whether another process now answers as this node. */
-async function isReplaced(
+async function hasNewProcess(
   invocation: Invocation,
   { nodeId, incarnation }: NodeState,
 ): Promise<boolean> {
-  const now = (await statesOf(invocation)).find((state) => state.nodeId === nodeId);
-  return now !== undefined && !['', incarnation].includes(now.incarnation);
+  const current = (await readStates(invocation)).find((state) => state.nodeId === nodeId);
+  return current !== undefined && !['', incarnation].includes(current.incarnation);
 }
 
 /**
  * The leader is restarted last, after it has transferred the leadership: an election after its stop would take longer.
  */
-async function handOver(invocation: Invocation, { nodeId, name }: NodeState): Promise<void> {
+async function transferLeadership(
+  invocation: Invocation,
+  { nodeId, name }: NodeState,
+): Promise<void> {
   const leader = await transferAway(invocation, nodeId);
   if (leader === nodeId)
     throw new PreconditionFailed(`${name} could not transfer the leadership; try again`);
-  const next = (await statesOf(invocation)).find((state) => state.nodeId === leader);
+  const next = (await readStates(invocation)).find((state) => state.nodeId === leader);
   invocation.print.line(`${name}: transferred the leadership to ${next?.name ?? `node ${leader}`}`);
 }
 
@@ -160,13 +163,13 @@ async function transferAway(invocation: Invocation, from: number): Promise<numbe
   try {
     return (await invocation.transfer(0)).leader;
   } catch (error) {
-    const leader = error instanceof AdminUnknown ? leaderOf(await invocation.status()) : null;
+    const leader = error instanceof AdminUnknown ? findLeader(await invocation.status()) : null;
     if (leader === null || leader.nodeId === from) throw error;
     return leader.nodeId;
   }
 }
 
-function filledIn(template: string, { name, nodeId, address }: NodeState): string {
+function expandTemplate(template: string, { name, nodeId, address }: NodeState): string {
   const host = address.replace(/:\d+$/, '');
   return template
     .replaceAll('{name}', name)
@@ -175,9 +178,9 @@ function filledIn(template: string, { name, nodeId, address }: NodeState): strin
 }
 
 /** Returns the exit status. The output goes to standard error, so that it is not mistaken for that of this command. */
-function shell(invocation: Invocation, words: string): Promise<number> {
+function runShell(invocation: Invocation, shellCommand: string): Promise<number> {
   return new Promise((resolve, reject) => {
-    const child = spawn(words, {
+    const child = spawn(shellCommand, {
       shell: true,
       stdio: ['ignore', 'pipe', 'pipe'],
       signal: invocation.signal,
@@ -195,37 +198,37 @@ function shell(invocation: Invocation, words: string): Promise<number> {
 }
 
 /** Waits until every node is connected, healthy and up to date, and one node leads. */
-async function untilHealthy(
+async function waitUntilHealthy(
   invocation: Invocation,
   { lagMax, waitMs }: RollingOptions,
-  when: string,
+  stage: string,
 ): Promise<void> {
-  const end = performance.now() + waitMs;
+  const deadline = performance.now() + waitMs;
   for (;;) {
-    const problem = await problemOf(invocation, lagMax);
+    const problem = await findProblem(invocation, lagMax);
     if (problem === null) return;
     if (invocation.signal.aborted) throw new Interrupted();
-    if (performance.now() > end) {
+    if (performance.now() > deadline) {
       throw new PreconditionFailed(
-        `${when}: ${problem}, for ${waitMs / 1_000} s; correct this, and run this command again`,
+        `${stage}: ${problem}, for ${waitMs / 1_000} s; correct this, and run this command again`,
       );
     }
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
   }
 }
 
 /** Returns why the next node must still wait, or null if the cluster is ready for it. */
-async function problemOf(invocation: Invocation, lagMax: number): Promise<string | null> {
+async function findProblem(invocation: Invocation, lagMax: number): Promise<string | null> {
   const response = await invocation.status().catch((error: unknown) => String(error));
   if (typeof response === 'string') return response;
   const { nodes, health } = response;
-  const sick = nodes.find(({ problem }) => problem !== '');
-  if (sick !== undefined)
-    return `${sick.state?.name || sick.address} is not healthy: ${sick.problemText}`;
+  const unhealthy = nodes.find(({ problem }) => problem !== '');
+  if (unhealthy !== undefined)
+    return `${unhealthy.state?.name || unhealthy.address} is not healthy: ${unhealthy.problemText}`;
   if (!health.serves) return healthText(health);
   const states = nodes.flatMap(({ state }) => state ?? []);
-  const apart = problemAmong(states);
-  if (apart !== null) return `two nodes have incompatible releases: ${apart}`;
+  const conflict = findVersionConflict(states);
+  if (conflict !== null) return `two nodes have incompatible releases: ${conflict}`;
   const committed = Math.max(...states.map(({ commitIndex }) => commitIndex));
   const behind = states.find(({ appliedIndex }) => committed - appliedIndex > lagMax);
   return behind === undefined
@@ -233,7 +236,7 @@ async function problemOf(invocation: Invocation, lagMax: number): Promise<string
     : `${behind.name} is ${committed - behind.appliedIndex} entries behind`;
 }
 
-async function statesOf(invocation: Invocation): Promise<NodeState[]> {
+async function readStates(invocation: Invocation): Promise<NodeState[]> {
   const { nodes } = await invocation.status();
   const states = nodes.flatMap(({ state, address }) =>
     state === undefined ? [] : [{ ...state, address }],

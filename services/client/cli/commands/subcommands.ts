@@ -6,10 +6,10 @@
 import type { Command as Parser } from 'commander';
 import type { Invocation } from '../invocation.js';
 import { UsageError, type ExitCode } from '../exit-code.js';
-import { list, required, type Options, type Command } from '../command.js';
+import { variadicArgument, requiredArgument, type Options, type Command } from '../command.js';
 
 /** What the user has typed after the action. */
-export interface Words {
+export interface ActionInput {
   readonly invocation: Invocation;
   readonly words: readonly string[];
   readonly options: Options;
@@ -18,7 +18,7 @@ export interface Words {
 /** Maps the name of each action to its usage, such as `NAME [HOST]`, and to the function that runs it. */
 export type Actions<Run> = Readonly<Record<string, readonly [usage: string, run: Run]>>;
 
-interface More {
+interface ParserSetup {
   readonly help: string;
   readonly options?: (parser: Parser) => unknown;
 }
@@ -26,35 +26,36 @@ interface More {
 /** Creates the command `name`. `dispatch` gets the chosen action after the number of its arguments was checked. */
 export function withSubcommands<Run>(
   name: string,
-  what: string,
+  summary: string,
   actions: Actions<Run>,
-  carryOut: (run: Run, given: Words) => Promise<ExitCode>,
-  { help, options }: More,
+  dispatch: (run: Run, input: ActionInput) => Promise<ExitCode>,
+  { help, options }: ParserSetup,
 ): Command {
-  const all = Object.entries(actions)
+  const usages = Object.entries(actions)
     .map(([action, [usage]]) => `${action} ${usage}`.trim())
     .join(', ');
   return {
     name,
     usage: '<action> [args...]',
-    summary: `${what}: ${all}`,
+    summary: `${summary}: ${usages}`,
     completes: 'none',
     options(parser) {
       options?.(parser);
       parser.addHelpText('after', help);
     },
-    run(invocation, args, given) {
-      const action = required(args, 0);
-      const known = Object.hasOwn(actions, action) ? actions[action] : undefined;
-      if (known === undefined) throw new UsageError(`there is no "${name} ${action}"; use ${all}`);
-      const [usage, run] = known;
-      const words = list(args, 1);
+    run(invocation, args, input) {
+      const action = requiredArgument(args, 0);
+      const entry = Object.hasOwn(actions, action) ? actions[action] : undefined;
+      if (entry === undefined)
+        throw new UsageError(`there is no "${name} ${action}"; use ${usages}`);
+      const [usage, run] = entry;
+      const words = variadicArgument(args, 1);
       const expected = usage.split(' ').filter((word) => word !== '');
-      const least = expected.filter((word) => !word.startsWith('[')).length;
-      if (words.length < least || words.length > expected.length) {
+      const requiredCount = expected.filter((word) => !word.startsWith('[')).length;
+      if (words.length < requiredCount || words.length > expected.length) {
         throw new UsageError(`expected ${`${name} ${action} ${usage}`.trim()}`);
       }
-      return carryOut(run, { invocation, words, options: given });
+      return dispatch(run, { invocation, words, options: input });
     },
   };
 }

@@ -5,7 +5,7 @@
 import type { ClusterResponse } from '../../../../proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { optional, type Command } from '../command.js';
+import { optionalArgument, type Command } from '../command.js';
 
 export const transfer: Command = {
   name: 'transfer',
@@ -15,45 +15,50 @@ export const transfer: Command = {
   completes: 'node',
   async run(invocation, args) {
     const cluster = await invocation.status();
-    const wanted = optional(args, 0);
-    const to = wanted === undefined ? 0 : idOf(cluster, wanted);
+    const target = optionalArgument(args, 0);
+    const to = target === undefined ? 0 : findNodeId(cluster, target);
     const { leader, previous, term, tookMs } = await invocation.transfer(to);
-    const move = { from: nameOf(cluster, previous), to: nameOf(cluster, leader), term, ms: tookMs };
-    show(invocation, move);
+    const result = {
+      from: findNodeName(cluster, previous),
+      to: findNodeName(cluster, leader),
+      term,
+      ms: tookMs,
+    };
+    printResult(invocation, result);
     return to === 0 || leader === to ? ExitCode.ok : ExitCode.negative;
   },
 };
 
-interface Move {
+interface TransferResult {
   readonly from: string;
   readonly to: string;
   readonly term: number;
   readonly ms: number;
 }
 
-function show({ print }: Invocation, move: Move): void {
-  const { from, to, term, ms } = move;
-  if (print.isJson) print.json(move);
-  else if (!print.decorated) print.table([], [[from, to, String(term), String(ms)]]);
+function printResult({ print }: Invocation, result: TransferResult): void {
+  const { from, to, term, ms } = result;
+  if (print.isJson) print.json(result);
+  else if (!print.isInteractive) print.table([], [[from, to, String(term), String(ms)]]);
   else if (from === to) print.line(`${to} is already the leader, in term ${term}`);
   else print.line(`${from} -> ${to}: transferred in ${ms} ms, term ${term}`);
 }
 
 /** Finds a node by its name, id, port or address. */
-function idOf({ nodes }: ClusterResponse, wanted: string): number {
+function findNodeId({ nodes }: ClusterResponse, target: string): number {
   const found = nodes.find(
     ({ state, address }) =>
-      state?.name === wanted ||
-      String(state?.nodeId) === wanted ||
-      address === wanted ||
-      address.endsWith(`:${wanted}`),
+      state?.name === target ||
+      String(state?.nodeId) === target ||
+      address === target ||
+      address.endsWith(`:${target}`),
   );
   if (found?.state !== undefined) return found.state.nodeId;
   const names = nodes.flatMap(({ state }) => (state?.name ? [state.name] : []));
-  throw new UsageError(`there is no node ${wanted}; the nodes are ${names.join(', ')}`);
+  throw new UsageError(`there is no node ${target}; the nodes are ${names.join(', ')}`);
 }
 
-function nameOf({ nodes }: ClusterResponse, id: number): string {
+function findNodeName({ nodes }: ClusterResponse, id: number): string {
   const name = nodes.find(({ state }) => state?.nodeId === id)?.state?.name ?? '';
   return name === '' ? `node ${id}` : name;
 }

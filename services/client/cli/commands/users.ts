@@ -3,86 +3,94 @@
  * action calls the library's `Auth`.
  */
 import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../index.js';
-import { shown } from '../output/bytes.js';
+import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Options } from '../command.js';
-import { withSubcommands, type Actions, type Words } from './subcommands.js';
+import { withSubcommands, type Actions, type ActionInput } from './subcommands.js';
 
 /** An action resolves with true if it has printed its own output. Otherwise `runAction` prints OK. */
-type Action = (auth: Auth, given: Words, write: WriteOptions) => Promise<unknown>;
+type Action = (auth: Auth, input: ActionInput, writeOptions: WriteOptions) => Promise<unknown>;
 
 const ACCESS: readonly Access[] = ['read', 'write', 'read-write'];
 
-const AUTH: Actions<Action> = {
+const AUTH_ACTIONS: Actions<Action> = {
   status: ['', showStatus],
   enable: [
     '[ROOT-PASSWORD]',
     async (auth, { invocation, words: [password] }) =>
       auth.enable(
-        password === undefined ? undefined : await secret(invocation, password),
+        password === undefined ? undefined : await readPassword(invocation, password),
         invocation.callOptions(),
       ),
   ],
-  disable: ['', (auth, _, write) => auth.disable(write)],
+  disable: ['', (auth, _, writeOptions) => auth.disable(writeOptions)],
 };
 
-const USER: Actions<Action> = {
+const USER_ACTIONS: Actions<Action> = {
   list: ['', showUsers],
   add: [
     'NAME [PASSWORD]',
-    async (auth, { invocation, words: [name = '', password] }, write) => {
+    async (auth, { invocation, words: [name = '', password] }, writeOptions) => {
       // In etcdctl, this gives the user a password. Here the password would become a part of the name.
       if (name.includes(':') && password === undefined) {
         throw new UsageError('expected user add NAME PASSWORD, with a space and not a colon');
       }
       await auth.addUser(
         name,
-        password === undefined ? null : await secret(invocation, password),
-        write,
+        password === undefined ? null : await readPassword(invocation, password),
+        writeOptions,
       );
     },
   ],
   password: [
     'NAME PASSWORD',
-    async (auth, { invocation, words: [name = '', password = ''] }, write) =>
-      auth.setPassword(name, await secret(invocation, password), write),
+    async (auth, { invocation, words: [name = '', password = ''] }, writeOptions) =>
+      auth.setPassword(name, await readPassword(invocation, password), writeOptions),
   ],
-  remove: ['NAME', (auth, { words: [name = ''] }, write) => auth.removeUser(name, write)],
+  remove: [
+    'NAME',
+    (auth, { words: [name = ''] }, writeOptions) => auth.removeUser(name, writeOptions),
+  ],
   grant: [
     'NAME ROLE',
-    (auth, { words: [name = '', role = ''] }, write) => auth.grantRole(name, role, write),
+    (auth, { words: [name = '', role = ''] }, writeOptions) =>
+      auth.grantRole(name, role, writeOptions),
   ],
   revoke: [
     'NAME ROLE',
-    (auth, { words: [name = '', role = ''] }, write) => auth.revokeRole(name, role, write),
+    (auth, { words: [name = '', role = ''] }, writeOptions) =>
+      auth.revokeRole(name, role, writeOptions),
   ],
 };
 
-const ROLE: Actions<Action> = {
+const ROLE_ACTIONS: Actions<Action> = {
   list: ['', showRoles],
-  add: ['NAME', (auth, { words: [name = ''] }, write) => auth.addRole(name, write)],
-  remove: ['NAME', (auth, { words: [name = ''] }, write) => auth.removeRole(name, write)],
+  add: ['NAME', (auth, { words: [name = ''] }, writeOptions) => auth.addRole(name, writeOptions)],
+  remove: [
+    'NAME',
+    (auth, { words: [name = ''] }, writeOptions) => auth.removeRole(name, writeOptions),
+  ],
   permit: [
     'NAME ACCESS KEY',
-    (auth, { invocation, words: [name = '', access = '', key = ''], options }, write) => {
+    (auth, { invocation, words: [name = '', access = '', key = ''], options }, writeOptions) => {
       const known = ACCESS.find((each) => each === access);
       if (known === undefined) throw new UsageError(`"${access}": use ${ACCESS.join(', ')}`);
-      return auth.permit(name, known, keysOf(invocation, key, options), write);
+      return auth.permit(name, known, parseSelector(invocation, key, options), writeOptions);
     },
   ],
   forbid: [
     'NAME KEY',
-    (auth, { invocation, words: [name = '', key = ''], options }, write) =>
-      auth.forbid(name, keysOf(invocation, key, options), write),
+    (auth, { invocation, words: [name = '', key = ''], options }, writeOptions) =>
+      auth.forbid(name, parseSelector(invocation, key, options), writeOptions),
   ],
 };
 
 export const auth = withSubcommands(
   'auth',
   'show or change whether requests need a login',
-  AUTH,
-  carryOut,
+  AUTH_ACTIONS,
+  runAction,
   {
     help: `
 auth enable SECRET      adds the user root with this password, and from then on every request needs a user
@@ -91,15 +99,15 @@ Give - as the password to read it from standard input.`,
   },
 );
 
-export const user = withSubcommands('user', 'show or change the users', USER, carryOut, {
+export const user = withSubcommands('user', 'show or change the users', USER_ACTIONS, runAction, {
   help: '\nA user without a password cannot log in with one, and cannot get one later. Give - as the password to read it from standard input.',
 });
 
 export const role = withSubcommands(
   'role',
   'show or change the roles, which give users access to keys',
-  ROLE,
-  carryOut,
+  ROLE_ACTIONS,
+  runAction,
   {
     help: `
 role permit app read config/ --prefix      users with the role app may read all keys that start with config/
@@ -110,16 +118,16 @@ The role root permits everything.`,
   },
 );
 
-async function carryOut(run: Action, given: Words): Promise<ExitCode> {
-  const { print } = given.invocation;
-  const client = await given.invocation.client();
-  const isShown = (await run(client.auth, given, given.invocation.writeOptions())) === true;
-  if (!isShown && print.isJson) print.json({ ok: true });
-  else if (!isShown) print.line('OK');
+async function runAction(run: Action, input: ActionInput): Promise<ExitCode> {
+  const { print } = input.invocation;
+  const client = await input.invocation.client();
+  const hasPrinted = (await run(client.auth, input, input.invocation.writeOptions())) === true;
+  if (!hasPrinted && print.isJson) print.json({ ok: true });
+  else if (!hasPrinted) print.line('OK');
   return ExitCode.ok;
 }
 
-async function showStatus(auth: Auth, { invocation }: Words): Promise<true> {
+async function showStatus(auth: Auth, { invocation }: ActionInput): Promise<true> {
   const { print } = invocation;
   const { enabled, users, roles } = await auth.status(invocation.readOptions());
   if (print.isJson) print.json({ enabled, users: users.length, roles: roles.length });
@@ -127,7 +135,7 @@ async function showStatus(auth: Auth, { invocation }: Words): Promise<true> {
   return true;
 }
 
-async function showUsers(auth: Auth, { invocation }: Words): Promise<true> {
+async function showUsers(auth: Auth, { invocation }: ActionInput): Promise<true> {
   const { print } = invocation;
   const { users, all } = await auth.status(invocation.readOptions());
   if (print.isJson) print.json({ users });
@@ -141,16 +149,16 @@ async function showUsers(auth: Auth, { invocation }: Words): Promise<true> {
   return true;
 }
 
-async function showRoles(auth: Auth, { invocation }: Words): Promise<true> {
+async function showRoles(auth: Auth, { invocation }: ActionInput): Promise<true> {
   const { print } = invocation;
   const { roles, all } = await auth.status(invocation.readOptions());
   if (print.isJson) {
-    const permissionsOf = (permissions: readonly Permission[]) =>
-      permissions.map((each) => ({ access: each.access, keys: shownRange(each) }));
+    const toJson = (permissions: readonly Permission[]) =>
+      permissions.map((each) => ({ access: each.access, keys: formatRange(each) }));
     print.json({
       roles: roles.map(({ name, permissions }) => ({
         name,
-        permissions: permissionsOf(permissions),
+        permissions: toJson(permissions),
       })),
     });
     return true;
@@ -158,27 +166,28 @@ async function showRoles(auth: Auth, { invocation }: Words): Promise<true> {
   const rows = roles.flatMap(({ name, permissions }) =>
     permissions.length === 0
       ? [[name, '', '']]
-      : permissions.map((each) => [name, each.access, shownRange(each)]),
+      : permissions.map((each) => [name, each.access, formatRange(each)]),
   );
   print.table(['ROLE', 'ACCESS', 'KEYS'], rows);
   if (!all) print.note('only users with the role root see the others');
   return true;
 }
 
-function shownRange({ key, end }: Permission): string {
-  if (end === null) return shown(key);
+function formatRange({ key, end }: Permission): string {
+  if (end === null) return formatBytes(key);
   return end.length === 1 && end[0] === 0
-    ? `from ${shown(key)} on`
-    : `${shown(key)} to ${shown(end)}`;
+    ? `from ${formatBytes(key)} on`
+    : `${formatBytes(key)} to ${formatBytes(end)}`;
 }
 
-function keysOf(invocation: Invocation, word: string, options: Options): KeySelector {
-  const key = invocation.key(word);
+function parseSelector(invocation: Invocation, argument: string, options: Options): KeySelector {
+  const key = invocation.key(argument);
   return options['prefix'] === true ? { prefix: key } : { key };
 }
 
 /** Returns the argument, or standard input for `-`, without a final line break. */
-async function secret(invocation: Invocation, word: string): Promise<string> {
-  const text = word === '-' ? Buffer.from(await invocation.value('-')).toString('utf8') : word;
+async function readPassword(invocation: Invocation, argument: string): Promise<string> {
+  const text =
+    argument === '-' ? Buffer.from(await invocation.value('-')).toString('utf8') : argument;
   return text.replace(/\r?\n$/, '');
 }

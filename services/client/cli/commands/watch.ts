@@ -3,12 +3,12 @@
  * change is missed or printed twice.
  */
 import type { Change } from '../../index.js';
-import { shown } from '../output/bytes.js';
+import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { changeJson } from './missing.js';
-import { wholeNumber } from '../option-values.js';
-import { numberOption, optional, type Command } from '../command.js';
+import { parseWholeNumber } from '../option-values.js';
+import { numberOption, optionalArgument, type Command } from '../command.js';
 
 export const watch: Command = {
   name: 'watch',
@@ -17,26 +17,30 @@ export const watch: Command = {
   completes: 'key',
   options(parser) {
     parser
-      .option('--from <revision>', 'begin with the changes of an earlier revision', wholeNumber)
-      .option('--count <changes>', 'stop after this number of changes', wholeNumber);
+      .option(
+        '--from <revision>',
+        'begin with the changes of an earlier revision',
+        parseWholeNumber,
+      )
+      .option('--count <changes>', 'stop after this number of changes', parseWholeNumber);
   },
   async run(invocation, args, options) {
-    const prefix = invocation.key(optional(args, 0) ?? '');
+    const prefix = invocation.key(optionalArgument(args, 0) ?? '');
     const from = numberOption(options, 'from') ?? 0;
-    let left = numberOption(options, 'count') ?? Infinity;
+    let remaining = numberOption(options, 'count') ?? Infinity;
     const client = await invocation.client();
-    let hasBegun = false;
+    let hasStarted = false;
     for await (const { revision, changes } of client.watch(
       { prefix },
       { from, signal: invocation.signal },
     )) {
-      if (!hasBegun && invocation.print.decorated)
+      if (!hasStarted && invocation.print.isInteractive)
         invocation.print.line(invocation.print.colors.dim(`changes after rev ${revision}`));
-      hasBegun = true;
+      hasStarted = true;
       for (const change of changes) {
         report(invocation, change);
-        left -= 1;
-        if (left === 0) return ExitCode.ok;
+        remaining -= 1;
+        if (remaining === 0) return ExitCode.ok;
       }
     }
     return ExitCode.interrupted;
@@ -44,12 +48,12 @@ export const watch: Command = {
 };
 
 function report({ print }: Invocation, change: Change): void {
-  if (print.form !== 'table') {
+  if (print.format !== 'table') {
     print.json(changeJson(change));
   } else if (change.kind === 'delete') {
-    print.line(`${change.revision}\tdelete\t${shown(change.key)}`);
+    print.line(`${change.revision}\tdelete\t${formatBytes(change.key)}`);
   } else {
     const { pair } = change;
-    print.line(`${pair.modRevision}\tput\t${shown(pair.key)}\t${shown(pair.value)}`);
+    print.line(`${pair.modRevision}\tput\t${formatBytes(pair.key)}\t${formatBytes(pair.value)}`);
   }
 }

@@ -9,22 +9,22 @@ import {
   type NodeProfiles,
   type Profile,
 } from '../../../../runtime/tls/index.js';
-import { bad, poor, well, type Finding } from './finding.js';
+import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 
 /** The TLS settings of a process, for each role that it has in a connection. */
 export type Profiles = Pick<NodeProfiles, 'client'> & Partial<NodeProfiles>;
 
 const ROLES = ['peer', 'server', 'client', 'cluster'] as const;
 const DAY_MS = 86_400_000;
-const SOON_DAYS = 14;
+const WARNING_DAYS = 14;
 /** The warning for an authority comes earlier, because replacing it takes three rounds over all hosts. */
-const AUTHORITY_SOON_DAYS = 90;
+const AUTHORITY_WARNING_DAYS = 90;
 const WOULD_NOT_START = 'correct this before you restart the service, because it would not start';
 
 /** Calls `load`. A TlsProblem is returned instead of thrown, because it becomes a finding. */
-export function profilesOf(make: () => Profiles): Profiles | TlsProblem {
+export function tryLoadProfiles(load: () => Profiles): Profiles | TlsProblem {
   try {
-    return make();
+    return load();
   } catch (error) {
     if (error instanceof TlsProblem) return error;
     throw error;
@@ -32,65 +32,69 @@ export function profilesOf(make: () => Profiles): Profiles | TlsProblem {
 }
 
 /** Checks each certificate once, even if several roles share it. */
-export function certificateFindings(profiles: Profiles | TlsProblem): Finding[] {
+export function checkCertificates(profiles: Profiles | TlsProblem): Finding[] {
   if (profiles instanceof TlsProblem) {
-    return [bad('certificates', profiles.problems.join('; '), WOULD_NOT_START)];
+    return [badFinding('certificates', profiles.problems.join('; '), WOULD_NOT_START)];
   }
   const checked: Profile[] = [];
   const findings = ROLES.flatMap((role) => {
     const profile = profiles[role] ?? null;
-    if (profile === null || checked.some((other) => haveSameFiles(profile, other))) return [];
+    if (profile === null || checked.some((b) => haveSameFiles(profile, b))) return [];
     checked.push(profile);
-    return findingsOf(role, profile);
+    return checkProfile(role, profile);
   });
   if (checked.length > 0) return findings;
-  return [well('certificates', 'none, because TLS_DIR is not set; connections are not encrypted')];
+  return [
+    okFinding('certificates', 'none, because TLS_DIR is not set; connections are not encrypted'),
+  ];
 }
 
-function haveSameFiles({ files: one }: Profile, { files: other }: Profile): boolean {
-  return one.authority === other.authority && one.certificate === other.certificate;
+function haveSameFiles({ files: a }: Profile, { files: b }: Profile): boolean {
+  return a.authority === b.authority && a.certificate === b.certificate;
 }
 
-function findingsOf(role: string, profile: Profile): Finding[] {
-  const what = `${role} certificate`;
+function checkProfile(role: string, profile: Profile): Finding[] {
+  const label = `${role} certificate`;
   try {
     const { expiresAt, authorities } = readMaterial(profile);
     return [
-      ownFinding(what, expiresAt),
-      ...authorityFindings(`authority of the ${what}`, authorities),
+      checkExpiry(label, expiresAt),
+      ...checkAuthorities(`authority of the ${label}`, authorities),
     ];
   } catch (error) {
     if (!(error instanceof TlsProblem)) throw error;
-    return [bad(what, error.problems.join('; '), WOULD_NOT_START)];
+    return [badFinding(label, error.problems.join('; '), WOULD_NOT_START)];
   }
 }
 
 const daysUntil = (ms: number): number => Math.floor((ms - Date.now()) / DAY_MS);
 
-function ownFinding(what: string, expiresAt: number | null): Finding {
-  if (expiresAt === null) return well(what, 'none; connections are encrypted');
+function checkExpiry(label: string, expiresAt: number | null): Finding {
+  if (expiresAt === null) return okFinding(label, 'none; connections are encrypted');
   const days = daysUntil(expiresAt);
-  const seen = `valid for ${days} days`;
-  if (days >= SOON_DAYS) return well(what, seen);
-  return poor(
-    what,
-    seen,
+  const detail = `valid for ${days} days`;
+  if (days >= WARNING_DAYS) return okFinding(label, detail);
+  return warnFinding(
+    label,
+    detail,
     'renew it, for example with `relevo certs DIR`, and copy the new files to this host',
   );
 }
 
-function authorityFindings(what: string, authorities: readonly X509Certificate[]): Finding[] {
+function checkAuthorities(label: string, authorities: readonly X509Certificate[]): Finding[] {
   if (authorities.length === 0) return [];
   const days = authorities.map(({ validTo }) => daysUntil(Date.parse(validTo)));
   // Files that `relevo certs` did not create may be bundles, in which an old authority does no harm.
-  const areOurs = authorities.every(({ subject }) => /^CN=relevo (peer|client)s$/.test(subject));
-  const seen = `valid for ${areOurs ? days.join(' and ') : Math.max(...days)} days`;
-  if (areOurs && days.length > 1) {
+  const areFromRelevo = authorities.every(({ subject }) =>
+    /^CN=relevo (peer|client)s$/.test(subject),
+  );
+  const detail = `valid for ${areFromRelevo ? days.join(' and ') : Math.max(...days)} days`;
+  if (areFromRelevo && days.length > 1) {
     const remedy =
       'finish the replacement: run `relevo certs DIR --rotate-authority issue`, then the same with `drop`, and copy the files to every host after each';
-    return [poor(what, `${days.length} authorities are trusted, ${seen}`, remedy)];
+    return [warnFinding(label, `${days.length} authorities are trusted, ${detail}`, remedy)];
   }
-  if (Math.max(...days) >= AUTHORITY_SOON_DAYS) return [well(what, seen)];
-  const how = areOurs ? '; start with `relevo certs DIR --rotate-authority trust`' : '';
-  return [poor(what, seen, `replace it soon${how}`)];
+  if (Math.max(...days) >= AUTHORITY_WARNING_DAYS) return [okFinding(label, detail)];
+  const how = areFromRelevo ? '; start with `relevo certs DIR --rotate-authority trust`' : '';
+  return [warnFinding(label, detail, `replace it soon${how}`)];
 }

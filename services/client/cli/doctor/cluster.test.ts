@@ -1,5 +1,5 @@
 import { evaluateHealth, unheardState } from '../../../../runtime/rpc/admin/admin.js';
-import { healthFindings } from './cluster.js';
+import { checkHealth } from './cluster.js';
 
 const MIB = 1024 * 1024;
 
@@ -13,7 +13,7 @@ function dataFinding(dataBytes: number, dataLimitBytes: number) {
     clockMs: 0,
     ...evaluateHealth([node]),
   };
-  return healthFindings(view).find(({ what }) => what === 'data');
+  return checkHealth(view).find(({ what }) => what === 'data');
 }
 
 test('the doctor warns when the data has 80 % of its limit, and reports refused writes as a fault', () => {

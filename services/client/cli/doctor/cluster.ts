@@ -18,13 +18,13 @@ import {
 } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { releaseOf, printableRelease } from '../../../../core/session/versions.js';
-import { quotaUsageOf } from '../cluster/quota-usage.js';
-import { ExitCode, exitCodeOfHealth } from '../exit-code.js';
-import { problemAmong } from '../cluster/compatibility.js';
+import { describeQuotaUsage } from '../cluster/quota-usage.js';
+import { ExitCode, exitCodeForHealth } from '../exit-code.js';
+import { findVersionConflict } from '../cluster/compatibility.js';
 import type { StatusReader } from '../environment.js';
-import { bad, poor, well, type Finding } from './finding.js';
+import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 
-const CLOCK_MS_MAX = 2_000;
+const CLOCK_SKEW_MS_MAX = 2_000;
 
 /** The result of one status request. */
 export interface Answer {
@@ -37,11 +37,11 @@ export interface Answer {
 }
 
 /** Reads the status once and closes the connection. It never rejects. */
-export async function ask(status: StatusReader, timeoutMs: number): Promise<Answer> {
-  const asked = Date.now();
+export async function queryStatus(status: StatusReader, timeoutMs: number): Promise<Answer> {
+  const sentAt = Date.now();
   try {
     const view = await status.read(timeoutMs);
-    const aheadMs = view.clockMs - (asked + Date.now()) / 2;
+    const aheadMs = view.clockMs - (sentAt + Date.now()) / 2;
     return { view, failure: '', aheadMs };
   } catch (error) {
     const failure = error instanceof Error ? error.message : String(error);
@@ -52,78 +52,80 @@ export async function ask(status: StatusReader, timeoutMs: number): Promise<Answ
 }
 
 /** Checks the clock skew. `name` is the process that answered, for example `node 6787`. */
-export function clockFinding(name: string, { aheadMs }: Answer): Finding {
-  const what = `clock of ${name}`;
-  const seen = `differs by ${(Math.abs(aheadMs) / 1_000).toFixed(1)} s from the clock of this host`;
-  if (Math.abs(aheadMs) <= CLOCK_MS_MAX) return well(what, seen);
+export function checkClock(name: string, { aheadMs }: Answer): Finding {
+  const subject = `clock of ${name}`;
+  const detail = `differs by ${(Math.abs(aheadMs) / 1_000).toFixed(1)} s from the clock of this host`;
+  if (Math.abs(aheadMs) <= CLOCK_SKEW_MS_MAX) return okFinding(subject, detail);
   const remedy =
     'synchronise both clocks with NTP; certificates and log times depend on them, consensus does not';
-  return poor(what, seen, remedy);
+  return warnFinding(subject, detail, remedy);
 }
 
 /**
  * Builds the view of the cluster from what each node reports about itself, for hosts that know no proxy. Returns null
  * if no node answered.
  */
-export function viewOfNodes(
+export function combineNodeViews(
   nodes: readonly NodeAddress[],
   answers: readonly Answer[],
 ): ClusterView | null {
   const views = answers.flatMap(({ view }) => view ?? []);
   const [first] = views;
   if (first === undefined) return null;
-  const nameOf = (id: number): string =>
+  const findName = (id: number): string =>
     views.flatMap((view) => view.nodes).find(({ state }) => state?.nodeId === id && state.name)
       ?.state?.name ?? '';
-  const heard = nodes.map(({ id, host, port }, at) => {
+  const reports = nodes.map(({ id, host, port }, at) => {
     const own = answers[at]?.view?.nodes.find(({ state }) => state?.nodeId === id);
     if (own !== undefined) return own;
-    const state = unheardState(id, nameOf(id));
+    const state = unheardState(id, findName(id));
     const address = `${host}:${port}`;
     return { state, address, connected: false, silentMs: 0, reads: 0, writes: 0 };
   });
-  return { ...first, ...evaluateHealth(heard) };
+  return { ...first, ...evaluateHealth(reports) };
 }
 
 /** Checks that the processes belong to the cluster that this host's settings name. */
-export function identityFindings(
+export function checkIdentity(
   expected: { readonly clusterName: string; readonly nodes: readonly NodeAddress[] },
   answers: readonly Answer[],
 ): Finding[] {
   const views = answers.flatMap(({ view }) => view ?? []);
   if (views.length === 0) return [];
-  const ours = formatNodeList(expected.nodes);
-  const idsOf = (list: readonly NodeAddress[]): string => list.map(({ id }) => id).join();
+  const configured = formatNodeList(expected.nodes);
+  const joinIds = (list: readonly NodeAddress[]): string => list.map(({ id }) => id).join();
   const other = views.find(({ clusterId }) => !isOfCluster(clusterId, expected.clusterName));
   const otherList = views
     .flatMap(({ nodes }) => nodes.map(({ state }) => parseNodeList(state?.members ?? '')))
     .filter((list) => list !== null)
-    .find((list) => idsOf(list) !== idsOf(expected.nodes) || listsConflict(list, expected.nodes));
+    .find(
+      (list) => joinIds(list) !== joinIds(expected.nodes) || listsConflict(list, expected.nodes),
+    );
   return [
     other === undefined
-      ? well('cluster', `the name is ${expected.clusterName}`)
-      : bad(
+      ? okFinding('cluster', `the name is ${expected.clusterName}`)
+      : badFinding(
           'cluster',
           `${other.servedBy} belongs to cluster ${other.clusterId}, not to ${expected.clusterName}`,
           'set the same CLUSTER_NAME on all hosts',
         ),
     otherList === undefined
-      ? well('list of nodes', ours)
-      : poor(
+      ? okFinding('list of nodes', configured)
+      : warnFinding(
           'list of nodes',
-          `the members are ${formatNodeList(otherList)}, and NODES on this host is ${ours}`,
+          `the members are ${formatNodeList(otherList)}, and NODES on this host is ${configured}`,
           'correct NODES before the next start; `relevo member list` shows the addresses',
         ),
   ];
 }
 
 /** Checks the health of the nodes, with the same definition as `relevo cluster`. */
-export function healthFindings(view: ClusterView): Finding[] {
+export function checkHealth(view: ClusterView): Finding[] {
   const { nodes, health } = view;
-  const exit = exitCodeOfHealth(view);
-  const isTolerable = exit === ExitCode.ok || exit === ExitCode.impaired;
-  const grade = isTolerable && health.statesDiffer !== true ? poor : bad;
-  const sick = nodes
+  const exit = exitCodeForHealth(view);
+  const isTolerable = exit === ExitCode.ok || exit === ExitCode.degraded;
+  const grade = isTolerable && health.statesDiffer !== true ? warnFinding : badFinding;
+  const unhealthy = nodes
     .filter(({ problem }) => problem !== '')
     .map(({ state, address, problem, problemText }) =>
       grade(`node ${state?.name || address}`, problem, problemText),
@@ -131,36 +133,36 @@ export function healthFindings(view: ClusterView): Finding[] {
   const leader = nodes.find(({ state, problem }) => {
     return problem === '' && state?.role === NodeRole.NODE_ROLE_LEADER;
   });
-  const led =
+  const leaderText =
     leader?.state === undefined ? '' : `; ${leader.state.name} leads in term ${leader.state.term}`;
-  const seen = `${healthText(health)}${led}`;
+  const detail = `${healthText(health)}${leaderText}`;
   const remedy = 'repair the nodes that have a problem, one at a time';
   return [
-    ...sick,
+    ...unhealthy,
     ...connectionCauses(view).map((cause) => grade('network', cause, '')),
-    exit === ExitCode.ok ? well('health', seen) : grade('health', seen, remedy),
-    ...dataFindings(view),
-    releasesFinding(nodes.flatMap(({ state }) => (state?.incarnation ? [state] : []))),
+    exit === ExitCode.ok ? okFinding('health', detail) : grade('health', detail, remedy),
+    ...checkQuota(view),
+    checkReleases(nodes.flatMap(({ state }) => (state?.incarnation ? [state] : []))),
   ];
 }
 
-function dataFindings(view: ClusterView): Finding[] {
-  const room = quotaUsageOf(view);
-  if (room === null) return [];
-  const grades = { enough: well, low: poor, refused: bad } as const;
-  return [grades[room.state]('data', room.text, room.remedy)];
+function checkQuota(view: ClusterView): Finding[] {
+  const usage = describeQuotaUsage(view);
+  if (usage === null) return [];
+  const grades = { enough: okFinding, low: warnFinding, refused: badFinding } as const;
+  return [grades[usage.state]('data', usage.text, usage.remedy)];
 }
 
 /** Checks that the nodes that have reported their state run the same release. */
-function releasesFinding(states: readonly NodeState[]): Finding {
-  const seen = states.map((state) => `${state.name} ${printableRelease(state)}`).join(', ');
-  const apart = problemAmong(states);
-  if (apart !== null) return bad('releases', seen, apart);
+function checkReleases(states: readonly NodeState[]): Finding {
+  const detail = states.map((state) => `${state.name} ${printableRelease(state)}`).join(', ');
+  const conflict = findVersionConflict(states);
+  if (conflict !== null) return badFinding('releases', detail, conflict);
   const releases = new Set(states.map(({ release }) => release));
   if (releases.size > 1) {
-    return poor(
+    return warnFinding(
       'releases',
-      seen,
+      detail,
       'finish the upgrade with `relevo rolling`, or go back to the old release',
     );
   }
@@ -168,6 +170,6 @@ function releasesFinding(states: readonly NodeState[]): Finding {
   // A member of etcd has no format level.
   const format = first?.formatLevel ? `, format level ${first.formatLevel}` : '';
   return first === undefined
-    ? poor('releases', 'no node reports its release', 'check the logs of the nodes')
-    : well('releases', releaseOf(first) + format);
+    ? warnFinding('releases', 'no node reports its release', 'check the logs of the nodes')
+    : okFinding('releases', releaseOf(first) + format);
 }

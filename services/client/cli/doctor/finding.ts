@@ -15,20 +15,20 @@ export interface Finding {
   readonly remedy: string;
 }
 
-export function well(what: string, seen: string): Finding {
+export function okFinding(what: string, seen: string): Finding {
   return { grade: 'ok', what, seen, remedy: '' };
 }
 
 /** Reports a problem that does not change the exit code. */
-export function poor(what: string, seen: string, remedy: string): Finding {
+export function warnFinding(what: string, seen: string, remedy: string): Finding {
   return { grade: 'warn', what, seen, remedy };
 }
 
 /** Reports a problem that makes the command fail. */
-export function bad(what: string, seen: string, remedy: string): Finding {
+export function badFinding(what: string, seen: string, remedy: string): Finding {
   return { grade: 'bad', what, seen, remedy };
 }
 
-export function skipped(what: string, reason: string): Finding {
+export function skippedFinding(what: string, reason: string): Finding {
   return { grade: 'skipped', what, seen: `not checked: ${reason}`, remedy: '' };
 }

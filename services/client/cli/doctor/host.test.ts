@@ -1,8 +1,8 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
-import { writeFinding } from './disk.js';
-import { reachFindings } from './reach.js';
+import { explainWriteError } from './disk.js';
+import { checkReachability } from './reach.js';
 
 test('the time to connect does not include a slow start of the doctor', async () => {
   const SLOW_START_MS = 400;
@@ -14,8 +14,8 @@ test('the time to connect does not include a slow start of the doctor', async ()
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, SLOW_START_MS);
   };
   subscribe('net.client.socket', startSlowly);
-  const ports = [{ what: 'port', port, otherPort: null, ifSlow: 'check the network' }];
-  const [, found] = await reachFindings({
+  const ports = [{ purpose: 'port', port, otherPort: null, slowRemedy: 'check the network' }];
+  const [, found] = await checkReachability({
     name: 'ada',
     kind: 'node',
     host: '127.0.0.1',
@@ -32,5 +32,5 @@ test.each([
   ['EROFS', /^mount the file system for writing/],
   ['EIO', /errors of the disk/],
 ])('the advice for %s is not about permissions', (code, remedy) => {
-  expect(writeFinding('/data', code).remedy).toMatch(remedy);
+  expect(explainWriteError('/data', code).remedy).toMatch(remedy);
 });

@@ -6,17 +6,17 @@ import { lookup } from 'node:dns/promises';
 import type { Destination } from '../../../../core/diagnostics/connection-cause.js';
 import { endpointText } from '../../../../runtime/config/index.js';
 import { probeCause, probePort } from '../../../../runtime/rpc/transport/port-probe.js';
-import { bad, poor, well, type Finding } from './finding.js';
+import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 
 /** Only the fastest attempt counts, because the others include the start of this program and pauses of this host. */
-const CONNECTS = 5;
+const CONNECT_ATTEMPTS = 5;
 const SLOW_CONNECT_MS = 50;
 
 export interface Port extends Pick<Destination, 'port' | 'otherPort'> {
   /** The purpose of the port, for example `port for peers`. */
-  readonly what: string;
+  readonly purpose: string;
   /** The advice to print if connecting to this port is slow. */
-  readonly ifSlow: string;
+  readonly slowRemedy: string;
 }
 
 /** A process that this host must be able to reach. */
@@ -29,41 +29,49 @@ export interface Target extends Pick<Destination, 'kind' | 'host'> {
 }
 
 /** Returns one finding for the name of the target and, if it resolves, one for each port. */
-export async function reachFindings(target: Target): Promise<Finding[]> {
+export async function checkReachability(target: Target): Promise<Finding[]> {
   const { name, host, setting, ports } = target;
-  const what = `name of ${name}`;
+  const subject = `name of ${name}`;
   let address: string;
   try {
     ({ address } = await lookup(host));
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? String(error);
-    return [bad(what, `${host} has no address (${code})`, `correct ${setting}, or the DNS entry`)];
+    return [
+      badFinding(
+        subject,
+        `${host} has no address (${code})`,
+        `correct ${setting}, or the DNS entry`,
+      ),
+    ];
   }
   return [
-    well(what, host === address ? host : `${host} has the address ${address}`),
-    ...(await Promise.all(ports.map((port) => portFinding(target, address, port)))),
+    okFinding(subject, host === address ? host : `${host} has the address ${address}`),
+    ...(await Promise.all(ports.map((port) => checkPort(target, address, port)))),
   ];
 }
 
-async function portFinding(
+async function checkPort(
   { name, kind, host }: Target,
   address: string,
-  { what: purpose, port, otherPort, ifSlow }: Port,
+  { purpose, port, otherPort, slowRemedy }: Port,
 ): Promise<Finding> {
-  const what = `${purpose} of ${name}`;
+  const subject = `${purpose} of ${name}`;
   const cause = await probeCause({ kind, host, port, otherPort });
-  if (cause !== null) return bad(what, cause.text, '');
-  const ms = await fastestConnectMs(address, port);
-  const seen = `connected to ${endpointText(host, port)} in ${ms.toFixed(1)} ms`;
-  return ms < SLOW_CONNECT_MS ? well(what, seen) : poor(what, seen, ifSlow);
+  if (cause !== null) return badFinding(subject, cause.text, '');
+  const ms = await measureConnectMs(address, port);
+  const detail = `connected to ${endpointText(host, port)} in ${ms.toFixed(1)} ms`;
+  return ms < SLOW_CONNECT_MS
+    ? okFinding(subject, detail)
+    : warnFinding(subject, detail, slowRemedy);
 }
 
-async function fastestConnectMs(address: string, port: number): Promise<number> {
+async function measureConnectMs(address: string, port: number): Promise<number> {
   let fastest = Infinity;
-  for (let made = 0; made < CONNECTS; made += 1) {
-    const began = performance.now();
+  for (let attempt = 0; attempt < CONNECT_ATTEMPTS; attempt += 1) {
+    const startedMs = performance.now();
     const state = await probePort(address, port);
-    fastest = Math.min(fastest, performance.now() - began);
+    fastest = Math.min(fastest, performance.now() - startedMs);
     if (state !== 'open') break;
   }
   return fastest;

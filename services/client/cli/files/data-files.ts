@@ -47,14 +47,14 @@ async function describeFile(directory: string, name: string): Promise<DataFile |
   try {
     const stats = await stat(file);
     if (!stats.isFile()) return null;
-    return { path: name.replaceAll('\\', '/'), size: stats.size, ...(await readThrough(file)) };
+    return { path: name.replaceAll('\\', '/'), size: stats.size, ...(await hashFile(file)) };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
   }
 }
 
-async function readThrough(file: string): Promise<{ sha256: string; firstLine: string }> {
+async function hashFile(file: string): Promise<{ sha256: string; firstLine: string }> {
   const hash = createHash('sha256');
   let head = Buffer.alloc(0);
   for await (const chunk of createReadStream(file) as AsyncIterable<Buffer>) {

@@ -22,16 +22,18 @@ import { DIRECTORY_MODE, FILE_MODE } from '../../../../runtime/config/index.js';
 import { syncDirectory } from '../../../../runtime/lifecycle/atomic-file.js';
 import type { DiskOperation, DiskResult, Steps } from '../../../../core/storage/index.js';
 
-type Found = Omit<DiskResult & { readonly ok: true }, 'ok'>;
+type OperationOutput = Omit<DiskResult & { readonly ok: true }, 'ok'>;
 
 /** Runs steps that only read. Throws a TypeError for an operation that would change the directory. */
 export function readDirectory<Result>(directory: string, steps: Steps<Result>): Result {
-  return carryOut(steps, (operation) => {
+  return runSteps(steps, (operation) => {
     switch (operation.op) {
       case 'list':
-        return { names: ifFound(() => readdirSync(join(directory, operation.path)).sort()) ?? [] };
+        return {
+          names: ignoreMissing(() => readdirSync(join(directory, operation.path)).sort()) ?? [],
+        };
       case 'read':
-        return { data: ifFound(() => partOf(join(directory, operation.path), operation)) };
+        return { data: ignoreMissing(() => readRange(join(directory, operation.path), operation)) };
       default:
         throw new TypeError(`unexpected operation ${operation.op} while reading a directory`);
     }
@@ -40,24 +42,24 @@ export function readDirectory<Result>(directory: string, steps: Steps<Result>): 
 
 /** Runs steps that write a new data directory. */
 export function makeDirectory<Result>(directory: string, steps: Steps<Result>): Result {
-  return carryOut(steps, (operation) => {
-    make(directory, operation);
+  return runSteps(steps, (operation) => {
+    performWrite(directory, operation);
     return {};
   });
 }
 
-function carryOut<Result>(
+function runSteps<Result>(
   steps: Steps<Result>,
-  perform: (operation: DiskOperation) => Found,
+  perform: (operation: DiskOperation) => OperationOutput,
 ): Result {
   let step = steps.next();
-  while (step.done !== true) step = steps.next(resultOf(step.value, perform));
+  while (step.done !== true) step = steps.next(tryOperation(step.value, perform));
   return step.value;
 }
 
-function resultOf(
+function tryOperation(
   operation: DiskOperation,
-  perform: (operation: DiskOperation) => Found,
+  perform: (operation: DiskOperation) => OperationOutput,
 ): DiskResult {
   try {
     return { ok: true, ...perform(operation) };
@@ -69,30 +71,30 @@ function resultOf(
 }
 
 /** Returns the result of `read`, or null if the file does not exist. */
-function ifFound<Value>(look: () => Value): Value | null {
+function ignoreMissing<Value>(read: () => Value): Value | null {
   try {
-    return look();
+    return read();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
   }
 }
 
-function partOf(
+function readRange(
   path: string,
   { offset, length }: { readonly offset: number; readonly length: number },
 ): Uint8Array {
   const file = openSync(path, 'r');
   try {
-    const left = Math.max(0, fstatSync(file).size - offset);
-    const data = new Uint8Array(Math.min(length, left));
+    const remaining = Math.max(0, fstatSync(file).size - offset);
+    const data = new Uint8Array(Math.min(length, remaining));
     return data.subarray(0, readSync(file, data, 0, data.length, offset));
   } finally {
     closeSync(file);
   }
 }
 
-function make(directory: string, operation: DiskOperation): void {
+function performWrite(directory: string, operation: DiskOperation): void {
   switch (operation.op) {
     case 'make-directory':
       mkdirSync(join(directory, operation.path), { recursive: true, mode: DIRECTORY_MODE });
@@ -104,7 +106,7 @@ function make(directory: string, operation: DiskOperation): void {
       appendFileSync(join(directory, operation.path), operation.data, { mode: FILE_MODE });
       return;
     case 'sync':
-      sync(join(directory, operation.path));
+      syncFile(join(directory, operation.path));
       return;
     case 'sync-directory':
       syncDirectory(join(directory, operation.path));
@@ -128,7 +130,7 @@ export function copyOwner(model: string, directory: string): void {
   for (const name of [...names.reverse(), '.']) lchownSync(join(directory, name), uid, gid);
 }
 
-function sync(path: string): void {
+function syncFile(path: string): void {
   const file = openSync(path, 'r+');
   try {
     fsyncSync(file);

@@ -19,7 +19,7 @@ export async function whileLocked<Result>(
   work: () => Result | Promise<Result>,
 ): Promise<Result> {
   try {
-    create(resolve(directory));
+    createDurably(resolve(directory));
     const lock = await lockDirectory(directory);
     try {
       const result = await work();
@@ -34,16 +34,16 @@ export async function whileLocked<Result>(
         `${directory} is in use by ${error.holder}; stop that process first, or wait until it ends`,
       );
     }
-    const isOfDisk = error instanceof Refused || 'syscall' in (error as Error);
-    throw isOfDisk ? new WriteFailed(directory, error) : error;
+    const isDiskError = error instanceof Refused || 'syscall' in (error as Error);
+    throw isDiskError ? new WriteFailed(directory, error) : error;
   }
 }
 
 /** Creates the directory with its parents, and syncs each new entry, so that they survive a power loss. */
-function create(directory: string): void {
-  const first = mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
-  if (first === undefined) return;
-  for (let made = directory; made.length >= first.length; made = dirname(made)) {
-    syncDirectory(dirname(made));
+function createDurably(directory: string): void {
+  const firstCreated = mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
+  if (firstCreated === undefined) return;
+  for (let path = directory; path.length >= firstCreated.length; path = dirname(path)) {
+    syncDirectory(dirname(path));
   }
 }

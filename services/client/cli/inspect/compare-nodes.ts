@@ -8,8 +8,8 @@ import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 
 /** A node that takes longer than this to report its revision counts as unreachable. */
-const REVISION_MS_MAX = 5_000;
-const SHA256_SHOWN = 16;
+const REVISION_TIMEOUT_MS = 5_000;
+const SHA256_DIGITS = 16;
 
 /** What is known about the keys of one node. */
 interface NodeKeys {
@@ -29,23 +29,25 @@ interface NodeKeys {
 /** Prints the checksums and a verdict. The exit code is 1 if nodes differ, and 3 if too few could be compared. */
 export async function compareNodes(invocation: Invocation, isJson: boolean): Promise<ExitCode> {
   const { timeoutMs } = invocation.settings;
-  const members = (await invocation.status()).nodes.map(unasked);
-  const first = await Promise.all(
-    members.map((node) => ask(invocation, node, 0, Math.min(timeoutMs, REVISION_MS_MAX))),
+  const members = (await invocation.status()).nodes.map(initialEntry);
+  const firstRound = await Promise.all(
+    members.map((node) => queryNode(invocation, node, 0, Math.min(timeoutMs, REVISION_TIMEOUT_MS))),
   );
-  const revision = Math.max(0, ...first.map((node) => node.revision ?? 0));
-  const refusal = first.find(({ isRefusal }) => isRefusal)?.problem ?? null;
+  const revision = Math.max(0, ...firstRound.map((node) => node.revision ?? 0));
+  const refusal = firstRound.find(({ isRefusal }) => isRefusal)?.problem ?? null;
   if (revision === 0 && refusal !== null) throw new PreconditionFailed(refusal);
-  const nodes = await Promise.all(first.map((node) => ask(invocation, node, revision, timeoutMs)));
-  const { exit, verdict } = judge(nodes, revision);
+  const nodes = await Promise.all(
+    firstRound.map((node) => queryNode(invocation, node, revision, timeoutMs)),
+  );
+  const { exit, verdict } = compareChecksums(nodes, revision);
   const { print } = invocation;
   if (isJson) {
-    const shown = nodes.map(({ isRefusal: _, ...node }) => node);
-    const all = { revision, verdict, nodes: shown };
-    print.line(JSON.stringify(all, null, print.form === 'ndjson' ? 0 : 2));
+    const nodesJson = nodes.map(({ isRefusal: _, ...node }) => node);
+    const all = { revision, verdict, nodes: nodesJson };
+    print.line(JSON.stringify(all, null, print.format === 'ndjson' ? 0 : 2));
     return exit;
   }
-  print.aligned(['NODE', 'ADDRESS', 'REVISION', 'KEYS', 'SHA256'], nodes.map(rowOf));
+  print.aligned(['NODE', 'ADDRESS', 'REVISION', 'KEYS', 'SHA256'], nodes.map(formatRow));
   for (const { name, problem } of nodes) {
     if (problem !== null) print.line(print.colors.yellow(`${name} is not compared: ${problem}`));
   }
@@ -53,7 +55,7 @@ export async function compareNodes(invocation: Invocation, isJson: boolean): Pro
   return exit;
 }
 
-function unasked({ state, address, connected }: NodeView): NodeKeys {
+function initialEntry({ state, address, connected }: NodeView): NodeKeys {
   const node = state?.nodeId ?? 0;
   const name = state === undefined || state.name === '' ? `node ${node}` : state.name;
   const problem = connected ? null : 'it is unreachable';
@@ -73,37 +75,40 @@ function unasked({ state, address, connected }: NodeView): NodeKeys {
  * Gets the node's checksum at `revision`. With 0, it gets only the node's current revision. A node that has a problem
  * is skipped.
  */
-async function ask(
+async function queryNode(
   invocation: Invocation,
-  known: NodeKeys,
+  entry: NodeKeys,
   revision: number,
   timeoutMs: number,
 ): Promise<NodeKeys> {
-  if (known.problem !== null) return known;
+  if (entry.problem !== null) return entry;
   try {
-    const answer = await invocation.hashKeys({ node: known.node, revision }, timeoutMs);
-    if (answer.sha256 !== '') return { ...known, ...answer, revision };
-    const problem = revision === 0 ? null : whyNotHashed(answer.revision, revision);
-    return { ...known, revision: answer.revision, problem };
+    const answer = await invocation.hashKeys({ node: entry.node, revision }, timeoutMs);
+    if (answer.sha256 !== '') return { ...entry, ...answer, revision };
+    const problem = revision === 0 ? null : explainMissingChecksum(answer.revision, revision);
+    return { ...entry, revision: answer.revision, problem };
   } catch (error) {
-    if (error instanceof AdminRefused) return { ...known, problem: error.message, isRefusal: true };
+    if (error instanceof AdminRefused) return { ...entry, problem: error.message, isRefusal: true };
     if (!(error instanceof StatusUnavailable)) throw error;
-    return { ...known, problem: `it is unreachable (${error.message})` };
+    return { ...entry, problem: `it is unreachable (${error.message})` };
   }
 }
 
-function whyNotHashed(reached: number, asked: number): string {
-  return reached < asked
-    ? `it is behind, and has not reached revision ${asked} yet`
-    : `it has compacted revision ${asked} meanwhile; try again`;
+function explainMissingChecksum(reached: number, requested: number): string {
+  return reached < requested
+    ? `it is behind, and has not reached revision ${requested} yet`
+    : `it has compacted revision ${requested} meanwhile; try again`;
 }
 
-function rowOf({ name, address, revision, keys, sha256 }: NodeKeys): string[] {
-  const cells = [revision, keys, sha256?.slice(0, SHA256_SHOWN)];
+function formatRow({ name, address, revision, keys, sha256 }: NodeKeys): string[] {
+  const cells = [revision, keys, sha256?.slice(0, SHA256_DIGITS)];
   return [name, address, ...cells.map((cell) => String(cell ?? '-'))];
 }
 
-function judge(nodes: readonly NodeKeys[], revision: number): { exit: ExitCode; verdict: string } {
+function compareChecksums(
+  nodes: readonly NodeKeys[],
+  revision: number,
+): { exit: ExitCode; verdict: string } {
   const compared = nodes.filter(({ sha256 }) => sha256 !== null);
   const checksums = [...new Set(compared.map(({ sha256 }) => sha256))];
   const groups = checksums.map((checksum) =>
@@ -124,7 +129,7 @@ function judge(nodes: readonly NodeKeys[], revision: number): { exit: ExitCode; 
       verdict: 'the cluster has one node, so there is nothing to compare',
     };
   }
-  const who = compared.length === nodes.length ? `all ${nodes.length} nodes` : groups.join();
-  const verdict = `equal: ${who} have the same keys and values at revision ${revision}`;
+  const names = compared.length === nodes.length ? `all ${nodes.length} nodes` : groups.join();
+  const verdict = `equal: ${names} have the same keys and values at revision ${revision}`;
   return { exit: ExitCode.ok, verdict };
 }

@@ -24,24 +24,28 @@ const INSPECT_ATTEMPTS_MAX = 5;
 /** This is enough for the first line of keys.txt, `# revision N`. */
 const KEYS_HEADER_BYTES = 32;
 
-const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
+const errorCode = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
 
 /** Returns DATA_DIR, or else the default directories of nodes, `data/NAME`. Throws a UsageError if there is none. */
-export function ownDirectories({ environment, directory, command }: CliEnvironment): string[] {
+export function findLocalDirectories({
+  environment,
+  directory,
+  command,
+}: CliEnvironment): string[] {
   const setting = dataDirectorySetting(environment, directory);
   if (setting !== null) return [setting];
-  const folder = join(directory, DATA_ROOT);
-  const found = existsSync(folder) ? nodeDirectoriesIn(folder) : [];
+  const parent = join(directory, DATA_ROOT);
+  const found = existsSync(parent) ? listNodeDirectories(parent) : [];
   if (found.length > 0) return found.map((path) => relative(process.cwd(), path));
   throw new UsageError(
-    `DATA_DIR is not set, and ${folder} has no data of a node. On the host of a node, name its data directory. ` +
+    `DATA_DIR is not set, and ${parent} has no data of a node. On the host of a node, name its data directory. ` +
       `From any other host: ${command} inspect --cluster`,
   );
 }
 
-function nodeDirectoriesIn(folder: string): string[] {
-  checkReadable(folder);
-  const paths = readdirSync(folder).map((name) => join(folder, name));
+function listNodeDirectories(parent: string): string[] {
+  checkReadable(parent);
+  const paths = readdirSync(parent).map((name) => join(parent, name));
   const directories = paths.filter((path) =>
     statSync(path, { throwIfNoEntry: false })?.isDirectory(),
   );
@@ -55,16 +59,16 @@ export function checkReadable(directory: string): void {
     readdirSync(directory);
     if (existsSync(join(directory, LOG))) readdirSync(join(directory, LOG));
   } catch (error) {
-    if (['EACCES', 'EPERM'].includes(codeOf(error))) throw ofAnotherUser(directory);
+    if (['EACCES', 'EPERM'].includes(errorCode(error))) throw permissionError(directory);
     throw new UsageError(
-      codeOf(error) === 'ENOENT'
+      errorCode(error) === 'ENOENT'
         ? `${directory} does not exist on this machine; run the command on the host of the node`
-        : `${directory} cannot be listed (${codeOf(error)}); give the data directory of a node`,
+        : `${directory} cannot be listed (${errorCode(error)}); give the data directory of a node`,
     );
   }
 }
 
-function ofAnotherUser(directory: string): PreconditionFailed {
+function permissionError(directory: string): PreconditionFailed {
   return new PreconditionFailed(
     `${directory} belongs to another user, and only that user and root may read it; run the same command with sudo`,
   );
@@ -77,13 +81,13 @@ export function readOrRefuse<Result>(directory: string, steps: Steps<Result>): R
   } catch (error) {
     if (!(error instanceof Error) || error instanceof TypeError) throw error;
     if (error instanceof Refused && error.message.includes('EACCES'))
-      throw ofAnotherUser(directory);
+      throw permissionError(directory);
     throw new UsageError(`${directory}: ${error.message}`);
   }
 }
 
 /** Reads and verifies the whole directory. Throws a UsageError if it cannot be read. */
-export function inspected(directory: string): Inspection {
+export function inspectDirectory(directory: string): Inspection {
   for (let attempt = 1; ; attempt++) {
     checkReadable(directory);
     const before = listFileNames(directory);
@@ -104,7 +108,7 @@ function listFileNames(directory: string): string {
 }
 
 /** Describes the size and the revision of keys.txt, or why it cannot be read. */
-export function keysFileText(directory: string): string {
+export function describeKeysFile(directory: string): string {
   const path = join(directory, KEYS);
   const start = Buffer.alloc(KEYS_HEADER_BYTES);
   let size: number;
@@ -117,7 +121,9 @@ export function keysFileText(directory: string): string {
       closeSync(file);
     }
   } catch (error) {
-    return codeOf(error) === 'ENOENT' ? 'not written yet' : `cannot be read (${codeOf(error)})`;
+    return errorCode(error) === 'ENOENT'
+      ? 'not written yet'
+      : `cannot be read (${errorCode(error)})`;
   }
   const [, revision] = /^# revision (\d+)\n/.exec(start.toString('latin1')) ?? [];
   if (revision === undefined) return 'damaged; this does no harm, and the node writes it again';

@@ -9,7 +9,7 @@ import { ExitCode } from '../exit-code.js';
 import { checkReadable, readOrRefuse } from './data-directory.js';
 import { describeEntry } from './entry-description.js';
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /** Prints the `count` newest entries, and then each new one until Ctrl+C. */
 export async function followLog(
@@ -20,28 +20,29 @@ export async function followLog(
 ): Promise<ExitCode> {
   checkReadable(directory);
   const follower = new LogFollower();
-  const show = (event: LogEvent): void => print.line(isJson ? jsonOf(event) : lineOf(event));
+  const show = (event: LogEvent): void =>
+    print.line(isJson ? formatJson(event) : formatText(event));
   const earlier: LogEvent[] = [];
   readOrRefuse(
     directory,
     follower.read((event) => earlier.push(event)),
   );
-  if (!isJson) print.line(print.colors.dim(row('INDEX', 'TERM', 'ENTRY')));
+  if (!isJson) print.line(print.colors.dim(formatRow('INDEX', 'TERM', 'ENTRY')));
   for (const event of earlier.splice(0).slice(count === 0 ? Infinity : -count)) show(event);
   for (;;) {
-    await pause(LOOK_MS, undefined, { signal }).catch(() => undefined);
+    await pause(POLL_MS, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) return ExitCode.interrupted;
     readOrRefuse(directory, follower.read(show));
   }
 }
 
-const row = (index: string, term: string, words: string): string =>
-  `${index.padEnd(7)}  ${term.padEnd(4)}  ${words}`;
+const formatRow = (index: string, term: string, description: string): string =>
+  `${index.padEnd(7)}  ${term.padEnd(4)}  ${description}`;
 
-function lineOf(event: LogEvent): string {
+function formatText(event: LogEvent): string {
   switch (event.type) {
     case 'entry':
-      return row(String(event.index), String(event.term), describeEntry(event.content));
+      return formatRow(String(event.index), String(event.term), describeEntry(event.content));
     case 'replaced':
       return `(the entries from ${event.from} on were not committed; those of a new leader replace them)`;
     case 'skipped':
@@ -49,7 +50,7 @@ function lineOf(event: LogEvent): string {
   }
 }
 
-function jsonOf(event: LogEvent): string {
+function formatJson(event: LogEvent): string {
   if (event.type !== 'entry') return JSON.stringify(event);
   const { type, index, term, content } = event;
   return JSON.stringify({ type, index, term, words: describeEntry(content) });

@@ -10,13 +10,14 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { UsageError } from '../exit-code.js';
-import { hasVariable, processTable, type ProcessRow } from './process-table.js';
+import { hasVariable, listProcesses, type ProcessRow } from './process-table.js';
 
 /**
  * The signals that would end this process and that Node can catch safely. SIGINT arrives through
  * `JobOptions.interrupted`.
  */
-const ENDING_SIGNALS = 'HUP QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
+const TERMINATION_SIGNALS =
+  'HUP QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
 /** A suspended command would lose its lock, and its job would later continue beside the next one. */
 const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';
 /**
@@ -47,9 +48,9 @@ export class Job {
   /** A session of its own marks the job's processes best. But in a terminal, it would take /dev/tty away from the job. */
   readonly #hasSession = !isatty(0) && process.platform !== 'win32';
   /** The name of a variable that the job's processes inherit, also those that leave their parent and their session. */
-  readonly #mark = `RELEVO_JOB_${randomBytes(8).toString('hex')}`;
+  readonly #markerVariable = `RELEVO_JOB_${randomBytes(8).toString('hex')}`;
   /** The ids of the processes that existed before the job. */
-  readonly #older = new Set(processTable().map(({ id }) => id));
+  readonly #earlierProcesses = new Set(listProcesses().map(({ id }) => id));
   /** The ids of the processes that got SIGTERM. A second one could interrupt their cleanup. */
   readonly #terminated = new Set<string>();
   #members: readonly ProcessRow[] = [];
@@ -60,7 +61,7 @@ export class Job {
   #pid: number | undefined;
   /** The exit code of the program is null while it runs. */
   #exitCode: number | null = null;
-  #isEnding = false;
+  #isTerminating = false;
   #wasSuspended = false;
   #killAt = Infinity;
   #wake = new AbortController();
@@ -80,12 +81,12 @@ export class Job {
     watchdog.on('error', () => undefined).stdin.on('error', () => undefined);
     try {
       const pid = await this.#start(program, args);
-      const guard = (pids: readonly number[]): void => {
+      const updateWatchdog = (pids: readonly number[]): void => {
         const group = this.#pid === undefined ? [] : [-pid];
         watchdog.stdin.write(`${[...group, ...pids].join(' ')}\n`);
       };
-      guard([pid]);
-      const exitCode = await this.#untilEnded(guard);
+      updateWatchdog([pid]);
+      const exitCode = await this.#waitForExit(updateWatchdog);
       watchdog.kill('SIGKILL');
       return exitCode;
     } finally {
@@ -95,7 +96,7 @@ export class Job {
   }
 
   async #start(program: string, args: readonly string[]): Promise<number> {
-    const env = { ...process.env, ...this.#options.variables, [this.#mark]: '1' };
+    const env = { ...process.env, ...this.#options.variables, [this.#markerVariable]: '1' };
     try {
       const child = spawn(program, args, { stdio: 'inherit', env, detached: this.#hasSession });
       this.#pid = child.pid;
@@ -113,28 +114,28 @@ export class Job {
   /** Listens for all signals. Returns a function that removes the listeners. */
   #listen(): () => void {
     const { interrupted, lost, note } = this.#options;
-    const end = (): void => this.#end(false);
-    const interrupt = (): void => this.#end(!this.#hasSession);
-    const lose = (): void => {
+    const end = (): void => this.#beginTermination(false);
+    const interrupt = (): void => this.#beginTermination(!this.#hasSession);
+    const onLockLost = (): void => {
       this.#killAt = performance.now() + LOST_GRACE_MS;
       end();
     };
-    const resume = (signal: string): void => {
+    const onSuspend = (signal: string): void => {
       if (signal === 'SIGTSTP')
         note('relevo: a job that holds a lock is not suspended; Ctrl+C ends it');
       this.#wasSuspended = true;
     };
     const listeners = [
-      ...ENDING_SIGNALS.split(' ').map((name) => [`SIG${name}`, end] as const),
-      ...SUSPENDING_SIGNALS.split(' ').map((name) => [`SIG${name}`, resume] as const),
+      ...TERMINATION_SIGNALS.split(' ').map((name) => [`SIG${name}`, end] as const),
+      ...SUSPENDING_SIGNALS.split(' ').map((name) => [`SIG${name}`, onSuspend] as const),
     ];
     for (const [name, listener] of listeners) process.on(name, listener);
     interrupted.addEventListener('abort', interrupt);
-    lost.addEventListener('abort', lose);
+    lost.addEventListener('abort', onLockLost);
     return () => {
       for (const [name, listener] of listeners) process.off(name, listener);
       interrupted.removeEventListener('abort', interrupt);
-      lost.removeEventListener('abort', lose);
+      lost.removeEventListener('abort', onLockLost);
     };
   }
 
@@ -142,30 +143,30 @@ export class Job {
    * Begins to terminate the job. A signal from the terminal has reached the whole job, which may be cleaning up
    * already.
    */
-  #end(isFromTerminal: boolean): void {
-    if (this.#isEnding) return;
-    this.#isEnding = true;
+  #beginTermination(isFromTerminal: boolean): void {
+    if (this.#isTerminating) return;
+    this.#isTerminating = true;
     // The program has succeeded, but the processes that it left behind will not finish their work.
     if (this.#exitCode === 0) this.#exitCode = SIGNAL_EXIT_BASE + constants.signals.SIGTERM;
-    if (process.platform === 'win32' && this.#pid !== undefined) send([this.#pid], 'SIGTERM');
+    if (process.platform === 'win32' && this.#pid !== undefined) sendSignal([this.#pid], 'SIGTERM');
     else if (!isFromTerminal) this.#terminate(this.#findMembers());
     this.#wake.abort();
   }
 
-  async #untilEnded(guard: (pids: readonly number[]) => void): Promise<number> {
-    for (let isNoted = false; ;) {
+  async #waitForExit(updateWatchdog: (pids: readonly number[]) => void): Promise<number> {
+    for (let hasPrintedNote = false; ;) {
       // One scan can miss a process that starts another one and then ends.
       if (this.#findMembers().length === 0) this.#findMembers();
       const pids = this.#members.map(({ pid }) => pid);
       if (this.#exitCode !== null && pids.length === 0) return this.#exitCode;
-      guard(pids);
-      if (performance.now() >= this.#killAt) send(pids, 'SIGKILL');
-      if (this.#wasSuspended || this.#isEnding) send(pids, 'SIGCONT');
-      if (this.#isEnding) {
+      updateWatchdog(pids);
+      if (performance.now() >= this.#killAt) sendSignal(pids, 'SIGKILL');
+      if (this.#wasSuspended || this.#isTerminating) sendSignal(pids, 'SIGCONT');
+      if (this.#isTerminating) {
         // A new process whose parent still runs is part of that parent's cleanup.
         this.#terminate(this.#members.filter(({ parent }) => !pids.includes(parent)));
-      } else if (this.#exitCode !== null && !isNoted) {
-        isNoted = true;
+      } else if (this.#exitCode !== null && !hasPrintedNote) {
+        hasPrintedNote = true;
         this.#options.note(
           `relevo: the lock is held until these processes of the job end: ${pids.join(', ')}`,
         );
@@ -177,19 +178,19 @@ export class Job {
 
   #terminate(rows: readonly ProcessRow[]): void {
     for (const { id, pid } of rows) {
-      if (!this.#terminated.has(id)) send([pid], 'SIGTERM');
+      if (!this.#terminated.has(id)) sendSignal([pid], 'SIGTERM');
       this.#terminated.add(id);
     }
   }
 
   #findMembers(): readonly ProcessRow[] {
     const known = new Set(this.#members.map(({ id }) => id));
-    const rows = processTable().filter(({ id }) => !this.#older.has(id));
-    const isOfProgram = ({ pid, group }: ProcessRow): boolean =>
+    const rows = listProcesses().filter(({ id }) => !this.#earlierProcesses.has(id));
+    const belongsToProgram = ({ pid, group }: ProcessRow): boolean =>
       pid === this.#pid || group === this.#pid;
-    if (this.#exitCode !== null && !rows.some(isOfProgram)) this.#pid = undefined;
+    if (this.#exitCode !== null && !rows.some(belongsToProgram)) this.#pid = undefined;
     const isMember = (row: ProcessRow): boolean =>
-      known.has(row.id) || isOfProgram(row) || hasVariable(row.pid, this.#mark);
+      known.has(row.id) || belongsToProgram(row) || hasVariable(row.pid, this.#markerVariable);
     const members = new Set(rows.filter(isMember));
     // This loop also visits the members that it adds.
     for (const { pid } of members) {
@@ -199,7 +200,7 @@ export class Job {
   }
 }
 
-function send(pids: readonly number[], signal: NodeJS.Signals): void {
+function sendSignal(pids: readonly number[], signal: NodeJS.Signals): void {
   for (const pid of pids) {
     try {
       process.kill(pid, signal);

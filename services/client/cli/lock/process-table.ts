@@ -16,9 +16,9 @@ export interface ProcessRow {
 }
 
 /** Returns all processes except zombies. On Windows the list is empty. */
-export function processTable(platform = process.platform): ProcessRow[] {
+export function listProcesses(platform = process.platform): ProcessRow[] {
   if (platform === 'win32') return [];
-  return (platform === 'linux' ? fromProc() : fromPs())
+  return (platform === 'linux' ? scanProc() : scanWithPs())
     .filter(([, state = 'Z']) => !state.startsWith('Z'))
     .map(([pid, , parent, group, ...start]) => ({
       pid: Number(pid),
@@ -37,7 +37,7 @@ export function hasVariable(pid: number, name: string): boolean {
 const STAT_FIELDS = [0, 1, 3, 19];
 
 /** Returns the same columns as `scanWithPs`, because many containers have no `ps`. */
-function fromProc(): (string | undefined)[][] {
+function scanProc(): (string | undefined)[][] {
   return readdirSync('/proc').flatMap((pid) => {
     const stat = /^\d+$/.test(pid) ? readProc(`${pid}/stat`) : '';
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -45,7 +45,7 @@ function fromProc(): (string | undefined)[][] {
   });
 }
 
-function fromPs(): string[][] {
+function scanWithPs(): string[][] {
   const columns = ['pid', 'stat', 'ppid', 'pgid', 'lstart'].flatMap((name) => ['-o', `${name}=`]);
   // Without `detached`, a Ctrl+C would end `ps` too.
   const options = { encoding: 'utf8', detached: true } as const;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { argumentBytes, keyAfter, shown } from './bytes.js';
-import { textOf } from '../../library/results.js';
+import { parseBytes, keyAfter, formatBytes } from './bytes.js';
+import { decodeUtf8 } from '../../library/results.js';
 
 const bytes = (...codes: number[]): Uint8Array => new Uint8Array(codes);
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -14,15 +14,15 @@ describe('shown', () => {
     [bytes(0xff, 0x41, 0x0a), String.raw`\xffA\n`],
     [bytes(), ''],
   ])('%#', (value, text) => {
-    expect(shown(value)).toBe(text);
+    expect(formatBytes(value)).toBe(text);
   });
 
   test('never lets a control character through, and two values never look alike', () => {
     fc.assert(
       fc.property(fc.uint8Array(), fc.uint8Array(), (one, other) => {
-        expect(shown(one)).not.toMatch(/[\p{Cc}\p{Cf}]/u);
-        if (textOf(one) !== null && textOf(other) !== null) {
-          expect(shown(one) === shown(other)).toBe(Buffer.compare(one, other) === 0);
+        expect(formatBytes(one)).not.toMatch(/[\p{Cc}\p{Cf}]/u);
+        if (decodeUtf8(one) !== null && decodeUtf8(other) !== null) {
+          expect(formatBytes(one) === formatBytes(other)).toBe(Buffer.compare(one, other) === 0);
         }
       }),
     );
@@ -34,14 +34,14 @@ describe('arguments', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (value) => {
         const text = Buffer.from(value).toString('base64');
-        expect(argumentBytes(text, true)).toEqual(value);
+        expect(parseBytes(text, true)).toEqual(value);
       }),
     );
   });
 
   test('what is not base64 is refused by name', () => {
-    expect(() => argumentBytes('a%', true)).toThrow('"a%" is not valid base64');
-    expect(argumentBytes('a%', false)).toEqual(bytes(0x61, 0x25));
+    expect(() => parseBytes('a%', true)).toThrow('"a%" is not valid base64');
+    expect(parseBytes('a%', false)).toEqual(bytes(0x61, 0x25));
   });
 
   test('the key after a key is the very next', () => {

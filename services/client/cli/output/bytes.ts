@@ -1,10 +1,10 @@
 /** Converts keys and values between the text of the command line and the bytes of the store. */
 import { printableLine } from '../../../../core/text/safe-text.js';
 import { UsageError } from '../exit-code.js';
-import { textOf } from '../../library/results.js';
+import { decodeUtf8 } from '../../library/results.js';
 
 /** Encodes the argument as UTF-8, or decodes it from base64. Throws a UsageError for invalid base64. */
-export function argumentBytes(argument: string, isBase64: boolean): Uint8Array {
+export function parseBytes(argument: string, isBase64: boolean): Uint8Array {
   if (!isBase64) return new TextEncoder().encode(argument);
   const bytes = Buffer.from(argument, 'base64');
   if (bytes.toString('base64').replaceAll('=', '') !== argument.replaceAll('=', '')) {
@@ -19,8 +19,8 @@ export function argumentBytes(argument: string, isBase64: boolean): Uint8Array {
  * Formats a key or value as one line that is unambiguous and safe for a terminal. Control characters, and bytes that
  * are not UTF-8, appear as \n, \t, \r, \xNN or \u{N}. A backslash appears as \\.
  */
-export function shown(bytes: Uint8Array): string {
-  const text = textOf(bytes);
+export function formatBytes(bytes: Uint8Array): string {
+  const text = decodeUtf8(bytes);
   const escaped = (text ?? Buffer.from(bytes).toString('latin1')).replaceAll('\\', '\\\\');
   if (text !== null) return printableLine(escaped);
   return printableLine(

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import Table from 'cli-table3';
 import { escapeLines, printable, printableLine } from '../../../../core/text/safe-text.js';
-import type { Form } from '../settings.js';
+import type { OutputFormat } from '../settings.js';
 import type { Output, CliEnvironment } from '../environment.js';
 
 type Colors = Record<
@@ -17,11 +17,11 @@ type Colors = Record<
  * Our colours contain this placeholder instead of ESC until they are printed. It is random, so untrusted text cannot
  * forge it.
  */
-const OUR_ESCAPE = randomUUID();
+const ESCAPE_PLACEHOLDER = randomUUID();
 
-function colorsOf(isOn: boolean): Colors {
+function createColors(isOn: boolean): Colors {
   const style = (on: number, off: number) => (text: string) =>
-    isOn ? `${OUR_ESCAPE}[${on}m${text}${OUR_ESCAPE}[${off}m` : text;
+    isOn ? `${ESCAPE_PLACEHOLDER}[${on}m${text}${ESCAPE_PLACEHOLDER}[${off}m` : text;
   return {
     plain: (text) => text,
     bold: style(1, 22),
@@ -35,37 +35,37 @@ function colorsOf(isOn: boolean): Colors {
 /**
  * Prepares text for the terminal. It keeps our colours, line breaks and tabs, and escapes all other control characters.
  */
-export function rendered(text: string): string {
-  return printable(text, '\n\t').replaceAll(OUR_ESCAPE, '\x1b');
+export function render(text: string): string {
+  return printable(text, '\n\t').replaceAll(ESCAPE_PLACEHOLDER, '\x1b');
 }
 
 export class Printer {
-  readonly form: Form;
+  readonly format: OutputFormat;
   /** These colours work only in text that goes to `line` or `render`. */
   readonly colors: Colors;
   readonly #stdout: Output;
   readonly #stderr: Output;
 
-  constructor(form: Form, cli: CliEnvironment) {
-    this.form = form;
+  constructor(format: OutputFormat, cli: CliEnvironment) {
+    this.format = format;
     this.#stdout = cli.stdout;
     this.#stderr = cli.stderr;
     const { NO_COLOR, TERM } = cli.environment;
     const plain = (NO_COLOR !== undefined && NO_COLOR !== '') || TERM === 'dumb';
-    this.colors = colorsOf(cli.stdout.isTerminal && !plain);
+    this.colors = createColors(cli.stdout.isTerminal && !plain);
   }
 
   /** Whether a person reads a table on a terminal. */
-  get decorated(): boolean {
-    return this.#stdout.isTerminal && this.form === 'table';
+  get isInteractive(): boolean {
+    return this.#stdout.isTerminal && this.format === 'table';
   }
 
   get isJson(): boolean {
-    return this.form === 'json' || this.form === 'ndjson';
+    return this.format === 'json' || this.format === 'ndjson';
   }
 
   line(text: string): void {
-    this.#stdout.write(`${rendered(text)}\n`);
+    this.#stdout.write(`${render(text)}\n`);
   }
 
   bytes(data: Uint8Array): void {
@@ -79,31 +79,31 @@ export class Printer {
 
   /** Writes one whole answer: indented with `json`, on one line with `ndjson`. */
   json(value: unknown): void {
-    this.line(escapeLines(JSON.stringify(value, withLongIds, this.form === 'json' ? 2 : 0)));
+    this.line(escapeLines(JSON.stringify(value, stringifyBigInt, this.format === 'json' ? 2 : 0)));
   }
 
   /** Prints aligned columns on a terminal, and otherwise tab-separated rows without a header. */
   table(head: readonly string[], rows: readonly (readonly string[])[]): void {
-    if (!this.decorated) {
+    if (!this.isInteractive) {
       for (const row of rows) this.line(row.map(printableLine).join('\t'));
       return;
     }
-    const [first = '', ...others] = tableLines(head, rows);
+    const [first = '', ...others] = formatTable(head, rows);
     for (const line of [this.colors.dim(first), ...others]) this.line(line);
   }
 
   /** Prints aligned columns with a header, even into a pipe. */
   aligned(head: readonly string[], rows: readonly (readonly string[])[]): void {
-    for (const line of tableLines(head, rows)) this.line(line);
+    for (const line of formatTable(head, rows)) this.line(line);
   }
 }
 
 /** A lease id from 2^53 on is written as a string, because many readers of JSON would round the number. */
-function withLongIds(_name: string, value: unknown): unknown {
+function stringifyBigInt(_name: string, value: unknown): unknown {
   return typeof value === 'bigint' ? String(value) : value;
 }
 
-export function tableLines(
+export function formatTable(
   head: readonly string[],
   rows: readonly (readonly string[])[],
 ): readonly string[] {

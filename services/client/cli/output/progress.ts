@@ -5,24 +5,24 @@
 import type { Invocation } from '../invocation.js';
 
 /** The time between two reports. Work that ends sooner reports nothing. */
-const EVERY_MS = 5_000;
+const REPORT_INTERVAL_MS = 5_000;
 const MIB = 1024 * 1024;
 
 export class Progress {
   readonly #invocation: Invocation;
-  #toldAt: number;
+  #reportedAt: number;
 
   constructor(invocation: Invocation) {
     this.#invocation = invocation;
-    this.#toldAt = invocation.cli.now();
+    this.#reportedAt = invocation.cli.now();
   }
 
   /** Prints a line such as "checked 120 of 500 MiB" if one is due. `total` is in bytes, or null if it is unknown. */
-  moved(what: string, bytes: number, total: number | null): void {
+  update(label: string, bytes: number, total: number | null): void {
     const now = this.#invocation.cli.now();
-    if (now - this.#toldAt < EVERY_MS) return;
-    this.#toldAt = now;
-    const of = total === null ? '' : ` of ${Math.ceil(total / MIB)}`;
-    this.#invocation.print.note(`${what} ${Math.floor(bytes / MIB)}${of} MiB ...`);
+    if (now - this.#reportedAt < REPORT_INTERVAL_MS) return;
+    this.#reportedAt = now;
+    const totalText = total === null ? '' : ` of ${Math.ceil(total / MIB)}`;
+    this.#invocation.print.note(`${label} ${Math.floor(bytes / MIB)}${totalText} MiB ...`);
   }
 }

@@ -59,7 +59,7 @@ export class StandardStream implements Output {
   }
 
   /** Resolves when the system has taken all bytes, or a write has failed. */
-  async flushed(): Promise<void> {
+  async flush(): Promise<void> {
     const stream = this.#stream;
     // An empty write fails if the reader has left, even if it got everything.
     if (stream.writableLength > 0) await new Promise((resolve) => stream.write('', resolve));

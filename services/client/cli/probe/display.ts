@@ -6,13 +6,13 @@ import type { KeyState, NodeName, ProbeEvent, Violation } from './core/events.js
 import type { WriteCounts } from './core/ledger.js';
 import { PAUSE_MS_MIN } from './core/pauses.js';
 import type { Invocation } from '../invocation.js';
-import { rendered } from '../output/printer.js';
-import { quoted } from '../prompt/shell-words.js';
+import { render } from '../output/printer.js';
+import { shellQuote } from '../prompt/shell-words.js';
 import type { Summary } from './run.js';
 
 const CLEAR_LINE = '\r\x1b[K';
 
-const COLOR_OF = {
+const EVENT_COLORS = {
   leader: 'green',
   'node-back': 'green',
   'node-added': 'plain',
@@ -54,40 +54,43 @@ export class Display {
     const { print, settings } = this.#invocation;
     if (print.isJson) return;
     const until = seconds === undefined ? 'Press Ctrl+C to stop.' : `It stops after ${seconds} s.`;
-    const through = settings.endpoints.join(', ');
-    print.line(`Writing to ${prefix} through ${through}, ${writesPerSecond} times per second.`);
+    const endpoints = settings.endpoints.join(', ');
+    print.line(`Writing to ${prefix} through ${endpoints}, ${writesPerSecond} times per second.`);
     print.line(`Each write is read back. ${until}`);
   }
 
-  event(event: ProbeEvent): void {
+  printEvent(event: ProbeEvent): void {
     const { print } = this.#invocation;
     const time = new Date();
-    if (print.form === 'ndjson') print.json({ time: time.toISOString(), ...event });
+    if (print.format === 'ndjson') print.json({ time: time.toISOString(), ...event });
     if (print.isJson) return;
-    const text = print.colors[COLOR_OF[event.event]](eventText(event));
+    const text = print.colors[EVENT_COLORS[event.event]](describeEvent(event));
     this.clear();
-    print.line(`${print.colors.dim(clockText(time))}  ${text}`);
+    print.line(`${print.colors.dim(formatTime(time))}  ${text}`);
   }
 
   /** Replaces the last line of a terminal. */
-  progress({ acknowledged, failed, lost, appliedTwice }: WriteCounts, waitingMs: number): void {
+  updateStatusLine(
+    { acknowledged, failed, lost, appliedTwice }: WriteCounts,
+    waitingMs: number,
+  ): void {
     const { print, cli } = this.#invocation;
-    if (!print.decorated) return;
+    if (!print.isInteractive) return;
     const isPaused = waitingMs >= PAUSE_MS_MIN;
     const text = isPaused
       ? `waiting for an answer: ${(waitingMs / 1_000).toFixed(1)} s`
       : `${acknowledged} writes, ${failed} failed, ${lost} lost, ${appliedTwice} applied twice`;
     // A line that wraps cannot be replaced.
-    const line = `${clockText(new Date())}  ${text}`.slice(0, cli.stdout.columns - 3);
-    cli.stdout.write(CLEAR_LINE + rendered(print.colors[isPaused ? 'yellow' : 'dim'](line)));
+    const line = `${formatTime(new Date())}  ${text}`.slice(0, cli.stdout.columns - 3);
+    cli.stdout.write(CLEAR_LINE + render(print.colors[isPaused ? 'yellow' : 'dim'](line)));
   }
 
   clear(): void {
-    if (this.#invocation.print.decorated) this.#invocation.cli.stdout.write(CLEAR_LINE);
+    if (this.#invocation.print.isInteractive) this.#invocation.cli.stdout.write(CLEAR_LINE);
   }
 
   /** Prints the totals and the verdict. `command` is the program with which the user can delete leftover keys. */
-  summary(summary: Summary, verdict: Verdict, command: string): void {
+  printSummary(summary: Summary, verdict: Verdict, command: string): void {
     const { print } = this.#invocation;
     if (print.isJson) {
       print.json({ time: new Date().toISOString(), event: 'summary', verdict, ...summary });
@@ -97,44 +100,44 @@ export class Display {
     for (const [name, value] of summaryRows(summary)) print.line(`${name.padEnd(15)}${value}`);
     print.line(print.colors[verdict === 'ok' ? 'green' : 'red'](VERDICT_TEXT[verdict]));
     if (summary.keysLeft === null) return;
-    print.line(`To remove the keys later: ${command} del --prefix ${quoted(summary.keysLeft)}`);
+    print.line(`To remove the keys later: ${command} del --prefix ${shellQuote(summary.keysLeft)}`);
   }
 }
 
 function summaryRows(summary: Summary): readonly (readonly [string, string])[] {
   const { acknowledged, seconds, failed, unknown, appliedAfterRefusal } = summary;
-  const doubt = unknown === 0 ? '' : ` (${unknown} with an unknown outcome)`;
-  const wrong =
+  const unknownNote = unknown === 0 ? '' : ` (${unknown} with an unknown outcome)`;
+  const appliedNote =
     appliedAfterRefusal === 0 ? '' : ` (${appliedAfterRefusal} applied despite the error)`;
   return [
     ['writes', `${acknowledged} acknowledged in ${seconds.toFixed(1)} s`],
-    ['longest pause', durationText(summary.longestPauseMs)],
-    ['failed', `${failed}${doubt}${wrong}`],
+    ['longest pause', formatDuration(summary.longestPauseMs)],
+    ['failed', `${failed}${unknownNote}${appliedNote}`],
     ['lost', String(summary.lost)],
     ['applied twice', String(summary.appliedTwice)],
   ];
 }
 
-function eventText(event: ProbeEvent): string {
+function describeEvent(event: ProbeEvent): string {
   switch (event.event) {
     case 'leader':
-      return `${nodeText(event)} is the leader, in term ${event.term}`;
+      return `${formatNode(event)} is the leader, in term ${event.term}`;
     case 'node-down':
-      return `${nodeText(event)} does not answer${event.wasLeader ? '; it was the leader' : ''}`;
+      return `${formatNode(event)} does not answer${event.wasLeader ? '; it was the leader' : ''}`;
     case 'node-problem':
-      return `${nodeText(event)}: ${event.problem}`;
+      return `${formatNode(event)}: ${event.problem}`;
     case 'node-back':
-      return `${nodeText(event)} is up`;
+      return `${formatNode(event)} is up`;
     case 'node-added':
-      return `${nodeText(event)} was added to the cluster`;
+      return `${formatNode(event)} was added to the cluster`;
     case 'node-removed':
-      return `${nodeText(event)} was removed from the cluster`;
+      return `${formatNode(event)} was removed from the cluster`;
     case 'no-majority':
       return `no majority: ${event.answering} of ${event.voters} voters are up, so writes must wait`;
     case 'no-status':
       return `cannot read the state of the nodes: ${event.reason}`;
     case 'pause':
-      return `writes continue after a pause of ${durationText(event.ms)}`;
+      return `writes continue after a pause of ${formatDuration(event.ms)}`;
     case 'write-failed': {
       const effect = event.outcome === 'unknown' ? 'may have been applied' : 'was not applied';
       return `write ${event.write} failed, and ${effect}: ${event.reason}`;
@@ -144,28 +147,28 @@ function eventText(event: ProbeEvent): string {
     case 'read-failed':
       return `a read failed: ${event.reason}`;
     case 'lost':
-      return violationText('LOST', event);
+      return describeViolation('LOST', event);
     case 'applied-twice':
-      return violationText('APPLIED TWICE', event);
+      return describeViolation('APPLIED TWICE', event);
     case 'applied-after-refusal':
-      return violationText('APPLIED ALTHOUGH REFUSED', event);
+      return describeViolation('APPLIED ALTHOUGH REFUSED', event);
   }
 }
 
-function violationText(title: string, { key, count, expected, found }: Violation): string {
+function describeViolation(title: string, { key, count, expected, found }: Violation): string {
   const writes = count === 1 ? '1 write' : `${count} writes`;
-  return `${title}: ${writes} to ${key}; expected ${stateText(expected)}, found ${stateText(found)}`;
+  return `${title}: ${writes} to ${key}; expected ${formatState(expected)}, found ${formatState(found)}`;
 }
 
-const stateText = ({ version, value }: KeyState): string =>
+const formatState = ({ version, value }: KeyState): string =>
   version === 0 ? 'no key' : `value ${value} in version ${version}`;
 
-const nodeText = ({ name, address }: NodeName): string =>
+const formatNode = ({ name, address }: NodeName): string =>
   name === '' || address === '' ? name + address : `${name} (${address})`;
 
-const durationText = (ms: number): string =>
+const formatDuration = (ms: number): string =>
   ms < 1_000 ? `${ms} ms` : `${(ms / 1_000).toFixed(1)} s`;
 
 /** Formats the local time, such as `14:03:07.251`. */
-const clockText = (time: Date): string =>
+const formatTime = (time: Date): string =>
   `${time.toTimeString().slice(0, 8)}.${String(time.getMilliseconds()).padStart(3, '0')}`;

@@ -12,15 +12,15 @@ import { openClient } from '../../../../runtime/rpc/transport/target.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { KeyState } from './core/events.js';
 import { RelevoError, type User } from '../../index.js';
-import { keysOf } from '../../library/requests.js';
-import { identityOf } from '../../library/security.js';
+import { toKeyRange } from '../../library/requests.js';
+import { loadIdentity } from '../../library/security.js';
 import type { Settings } from '../settings.js';
-import type { Limit, ProbeStore } from './store.js';
+import type { CallLimits, ProbeStore } from './store.js';
 
-type Used = 'Put' | 'Range' | 'DeleteRange' | 'Authenticate';
+type ProbeMethod = 'Put' | 'Range' | 'DeleteRange' | 'Authenticate';
 
 /** After this time without a connection, the next endpoint is tried. */
-const CONNECT_MS = 500;
+const CONNECT_TIMEOUT_MS = 500;
 
 /** These status codes mean that etcd did not carry out the request. */
 const REFUSALS: ReadonlySet<status> = new Set([
@@ -40,26 +40,29 @@ export class EtcdStore implements ProbeStore {
   #token: string | undefined;
 
   constructor({ endpoints, tls, user }: Settings) {
-    this.#identity = tls === null ? null : identityOf(tls);
+    this.#identity = tls === null ? null : loadIdentity(tls);
     this.#endpoints = endpoints.map((address) =>
       openClient(Client, address, dialSecurity(this.#identity, address)),
     );
     this.#user = user;
   }
 
-  async put(key: string, value: string, limit: Limit): Promise<void> {
-    await this.#asUser('Put', { key: Buffer.from(key), value: Buffer.from(value) }, limit);
+  async put(key: string, value: string, limit: CallLimits): Promise<void> {
+    await this.#callWithLogin('Put', { key: Buffer.from(key), value: Buffer.from(value) }, limit);
   }
 
-  async read(prefix: string, limit: Limit): Promise<ReadonlyMap<string, KeyState>> {
-    const { kvs } = await this.#asUser('Range', keysOf({ prefix }), limit);
+  async read(prefix: string, limit: CallLimits): Promise<ReadonlyMap<string, KeyState>> {
+    const { kvs } = await this.#callWithLogin('Range', toKeyRange({ prefix }), limit);
     return new Map(
-      kvs.map(({ key, value, version }) => [textOf(key), { version, value: textOf(value) }]),
+      kvs.map(({ key, value, version }) => [
+        decodeText(key),
+        { version, value: decodeText(value) },
+      ]),
     );
   }
 
-  async remove(prefix: string, limit: Limit): Promise<void> {
-    await this.#asUser('DeleteRange', keysOf({ prefix }), limit);
+  async remove(prefix: string, limit: CallLimits): Promise<void> {
+    await this.#callWithLogin('DeleteRange', toKeyRange({ prefix }), limit);
   }
 
   close(): void {
@@ -68,10 +71,10 @@ export class EtcdStore implements ProbeStore {
   }
 
   /** Logs in when etcd asks for it: at the first request, and when the token has expired. */
-  async #asUser<Name extends Used>(
+  async #callWithLogin<Name extends ProbeMethod>(
     method: Name,
     request: NewRequest<Name>,
-    limit: Limit,
+    limit: CallLimits,
   ): Promise<ResponseOf<Name>> {
     const user = this.#user;
     try {
@@ -83,7 +86,7 @@ export class EtcdStore implements ProbeStore {
     return this.#call(method, request, limit);
   }
 
-  async #logIn(user: User, limit: Limit): Promise<void> {
+  async #logIn(user: User, limit: CallLimits): Promise<void> {
     this.#token = undefined;
     try {
       this.#token = (await this.#call('Authenticate', user, limit)).token;
@@ -94,20 +97,20 @@ export class EtcdStore implements ProbeStore {
     }
   }
 
-  async #call<Name extends Used>(
+  async #call<Name extends ProbeMethod>(
     name: Name,
     request: NewRequest<Name>,
-    limit: Limit,
+    limit: CallLimits,
   ): Promise<ResponseOf<Name>> {
     const method: Rpc = METHODS[name];
     const response = await this.#send(method.path, encode(method.request, request), limit);
     return decode(method.response, response) as ResponseOf<Name>;
   }
 
-  async #send(path: string, request: Uint8Array, limit: Limit): Promise<Uint8Array> {
+  async #send(path: string, request: Uint8Array, limit: CallLimits): Promise<Uint8Array> {
     const { signal } = limit;
     const deadline = Date.now() + limit.timeoutMs;
-    const endpoint = await this.#connected(deadline, signal);
+    const endpoint = await this.#connect(deadline, signal);
     return new Promise((resolve, reject) => {
       const cancel = (): void => call.cancel();
       const call = endpoint.makeUnaryRequest(
@@ -122,7 +125,7 @@ export class EtcdStore implements ProbeStore {
           if (error === null) resolve(response ?? new Uint8Array(0));
           else {
             const outcome = REFUSALS.has(error.code) ? 'refused' : 'unknown';
-            if (outcome === 'unknown') this.#useNext();
+            if (outcome === 'unknown') this.#failOver();
             reject(new RelevoError(status[error.code], outcome, error.details));
           }
         },
@@ -131,20 +134,20 @@ export class EtcdStore implements ProbeStore {
     });
   }
 
-  async #connected(deadline: number, signal: AbortSignal): Promise<Client> {
+  async #connect(deadline: number, signal: AbortSignal): Promise<Client> {
     while (Date.now() < deadline && !signal.aborted) {
       const [endpoint] = this.#endpoints;
       if (endpoint === undefined) break;
       const error = await new Promise((resolve) =>
-        endpoint.waitForReady(Date.now() + CONNECT_MS, resolve),
+        endpoint.waitForReady(Date.now() + CONNECT_TIMEOUT_MS, resolve),
       );
       if (error === undefined) return endpoint;
-      this.#useNext();
+      this.#failOver();
     }
     throw new RelevoError('timeout', 'not-done', 'no proxy accepts a connection');
   }
 
-  #useNext(): void {
+  #failOver(): void {
     this.#endpoints.push(...this.#endpoints.splice(0, 1));
   }
 }
@@ -155,4 +158,4 @@ function needsLogin(error: unknown): boolean {
   return error instanceof RelevoError && error.outcome === 'refused' && texts.test(error.message);
 }
 
-const textOf = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();
+const decodeText = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();

@@ -5,25 +5,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import { ClusterChanges, type SeenNode } from './core/cluster-changes.js';
+import { ClusterChanges, type NodeStatus } from './core/cluster-changes.js';
 import type { ProbeEvent } from './core/events.js';
 import { Ledger, type WriteCounts } from './core/ledger.js';
 import { Pauses } from './core/pauses.js';
 import { RelevoError } from '../../index.js';
 import type { Invocation } from '../invocation.js';
-import { exitCodeOf, Interrupted } from '../exit-code.js';
-import type { Limit, ProbeStore } from './store.js';
+import { exitCodeForError, Interrupted } from '../exit-code.js';
+import type { CallLimits, ProbeStore } from './store.js';
 
 /** Nodes report their state to a proxy this often. */
-const STATUS_EVERY_MS = 100;
-const STATUS_MS_MAX = 2_000;
+const STATUS_INTERVAL_MS = 100;
+const STATUS_TIMEOUT_MS = 2_000;
 /** With this delay, a cluster that refuses every write causes only one line per second. */
-const REST_AFTER_FAILURE_MS = 1_000;
+const RETRY_DELAY_MS = 1_000;
 /**
  * After the stop signal, the request in flight and the last read get this much time. Removing the keys gets the same
  * again.
  */
-const FINISH_MS_MAX = 3_000;
+const FINISH_TIMEOUT_MS = 3_000;
 
 /**
  * Nodes have these problems in every failover. They are not reported, because the events about the leader and the
@@ -65,9 +65,9 @@ export class Probe {
   readonly #options: ProbeOptions;
   readonly #ledger: Ledger;
   readonly #pauses = new Pauses();
-  /** Cancels the requests that are still in flight `FINISH_MS_MAX` after the end. */
+  /** Cancels the requests that are still in flight `FINISH_TIMEOUT_MS` after the end. */
   readonly #giveUp = new AbortController();
-  readonly #limit: Limit;
+  readonly #limit: CallLimits;
 
   constructor(invocation: Invocation, store: ProbeStore, options: ProbeOptions) {
     this.#invocation = invocation;
@@ -88,17 +88,18 @@ export class Probe {
   /** Rejects with a `RelevoError` if the first write is refused, because then the settings are wrong. */
   async run(): Promise<Summary> {
     const { stop, prefix } = this.#options;
-    const began = this.#now();
+    const startedMs = this.#now();
     const ended = new AbortController();
-    const giveUp = (): void => void setTimeout(() => this.#giveUp.abort(), FINISH_MS_MAX).unref();
+    const giveUp = (): void =>
+      void setTimeout(() => this.#giveUp.abort(), FINISH_TIMEOUT_MS).unref();
     stop.addEventListener('abort', giveUp, { once: true });
-    const following = this.#followCluster(ended.signal);
+    const statusLoop = this.#pollCluster(ended.signal);
     try {
-      while (!stop.aborted) await this.#round();
-      const checked = !this.#giveUp.signal.aborted && (await this.#check());
+      while (!stop.aborted) await this.#runRound();
+      const checked = !this.#giveUp.signal.aborted && (await this.#readAndVerify());
       const now = this.#now();
       return {
-        seconds: Math.round(now - began) / 1_000,
+        seconds: Math.round(now - startedMs) / 1_000,
         ...this.#ledger.counts,
         longestPauseMs: this.#pauses.longestMs(now),
         checked,
@@ -107,7 +108,7 @@ export class Probe {
     } finally {
       stop.removeEventListener('abort', giveUp);
       ended.abort();
-      await following;
+      await statusLoop;
     }
   }
 
@@ -115,52 +116,52 @@ export class Probe {
    * Writes, reads back, and sleeps. The sleep comes last, so that a failure of the leader during it hits a write and
    * not a read.
    */
-  async #round(): Promise<void> {
+  async #runRound(): Promise<void> {
     const { writesPerSecond, stop } = this.#options;
     const due = this.#now() + 1_000 / writesPerSecond;
-    const succeeded = (await this.#write()) && (await this.#check());
-    await rest(succeeded ? due - this.#now() : REST_AFTER_FAILURE_MS, stop);
+    const succeeded = (await this.#write()) && (await this.#readAndVerify());
+    await sleepUnlessAborted(succeeded ? due - this.#now() : RETRY_DELAY_MS, stop);
   }
 
   async #write(): Promise<boolean> {
     const write = this.#ledger.next();
-    this.#pauses.sent(this.#now());
+    this.#pauses.onRequest(this.#now());
     try {
       await this.#store.put(write.key, write.value, this.#limit);
     } catch (error) {
       if (!(error instanceof RelevoError)) throw error;
       const { outcome } = error;
       if (outcome === 'refused' && write.number === 1) throw error;
-      this.#ledger.failed(write, outcome);
-      const reason = this.#reasonOf(error);
+      this.#ledger.recordFailure(write, outcome);
+      const reason = this.#describeFailure(error);
       this.#report([{ event: 'write-failed', write: write.number, outcome, reason }]);
       return false;
     }
-    this.#ledger.acknowledged(write);
-    this.#report(this.#pauses.answered(this.#now()));
+    this.#ledger.recordSuccess(write);
+    this.#report(this.#pauses.onSuccess(this.#now()));
     return true;
   }
 
-  async #check(): Promise<boolean> {
-    this.#pauses.sent(this.#now());
+  async #readAndVerify(): Promise<boolean> {
+    this.#pauses.onRequest(this.#now());
     try {
       const stored = await this.#store.read(this.#options.prefix, this.#limit);
-      this.#report([...this.#pauses.answered(this.#now()), ...this.#ledger.check(stored)]);
+      this.#report([...this.#pauses.onSuccess(this.#now()), ...this.#ledger.check(stored)]);
       return true;
     } catch (error) {
       if (!(error instanceof RelevoError)) throw error;
-      this.#report([{ event: 'read-failed', reason: this.#reasonOf(error) }]);
+      this.#report([{ event: 'read-failed', reason: this.#describeFailure(error) }]);
       return false;
     }
   }
 
-  #reasonOf({ message }: RelevoError): string {
+  #describeFailure({ message }: RelevoError): string {
     if (this.#giveUp.signal.aborted) return 'no answer came before the probe ended';
     return message.replace(ADVICE, '');
   }
 
   async #removeKeys(): Promise<boolean> {
-    const limit = { timeoutMs: FINISH_MS_MAX, signal: new AbortController().signal };
+    const limit = { timeoutMs: FINISH_TIMEOUT_MS, signal: new AbortController().signal };
     try {
       await this.#store.remove(this.#options.prefix, limit);
       return true;
@@ -170,24 +171,26 @@ export class Probe {
     }
   }
 
-  async #followCluster(ended: AbortSignal): Promise<void> {
+  async #pollCluster(ended: AbortSignal): Promise<void> {
     const changes = new ClusterChanges();
     let hadLeader = false;
     while (!ended.aborted) {
       let events;
       try {
-        events = changes.seen((await this.#invocation.status(STATUS_MS_MAX)).nodes.map(seenNode));
+        events = changes.update(
+          (await this.#invocation.status(STATUS_TIMEOUT_MS)).nodes.map(toNodeStatus),
+        );
       } catch (error) {
         if (error instanceof Interrupted) return;
-        if (exitCodeOf(error) === null || !(error instanceof Error)) throw error;
-        events = changes.unavailable(error.message);
+        if (exitCodeForError(error) === null || !(error instanceof Error)) throw error;
+        events = changes.recordFailure(error.message);
       }
       if (events.some(({ event }) => event === 'leader')) {
-        if (hadLeader) this.#pauses.leaderChanged();
+        if (hadLeader) this.#pauses.onLeaderChange();
         hadLeader = true;
       }
       this.#report(events);
-      await rest(STATUS_EVERY_MS, ended);
+      await sleepUnlessAborted(STATUS_INTERVAL_MS, ended);
     }
   }
 
@@ -200,14 +203,14 @@ export class Probe {
   }
 }
 
-function seenNode({ state, address, problem }: NodeView): SeenNode {
+function toNodeStatus({ state, address, problem }: NodeView): NodeStatus {
   return {
     id: state?.nodeId ?? 0,
     name: state?.name ?? '',
     address,
-    answers: problem !== 'unreachable' && problem !== 'silent',
+    isReachable: problem !== 'unreachable' && problem !== 'silent',
     isVoter: state?.role !== NodeRole.NODE_ROLE_LEARNER,
-    leadsTerm: state?.role === NodeRole.NODE_ROLE_LEADER ? state.term : 0,
+    leaderTerm: state?.role === NodeRole.NODE_ROLE_LEADER ? state.term : 0,
     problem:
       state === undefined || ROUTINE_PROBLEMS.has(state.problem)
         ? null
@@ -216,6 +219,6 @@ function seenNode({ state, address, problem }: NodeView): SeenNode {
 }
 
 /** Sleeps, and returns early when the signal is aborted. */
-function rest(ms: number, signal: AbortSignal): Promise<void> {
+function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<void> {
   return sleep(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
 }

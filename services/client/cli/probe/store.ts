@@ -5,7 +5,7 @@
 import type { KeyState } from './core/events.js';
 import type { RelevoClient } from '../../index.js';
 
-export interface Limit {
+export interface CallLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -14,10 +14,10 @@ export interface Limit {
 export interface ProbeStore {
   /** The command with which a user deletes keys of this store. */
   readonly command: string;
-  put(key: string, value: string, limit: Limit): Promise<unknown>;
+  put(key: string, value: string, limit: CallLimits): Promise<unknown>;
   /** Reads all keys with the prefix, linearizably. */
-  read(prefix: string, limit: Limit): Promise<ReadonlyMap<string, KeyState>>;
-  remove(prefix: string, limit: Limit): Promise<unknown>;
+  read(prefix: string, limit: CallLimits): Promise<ReadonlyMap<string, KeyState>>;
+  remove(prefix: string, limit: CallLimits): Promise<unknown>;
   close(): void;
 }
 

@@ -1,7 +1,7 @@
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
 import { Completer } from './complete.js';
 import { Connections } from '../connections.js';
-import { settingsFor } from '../settings.js';
+import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
 import { COMMANDS } from '../commands/index.js';
 import type { Command } from '../command.js';
@@ -23,7 +23,7 @@ beforeEach(async () => {
   completer = new Completer(
     [...COMMANDS, START],
     new Connections(world),
-    settingsFor(['127.0.0.1:1'], world),
+    settingsForEndpoints(['127.0.0.1:1'], world),
   );
   for (const key of ['apple', 'apricot', 'a pear', 'banana']) await world.run('set', key, '1');
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
 import { Prompt } from './prompt.js';
-import { settingsFor } from '../settings.js';
+import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
 import { readHistory } from './history.js';
 import { ExitCode } from '../exit-code.js';
@@ -35,7 +35,7 @@ class Desk {
       this.#screen += Buffer.from(data as string).toString('utf8');
     };
     const shown = { write: show, isTerminal: true, columns: 80 };
-    const { command, version, program, environment, directory, folder: stood } = this.world;
+    const { command, version, program, environment, directory, userDirectory: stood } = this.world;
     const { connect, openStatus } = this.world;
     const world = {
       command,
@@ -43,7 +43,7 @@ class Desk {
       program,
       environment,
       directory,
-      folder: stood,
+      userDirectory: stood,
       connect,
       openStatus,
       stdout: shown,
@@ -53,7 +53,7 @@ class Desk {
     };
     this.prompt = new Prompt({
       cli: world,
-      settings: settingsFor(['127.0.0.1:1'], world),
+      settings: settingsForEndpoints(['127.0.0.1:1'], world),
       commands: [...COMMANDS, ...more],
       historyFile: join(folder, 'history'),
       input: this.#input,

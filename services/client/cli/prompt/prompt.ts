@@ -3,18 +3,18 @@
  * runs one command per line over a connection that stays open, and shows the current leader.
  */
 import { createInterface, type Interface } from 'node:readline';
-import { leaderOf } from '../cluster/status-client.js';
+import { findLeader } from '../cluster/status-client.js';
 import { Completer } from './complete.js';
 import { Connections } from '../connections.js';
 import { ExitCode } from '../exit-code.js';
 import { readHistory, saveHistory } from './history.js';
-import { Printer, rendered } from '../output/printer.js';
+import { Printer, render } from '../output/printer.js';
 import { runLine } from './run-line.js';
 import type { Settings } from '../settings.js';
 import type { Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
 
-const STATUS_MS_MAX = 300;
+const STATUS_TIMEOUT_MS = 300;
 const HISTORY_LINES = 1_000;
 
 export interface PromptOptions {
@@ -31,11 +31,11 @@ export class Prompt {
   readonly #connections: Connections;
   readonly #completer: Completer;
   readonly #print: Printer;
-  readonly #lines: string[] = [];
+  readonly #pendingLines: string[] = [];
   #readline: Interface | null = null;
   /** Aborts the line that is running. It is null between lines. */
   #running: AbortController | null = null;
-  #ended = false;
+  #isClosed = false;
   #wake: (() => void) | null = null;
 
   constructor(options: PromptOptions) {
@@ -50,8 +50,8 @@ export class Prompt {
   async run(): Promise<ExitCode> {
     const readline = this.#open();
     this.#readline = readline;
-    while (!this.#ended) {
-      await this.#offer(readline);
+    while (!this.#isClosed) {
+      await this.#showPrompt(readline);
       const line = await this.#nextLine();
       if (line === null) break;
       await this.#runLine(line);
@@ -62,15 +62,15 @@ export class Prompt {
   }
 
   close(): void {
-    this.#ended = true;
+    this.#isClosed = true;
     this.#running?.abort();
     this.#wake?.();
   }
 
   /** Shows a message above the line that the user is typing. */
   note(text: string): void {
-    this.#options.cli.stdout.write(`\r\x1b[K${rendered(text)}\n`);
-    if (this.#running === null && !this.#ended) this.#readline?.prompt(true);
+    this.#options.cli.stdout.write(`\r\x1b[K${render(text)}\n`);
+    if (this.#running === null && !this.#isClosed) this.#readline?.prompt(true);
   }
 
   #open(): Interface {
@@ -90,20 +90,20 @@ export class Prompt {
       },
     });
     readline.on('line', (line) => {
-      this.#lines.push(line);
+      this.#pendingLines.push(line);
       this.#wake?.();
     });
     readline.on('history', (lines) => {
       const problem = saveHistory(historyFile, lines);
       if (problem !== null) this.#print.note(`cannot save the history: ${problem}`);
     });
-    readline.on('SIGINT', () => this.#interrupted(readline));
+    readline.on('SIGINT', () => this.#onInterrupt(readline));
     readline.on('close', () => this.close());
     return readline;
   }
 
   /** Ctrl+C ends the running command. Otherwise it clears the typed text. If there is none, it ends the prompt. */
-  #interrupted(readline: Interface): void {
+  #onInterrupt(readline: Interface): void {
     if (this.#running !== null) {
       this.#options.output.write('^C\n');
       this.#running.abort();
@@ -117,20 +117,22 @@ export class Prompt {
     }
   }
 
-  async #offer(readline: Interface): Promise<void> {
-    const text = await this.#text();
+  async #showPrompt(readline: Interface): Promise<void> {
+    const text = await this.#buildPromptText();
     // Lines that were pasted together run without a prompt between them.
-    if (this.#ended || this.#lines.length > 0) return;
-    readline.setPrompt(rendered(text));
+    if (this.#isClosed || this.#pendingLines.length > 0) return;
+    readline.setPrompt(render(text));
     readline.prompt();
   }
 
   /** Returns a prompt such as `relevo[ada★ t3]> `, with the leader and its term as the proxy knows them. */
-  async #text(): Promise<string> {
+  async #buildPromptText(): Promise<string> {
     const { colors } = this.#print;
     try {
-      const response = await this.#connections.status(this.#options.settings).read(STATUS_MS_MAX);
-      const leader = leaderOf(response);
+      const response = await this.#connections
+        .status(this.#options.settings)
+        .read(STATUS_TIMEOUT_MS);
+      const leader = findLeader(response);
       if (leader !== null) return `relevo[${colors.green(`${leader.name}★`)} t${leader.term}]> `;
       const term = Math.max(0, ...response.nodes.map(({ state }) => state?.term ?? 0));
       return `relevo[${colors.yellow('no leader')} t${term}]> `;
@@ -140,12 +142,12 @@ export class Prompt {
   }
 
   async #nextLine(): Promise<string | null> {
-    while (this.#lines.length === 0 && !this.#ended) {
+    while (this.#pendingLines.length === 0 && !this.#isClosed) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
-    return this.#lines.shift() ?? null;
+    return this.#pendingLines.shift() ?? null;
   }
 
   async #runLine(line: string): Promise<void> {

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { ConnectOptions } from '../../index.js';
 import { Connections } from '../connections.js';
 import { runLine } from './run-line.js';
-import { settingsFor } from '../settings.js';
+import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
 import { COMMANDS } from '../commands/index.js';
 
@@ -14,7 +14,7 @@ test('a line uses the endpoints and the certificate of the prompt, unless it nam
     asked.push([endpoints, options]);
     return connect(endpoints, options);
   };
-  const settings = settingsFor(['127.0.0.1:7'], world, '/etc/relevo/tls');
+  const settings = settingsForEndpoints(['127.0.0.1:7'], world, '/etc/relevo/tls');
   const connections = new Connections(world);
   const { signal } = new AbortController();
   const context = { cli: world, settings, commands: COMMANDS, connections, signal };

@@ -3,13 +3,13 @@
  * with the settings of the prompt as its defaults.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { profileOf } from '../../library/security.js';
+import { toTlsProfile } from '../../library/security.js';
 import { printable } from '../../../../core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { runCommand, type CommandContext } from '../run-command.js';
 import type { Settings } from '../settings.js';
 import { splitWords } from './shell-words.js';
-import { examplesOf, type Command } from '../command.js';
+import { formatExamples, type Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
 
 export interface LineContext extends Pick<
@@ -27,24 +27,24 @@ const SUMMARY =
 /** Returns the exit code of the line. Errors are printed and not thrown. */
 export async function runLine(line: string, context: LineContext): Promise<ExitCode> {
   const { settings, commands, connections, signal } = context;
-  const cli = worldOfLine(context.cli, settings);
+  const cli = createLineEnvironment(context.cli, settings);
   try {
     const words = splitWords(line);
     const [first] = words;
     if (first === undefined || first.startsWith('#')) return ExitCode.ok;
     // A line pasted from a shell works too.
-    const own = first === 'relevo' ? words.slice(1) : words;
-    if (own.length === 1 && own[0] === 'help') {
-      cli.stdout.write(firstSteps(commands));
+    const args = first === 'relevo' ? words.slice(1) : words;
+    if (args.length === 1 && args[0] === 'help') {
+      cli.stdout.write(formatShortHelp(commands));
       return ExitCode.ok;
     }
-    return await runCommand(own, {
+    return await runCommand(args, {
       cli,
       connections,
       commands,
       signal,
       summary: SUMMARY,
-      form: settings.form,
+      format: settings.format,
     });
   } catch (error) {
     if (error instanceof UsageError) {
@@ -60,9 +60,9 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
 }
 
 /** Returns the short help for a newcomer. `help all` shows everything. */
-function firstSteps(commands: readonly Command[]): string {
+function formatShortHelp(commands: readonly Command[]): string {
   return (
-    `Type one of these lines, and press Enter:\n${examplesOf(commands)}` +
+    `Type one of these lines, and press Enter:\n${formatExamples(commands)}` +
     'help all shows all commands and options, and help COMMAND explains one. To leave, type exit.\n'
   );
 }
@@ -71,11 +71,11 @@ function firstSteps(commands: readonly Command[]): string {
  * The settings of the prompt become the environment of its lines. If the prompt uses the cluster of this folder, each
  * line looks for this cluster again, because it may have moved.
  */
-function worldOfLine(cli: CliEnvironment, settings: Settings): CliEnvironment {
+function createLineEnvironment(cli: CliEnvironment, settings: Settings): CliEnvironment {
   const {
     endpoints,
     clusterId,
-    unreachableReason: silence,
+    unreachableReason,
     timeoutMs,
     consistency,
     tlsDirectory,
@@ -83,17 +83,17 @@ function worldOfLine(cli: CliEnvironment, settings: Settings): CliEnvironment {
     user,
   } = settings;
   // If the TLS files follow from TLS_DIR, their variables stay empty, so that a line can name another directory.
-  const isOwn =
+  const hasExplicitFiles =
     tlsDirectory === null ||
-    !isDeepStrictEqual(settings.tls, profileOf({ directory: tlsDirectory }));
-  const files = isOwn ? settings.tls?.files : undefined;
-  const isFolders = clusterId !== null || silence !== null;
+    !isDeepStrictEqual(settings.tls, toTlsProfile({ directory: tlsDirectory }));
+  const files = hasExplicitFiles ? settings.tls?.files : undefined;
+  const usesLocalCluster = clusterId !== null || unreachableReason !== null;
   return {
     ...cli,
     now: () => cli.now(),
     environment: {
       ...cli.environment,
-      ...(!isFolders && { RELEVO_ENDPOINTS: endpoints.join(',') }),
+      ...(!usesLocalCluster && { RELEVO_ENDPOINTS: endpoints.join(',') }),
       RELEVO_TIMEOUT: `${timeoutMs}ms`,
       RELEVO_CONSISTENCY: consistency,
       ...(user !== null && { RELEVO_USER: `${user.name}:${user.password}` }),

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { quoted, splitWords } from './shell-words.js';
+import { shellQuote, splitWords } from './shell-words.js';
 
 describe('the words of a line', () => {
   test.each([
@@ -38,7 +38,7 @@ describe('the words of a line', () => {
   test('what is quoted is read as the same word', () => {
     fc.assert(
       fc.property(fc.array(fc.string({ unit: 'grapheme' })), (words) => {
-        expect(splitWords(words.map(quoted).join(' '))).toEqual(words);
+        expect(splitWords(words.map(shellQuote).join(' '))).toEqual(words);
       }),
     );
   });

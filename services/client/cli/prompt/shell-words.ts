@@ -15,19 +15,19 @@ export function splitWords(line: string): readonly string[] {
   for (;;) {
     while (at < line.length && isBlank(line.charAt(at))) at += 1;
     if (at >= line.length) return words;
-    const { word, end } = wordAt(line, at);
+    const { word, end } = readWord(line, at);
     words.push(word);
     at = end;
   }
 }
 
-interface Found {
+interface ParsedWord {
   readonly word: string;
   /** Where the rest of the line begins. */
   readonly end: number;
 }
 
-function wordAt(line: string, start: number): Found {
+function readWord(line: string, start: number): ParsedWord {
   // The value of an option begins after its `=`.
   const [option = ''] = /^--?[\w-]+=/.exec(line.slice(start)) ?? [];
   const from = start + option.length;
@@ -36,15 +36,16 @@ function wordAt(line: string, start: number): Found {
 }
 
 /** A backslash keeps a blank in the word, or a quote at its beginning. Everywhere else it is a normal character. */
-function bareWord(line: string, start: number): Found {
+function bareWord(line: string, start: number): ParsedWord {
   let word = '';
   let at = start;
   while (at < line.length && !isBlank(line.charAt(at))) {
     const next = line.charAt(at + 1);
-    const closed = isOpening(line.charAt(at)) && at === start ? closingOf(line, at) : null;
-    if (closed !== null) {
-      word += line.slice(at, closed + 1);
-      at = closed + 1;
+    const closingAt =
+      isOpeningBracket(line.charAt(at)) && at === start ? findClosingBracket(line, at) : null;
+    if (closingAt !== null) {
+      word += line.slice(at, closingAt + 1);
+      at = closingAt + 1;
     } else if (line.charAt(at) === '\\' && (isBlank(next) || (at === start && isQuote(next)))) {
       word += next;
       at += 2;
@@ -57,7 +58,7 @@ function bareWord(line: string, start: number): Found {
 }
 
 /** `'...'` is literal. In `"..."` and outside of quotes, a backslash keeps the next character. */
-function shellWord(line: string, start: number): Found {
+function shellWord(line: string, start: number): ParsedWord {
   let word = '';
   let quote = '';
   let at = start;
@@ -77,15 +78,15 @@ function shellWord(line: string, start: number): Found {
 }
 
 /** Returns the position of the matching bracket, or null if there is none. Brackets in JSON strings do not count. */
-function closingOf(line: string, start: number): number | null {
+function findClosingBracket(line: string, start: number): number | null {
   let depth = 0;
-  let inText = false;
+  let inString = false;
   for (let at = start; at < line.length; at += 1) {
     const character = line.charAt(at);
-    if (inText && character === '\\') at += 1;
-    else if (character === '"') inText = !inText;
-    else if (inText) continue;
-    else if (isOpening(character)) depth += 1;
+    if (inString && character === '\\') at += 1;
+    else if (character === '"') inString = !inString;
+    else if (inString) continue;
+    else if (isOpeningBracket(character)) depth += 1;
     else if (character === '}' || character === ']') depth -= 1;
     if (depth === 0) return at;
   }
@@ -100,12 +101,12 @@ function isQuote(character: string): boolean {
   return character === '"' || character === "'";
 }
 
-function isOpening(character: string): boolean {
+function isOpeningBracket(character: string): boolean {
   return character === '{' || character === '[';
 }
 
 /** Quotes a word, so that a shell and `splitWords` read it as `word`. */
-export function quoted(word: string): string {
+export function shellQuote(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 

@@ -42,7 +42,7 @@ export class TestWorld implements CliEnvironment {
   environment: Record<string, string> = {};
   /** This folder has no `.env`. */
   directory = '/nowhere';
-  folder = '/nowhere';
+  userDirectory = '/nowhere';
   input: Uint8Array = new Uint8Array(0);
   isTerminal = false;
   commands: readonly Command[] = COMMANDS;

@@ -4,19 +4,19 @@
  */
 import type { ClusterEvent, NodeName } from './events.js';
 
-export interface SeenNode extends NodeName {
+export interface NodeStatus extends NodeName {
   readonly id: number;
-  readonly answers: boolean;
+  readonly isReachable: boolean;
   readonly isVoter: boolean;
   /** The term in which the node leads, or 0 if it does not lead. */
-  readonly leadsTerm: number;
+  readonly leaderTerm: number;
   /** A problem that the node reports about itself, such as a full disk. */
   readonly problem: { readonly code: string; readonly text: string } | null;
 }
 
 export class ClusterChanges {
   /** The previous status by node id, or null before the first one. */
-  #nodes: ReadonlyMap<number, SeenNode> | null = null;
+  #nodes: ReadonlyMap<number, NodeStatus> | null = null;
   #leader = { id: 0, term: 0 };
   /** The id of the previous leader. A silent leader may be replaced before it counts as down. */
   #formerLeader = 0;
@@ -24,46 +24,47 @@ export class ClusterChanges {
   #hasStatus = true;
 
   /** Takes a new status, and returns what has changed. */
-  seen(nodes: readonly SeenNode[]): ClusterEvent[] {
+  update(nodes: readonly NodeStatus[]): ClusterEvent[] {
     const before = this.#nodes;
     this.#nodes = new Map(nodes.map((node) => [node.id, node]));
     this.#hasStatus = true;
     const removed = [...(before?.values() ?? [])].filter(({ id }) => !this.#nodes?.has(id));
     return [
       ...removed.map(({ name, address }) => ({ event: 'node-removed' as const, name, address })),
-      ...nodes.flatMap((node) => this.#changesOf(node, before)),
-      ...this.#majorityIn(nodes),
-      ...this.#leaderIn(nodes),
+      ...nodes.flatMap((node) => this.#compareNode(node, before)),
+      ...this.#checkMajority(nodes),
+      ...this.#checkLeader(nodes),
     ];
   }
 
   /** Records that the status could not be read. Only the first failure in a row gives an event. */
-  unavailable(reason: string): ClusterEvent[] {
+  recordFailure(reason: string): ClusterEvent[] {
     const hadStatus = this.#hasStatus;
     this.#hasStatus = false;
     return hadStatus ? [{ event: 'no-status', reason }] : [];
   }
 
-  #changesOf(node: SeenNode, all: ReadonlyMap<number, SeenNode> | null): ClusterEvent[] {
-    const { id, name, address, answers, problem } = node;
-    const before = all?.get(id);
-    if (all !== null && before === undefined) return [{ event: 'node-added', name, address }];
-    if (!answers) {
-      if (before?.answers === false) return [];
-      const wasLeader = id === this.#leader.id || (id === this.#formerLeader && node.leadsTerm > 0);
+  #compareNode(node: NodeStatus, previous: ReadonlyMap<number, NodeStatus> | null): ClusterEvent[] {
+    const { id, name, address, isReachable, problem } = node;
+    const before = previous?.get(id);
+    if (previous !== null && before === undefined) return [{ event: 'node-added', name, address }];
+    if (!isReachable) {
+      if (before?.isReachable === false) return [];
+      const wasLeader =
+        id === this.#leader.id || (id === this.#formerLeader && node.leaderTerm > 0);
       return [{ event: 'node-down', name, address, wasLeader }];
     }
     if (problem !== null) {
-      const isKnown = before?.answers === true && before.problem?.code === problem.code;
+      const isKnown = before?.isReachable === true && before.problem?.code === problem.code;
       return isKnown ? [] : [{ event: 'node-problem', name, address, problem: problem.text }];
     }
-    const wasHealthy = before === undefined || (before.answers && before.problem === null);
+    const wasHealthy = before === undefined || (before.isReachable && before.problem === null);
     return wasHealthy ? [] : [{ event: 'node-back', name, address }];
   }
 
-  #majorityIn(nodes: readonly SeenNode[]): ClusterEvent[] {
+  #checkMajority(nodes: readonly NodeStatus[]): ClusterEvent[] {
     const voters = nodes.filter(({ isVoter }) => isVoter);
-    const answering = voters.filter(({ answers }) => answers).length;
+    const answering = voters.filter(({ isReachable }) => isReachable).length;
     const hadMajority = this.#hasMajority;
     this.#hasMajority = answering > voters.length / 2;
     if (this.#hasMajority || !hadMajority) return [];
@@ -71,12 +72,12 @@ export class ClusterChanges {
   }
 
   /** A leader that is cut off still claims its old term, so only a newer term counts. */
-  #leaderIn(nodes: readonly SeenNode[]): ClusterEvent[] {
+  #checkLeader(nodes: readonly NodeStatus[]): ClusterEvent[] {
     const [leader] = nodes
-      .filter(({ answers, leadsTerm }) => answers && leadsTerm > this.#leader.term)
-      .sort((a, b) => b.leadsTerm - a.leadsTerm);
+      .filter(({ isReachable, leaderTerm }) => isReachable && leaderTerm > this.#leader.term)
+      .sort((a, b) => b.leaderTerm - a.leaderTerm);
     if (leader === undefined) return [];
-    const { id, name, address, leadsTerm: term } = leader;
+    const { id, name, address, leaderTerm: term } = leader;
     this.#formerLeader = this.#leader.id;
     this.#leader = { id, term };
     return [{ event: 'leader', name, address, term }];

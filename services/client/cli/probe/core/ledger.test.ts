@@ -11,8 +11,8 @@ class Bench {
   write(answer: 'ok' | FailedOutcome, times: number): Write {
     const write = this.ledger.next();
     for (let done = 0; done < times; done += 1) this.apply(write);
-    if (answer === 'ok') this.ledger.acknowledged(write);
-    else this.ledger.failed(write, answer);
+    if (answer === 'ok') this.ledger.recordSuccess(write);
+    else this.ledger.recordFailure(write, answer);
     return write;
   }
 

@@ -33,7 +33,7 @@ export interface WriteCounts {
 }
 
 /** What the ledger knows about one key. */
-interface Account {
+interface KeyRecord {
   readonly key: string;
   /** The state at the last read, plus the writes that were acknowledged since. */
   expected: KeyState;
@@ -45,7 +45,7 @@ interface Account {
 
 /** The caller makes one call at a time: a write, or a linearizable read of all keys. */
 export class Ledger {
-  readonly #accounts: readonly Account[];
+  readonly #records: readonly KeyRecord[];
   readonly #counts: WriteCounts = {
     acknowledged: 0,
     failed: 0,
@@ -58,7 +58,7 @@ export class Ledger {
 
   /** No key may begin with `prefix` yet, and nobody else may write one. */
   constructor(prefix: string) {
-    this.#accounts = Array.from({ length: KEYS_MAX }, (_, at) => ({
+    this.#records = Array.from({ length: KEYS_MAX }, (_, at) => ({
       key: `${prefix}${at + 1}`,
       expected: MISSING,
       unknown: 0,
@@ -75,54 +75,54 @@ export class Ledger {
    * that write.
    */
   next(): Write {
-    const account = this.#accounts.toSorted((a, b) => a.unknown - b.unknown)[
+    const record = this.#records.toSorted((a, b) => a.unknown - b.unknown)[
       this.#writes % KEYS_IN_USE
     ];
-    if (account === undefined) throw new RangeError('there are too few keys');
+    if (record === undefined) throw new RangeError('there are too few keys');
     this.#writes += 1;
-    return { number: this.#writes, key: account.key, value: String(this.#writes) };
+    return { number: this.#writes, key: record.key, value: String(this.#writes) };
   }
 
-  acknowledged({ key, value }: Write): void {
-    const account = this.#accountOf(key);
-    account.expected = { version: account.expected.version + 1, value };
+  recordSuccess({ key, value }: Write): void {
+    const record = this.#findRecord(key);
+    record.expected = { version: record.expected.version + 1, value };
     this.#counts.acknowledged += 1;
   }
 
-  failed({ key, value }: Write, outcome: FailedOutcome): void {
-    const account = this.#accountOf(key);
+  recordFailure({ key, value }: Write, outcome: FailedOutcome): void {
+    const record = this.#findRecord(key);
     this.#counts.failed += 1;
     if (outcome === 'unknown') {
-      account.unknown += 1;
+      record.unknown += 1;
       this.#counts.unknown += 1;
-    } else account.refused = value;
+    } else record.refused = value;
   }
 
   /** Compares the result of a read with the answers so far. Each difference is reported once. */
   check(stored: ReadonlyMap<string, KeyState>): ProbeEvent[] {
-    return this.#accounts.flatMap((account) =>
-      this.#checkKey(account, stored.get(account.key) ?? MISSING),
+    return this.#records.flatMap((record) =>
+      this.#checkKey(record, stored.get(record.key) ?? MISSING),
     );
   }
 
-  #checkKey(account: Account, found: KeyState): ProbeEvent[] {
-    const { key, expected } = account;
+  #checkKey(record: KeyRecord, found: KeyState): ProbeEvent[] {
+    const { key, expected } = record;
     const events: ProbeEvent[] = [];
     const report = (event: Violation['event'], count: number): void => {
       events.push({ event, key, count, expected, found });
-      this.#counts[COUNTER_OF[event]] += count;
+      this.#counts[VIOLATION_COUNTERS[event]] += count;
     };
     let extra = found.version - expected.version;
-    account.expected = found;
+    record.expected = found;
     if (extra < 0) report('lost', -extra);
     else if (extra === 0 && found.value !== expected.value) report('lost', 1);
-    if (extra > 0 && account.refused !== null && found.value === account.refused) {
+    if (extra > 0 && record.refused !== null && found.value === record.refused) {
       report('applied-after-refusal', 1);
-      account.refused = null;
+      record.refused = null;
       extra -= 1;
     }
-    for (; extra > 0 && account.unknown > 0; extra -= 1) {
-      account.unknown -= 1;
+    for (; extra > 0 && record.unknown > 0; extra -= 1) {
+      record.unknown -= 1;
       this.#counts.unknown -= 1;
       events.push({ event: 'write-found', key });
     }
@@ -130,14 +130,14 @@ export class Ledger {
     return events;
   }
 
-  #accountOf(key: string): Account {
-    const account = this.#accounts.find((each) => each.key === key);
-    if (account === undefined) throw new RangeError(`${key} is not a key of this probe`);
-    return account;
+  #findRecord(key: string): KeyRecord {
+    const record = this.#records.find((each) => each.key === key);
+    if (record === undefined) throw new RangeError(`${key} is not a key of this probe`);
+    return record;
   }
 }
 
-const COUNTER_OF = {
+const VIOLATION_COUNTERS = {
   lost: 'lost',
   'applied-twice': 'appliedTwice',
   'applied-after-refusal': 'appliedAfterRefusal',

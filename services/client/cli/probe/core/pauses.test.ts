@@ -7,8 +7,8 @@ beforeEach(() => {
 });
 
 function request(from: number, to: number): ProbeEvent[] {
-  pauses.sent(from);
-  return pauses.answered(to);
+  pauses.onRequest(from);
+  return pauses.onSuccess(to);
 }
 
 test('only a long wait is a pause; the time between two requests is none', () => {
@@ -18,17 +18,17 @@ test('only a long wait is a pause; the time between two requests is none', () =>
 });
 
 test('a pause lasts over failed requests, and counts before it has ended', () => {
-  pauses.sent(100);
-  pauses.sent(30_100);
+  pauses.onRequest(100);
+  pauses.onRequest(30_100);
   expect(pauses.longestMs(31_100)).toBe(31_000);
-  expect(pauses.answered(32_100)).toEqual([{ event: 'pause', ms: 32_000 }]);
+  expect(pauses.onSuccess(32_100)).toEqual([{ event: 'pause', ms: 32_000 }]);
 });
 
 test('a new leader makes the short pause of its election visible, once', () => {
   request(0, 200);
   request(5_000, 5_035);
   request(5_050, 5_052);
-  pauses.leaderChanged();
+  pauses.onLeaderChange();
   expect([request(5_100, 5_102), request(5_150, 5_152)]).toEqual([
     [{ event: 'pause', ms: 35 }],
     [],
@@ -38,7 +38,7 @@ test('a new leader makes the short pause of its election visible, once', () => {
 test('a long pause is not reported again when the new leader appears after it', () => {
   request(0, 2);
   expect(request(10, 700)).toHaveLength(1);
-  pauses.leaderChanged();
+  pauses.onLeaderChange();
   expect(request(750, 752)).toEqual([]);
 });
 

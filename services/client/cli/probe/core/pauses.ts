@@ -29,16 +29,16 @@ export class Pauses {
   }
 
   /** Starts a wait. After a failed request, the earlier wait continues. */
-  sent(now: number): void {
+  onRequest(now: number): void {
     this.#waitingSince ??= now;
   }
 
-  leaderChanged(): void {
+  onLeaderChange(): void {
     this.#hasNewLeader = true;
   }
 
   /** Ends the wait. Returns an event if it was long, or if the leader has changed. */
-  answered(now: number): ProbeEvent[] {
+  onSuccess(now: number): ProbeEvent[] {
     const waitedMs = this.waitingMs(now);
     const ms = this.#isFirst && waitedMs <= FIRST_WRITE_MS_MAX ? 0 : waitedMs;
     this.#isFirst = false;

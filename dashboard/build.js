@@ -58,12 +58,12 @@ function checkBytes(scripts) {
 
 /** The scenarios and their texts from scenarios/. The compiled program in dist/ parses them. */
 async function lessonsFile() {
-  const { scenarioNames, scenarioSource, lessonOf } = await import(
+  const { listScenarios, readScenario, parseLesson } = await import(
     new URL('../dist/tools/scenarios/files.js', import.meta.url).href
   );
-  const lessons = scenarioNames().map((name) => {
-    const source = scenarioSource(name);
-    const { scenario, texts } = lessonOf(source);
+  const lessons = listScenarios().map((name) => {
+    const source = readScenario(name);
+    const { scenario, texts } = parseLesson(source);
     const plain = Object.entries(texts).map(([language, { title, about, steps }]) => {
       return [language, { title, about, steps: Object.fromEntries(steps) }];
     });

@@ -69,18 +69,18 @@ function story() {
   };
   until(() => leader() !== undefined);
   for (const [key, value] of Object.entries({ x: '1', y: '2', z: '3' })) {
-    world.act({ type: 'set', key, value, via: 'proxy' });
+    world.applyAction({ type: 'set', key, value, via: 'proxy' });
     world.advance(400);
   }
   const old = leader();
-  world.act({ type: 'isolate', node: old });
-  world.act({ type: 'set', key: 'w', value: 'lost', via: old, once: true });
+  world.applyAction({ type: 'isolate', node: old });
+  world.applyAction({ type: 'set', key: 'w', value: 'lost', via: old, once: true });
   until(() =>
     world.status(0).members.some(({ node, status }) => node !== old && status?.role === 'leader'),
   );
   world.advance(250);
-  world.act({ type: 'set', key: 'x', value: '4', via: 'proxy', once: true });
-  world.act({ type: 'set', key: 'y', value: '5', via: 'proxy', once: true });
+  world.applyAction({ type: 'set', key: 'x', value: '4', via: 'proxy', once: true });
+  world.applyAction({ type: 'set', key: 'y', value: '5', via: 'proxy', once: true });
   until(() => world.status(0).flights.filter(({ kind }) => kind === 'append-request').length >= 3);
   world.advance(20);
   return world.script;

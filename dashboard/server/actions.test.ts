@@ -1,7 +1,7 @@
-import { parseAct } from './actions.js';
+import { parseAction } from './actions.js';
 
 test('a set with a condition is refused, and not carried out without it', () => {
-  const act = { key: 'a', value: 'b', expected: 'c' };
-  expect(parseAct(JSON.stringify({ type: 'cas', ...act }))).toMatchObject(act);
-  expect(() => parseAct(JSON.stringify({ type: 'set', ...act }))).toThrow('expected');
+  const action = { key: 'a', value: 'b', expected: 'c' };
+  expect(parseAction(JSON.stringify({ type: 'cas', ...action }))).toMatchObject(action);
+  expect(() => parseAction(JSON.stringify({ type: 'set', ...action }))).toThrow('expected');
 });

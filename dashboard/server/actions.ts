@@ -1,11 +1,15 @@
-/** What a page can do to the running cluster: the acts of the playground that are possible with a real one. */
+/**
+ * Parses and carries out the actions that a user can apply to a running cluster (`POST /api/action`): requests on keys,
+ * control of processes, and injected faults. They have the same JSON form as the playground's actions, so the same
+ * buttons work for both.
+ */
 import { z } from 'zod';
 import { escapeControl } from '../../core/text/safe-text.js';
 import { RelevoError, type Compare, type Relevo } from '../../services/client/index.js';
-import { NodeObserver } from '../../runtime/rpc/admin/observer.js';
 import type { InflictRequest } from '../../proto/generated/relevo/v1/observe.js';
-import type { Processes } from './cluster-watch.js';
-import { PROCESS_ACTS, type ProcessAct } from './supervisor.js';
+import type { ClusterClient, Via } from './cluster-client.js';
+import type { ClusterWatch } from './cluster-watch.js';
+import { PROCESS_ACTIONS, type ProcessAction } from './supervisor.js';
 
 const KEY_CHARACTERS_MAX = 4_096;
 const VALUE_CHARACTERS_MAX = 65_536;
@@ -13,17 +17,17 @@ const VALUE_CHARACTERS_MAX = 65_536;
 const key = z.string().min(1).max(KEY_CHARACTERS_MAX);
 const value = z.string().max(VALUE_CHARACTERS_MAX);
 const node = z.number().int().positive();
-/** The id of a node: the request goes only to that node. */
+/** A request goes through the proxy, or directly to the node with this id. */
 const via = z.union([z.literal('proxy'), node]).default('proxy');
-/** Without a session, so that the node adds no other entry to its log before the write. */
+/** With `once`, a write opens no session, so the node adds no other entry to its log before it. */
 const once = z.boolean().default(false);
 
-const ACT = z.discriminatedUnion('type', [
+const ACTION = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('set'), key, value, via, once }),
   z.strictObject({ type: z.literal('get'), key, via, stale: z.boolean().default(false) }),
   z.strictObject({ type: z.literal('delete'), key, via, once }),
   z.strictObject({ type: z.literal('cas'), key, expected: value.nullable(), value, via }),
-  z.strictObject({ type: z.enum(PROCESS_ACTS), node }),
+  z.strictObject({ type: z.enum(PROCESS_ACTIONS), node }),
   z.strictObject({ type: z.literal('add-node') }),
   z.strictObject({ type: z.literal('expire'), node, timer: z.literal('election').optional() }),
   z.strictObject({ type: z.enum(['cut', 'mend']), from: node, to: node }),
@@ -37,42 +41,34 @@ const ACT = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('transfer'), to: node }),
 ]);
 
-export type LiveAct = z.infer<typeof ACT>;
+export type LiveAction = z.infer<typeof ACTION>;
 
-export interface ActAnswer {
+export interface ActionAnswer {
   readonly ok: boolean;
   readonly reason?: string;
   readonly revision?: number;
   /** The name of the node that answered. */
   readonly servedBy?: string;
-  /** The value that a get found; null: there is none, or it is not text. */
+  /** The value that a get has found. It is null if the key does not exist, or if the value is not text. */
   readonly value?: string | null;
+  /** Whether a delete has found the key, or whether a compare-and-swap (`cas`) has written it. */
   readonly succeeded?: boolean;
 }
 
-export interface ActDependencies extends Processes {
-  /** Nodes that run but no longer write anything, for example after their disk was full. */
-  readonly failed: () => readonly number[];
-  /** A client of this proxy, or of one node. The caller must close it. */
-  readonly client: (via: 'proxy' | number) => Promise<Relevo>;
-  /** Rejects if the leader still leads. */
-  readonly transfer: (to: number) => Promise<ActAnswer>;
-}
-
-/** Throws an error whose message says what is wrong. */
-export function parseAct(text: string): LiveAct {
-  let given: unknown;
+/** Parses the JSON of an action. Throws an error that names the invalid field. */
+export function parseAction(text: string): LiveAction {
+  let json: unknown;
   try {
-    given = JSON.parse(text);
+    json = JSON.parse(text);
   } catch {
     throw new Error('expected a JSON object such as {"type":"set","key":"x","value":"1"}');
   }
-  const parsed = ACT.safeParse(given);
+  const parsed = ACTION.safeParse(json);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
-  const where = issue?.path.join('.') ?? '';
+  const field = issue?.path.join('.') ?? '';
   throw new Error(
-    `invalid action${where === '' ? '' : ` (field ${where})`}: ${escapeControl(issue?.message ?? 'unknown type')}`,
+    `invalid action${field === '' ? '' : ` (field ${field})`}: ${escapeControl(issue?.message ?? 'unknown type')}`,
   );
 }
 
@@ -82,10 +78,14 @@ const OUTCOMES = {
   unknown: 'unknown whether it was done',
 } as const;
 
-/** Never rejects: an error becomes an answer. */
-export async function perform(act: LiveAct, dependencies: ActDependencies): Promise<ActAnswer> {
+/** Carries out an action. It never rejects: an error becomes an answer with a reason. */
+export async function perform(
+  action: LiveAction,
+  client: ClusterClient,
+  watch: ClusterWatch,
+): Promise<ActionAnswer> {
   try {
-    return await attempt(act, dependencies);
+    return await dispatch(action, client, watch);
   } catch (error) {
     if (error instanceof RelevoError) {
       const id = error.requestId === undefined ? '' : ` (request ${error.requestId})`;
@@ -95,72 +95,73 @@ export async function perform(act: LiveAct, dependencies: ActDependencies): Prom
   }
 }
 
-function attempt(act: LiveAct, dependencies: ActDependencies): Promise<ActAnswer> {
-  switch (act.type) {
+function dispatch(
+  action: LiveAction,
+  client: ClusterClient,
+  watch: ClusterWatch,
+): Promise<ActionAnswer> {
+  switch (action.type) {
     case 'set':
     case 'get':
     case 'delete':
     case 'cas':
-      return throughClient(act, dependencies);
+      return client.withClient(action.via, (relevo) =>
+        sendKeyRequest(action, relevo, client.access.nameOf),
+      );
     case 'kill':
     case 'stop':
     case 'start':
     case 'pause':
     case 'resume':
     case 'remove-node':
-      return onProcess(act.type, act.node, dependencies);
+      return controlProcess(action.type, action.node, client);
     case 'add-node':
-      return onProcess(act.type, 0, dependencies);
+      return controlProcess(action.type, 0, client);
     case 'transfer':
-      return dependencies.transfer(act.to);
+      return client.transferLeadership(action.to).then(() => ({ ok: true }));
     case 'heal':
-      return heal(dependencies);
+      return heal(client, watch);
     case 'isolate':
-      return isolate(act.node, dependencies);
+      return isolate(action.node, client);
     case 'expire':
-      return inflict(dependencies, act.node, { $case: 'expireTimer', value: {} });
+      return inflict(client, action.node, { $case: 'expireTimer', value: {} });
     case 'cut':
     case 'mend': {
-      const cut = { to: act.to, cut: act.type === 'cut' };
-      return inflict(dependencies, act.from, { $case: 'cutLink', value: cut });
+      const cut = { to: action.to, cut: action.type === 'cut' };
+      return inflict(client, action.from, { $case: 'cutLink', value: cut });
     }
     case 'disk':
-      return inflict(dependencies, act.node, { $case: 'breakDisk', value: { how: act.how } });
+      return inflict(client, action.node, { $case: 'breakDisk', value: { how: action.how } });
   }
 }
 
-type KeyAct = Extract<LiveAct, { readonly via: 'proxy' | number }>;
+type KeyAction = Extract<LiveAction, { readonly via: Via }>;
 
-async function throughClient(act: KeyAct, dependencies: ActDependencies): Promise<ActAnswer> {
-  const relevo = await dependencies.client(act.via);
-  try {
-    return await onKey(act, relevo, dependencies.nameOf);
-  } finally {
-    void relevo.close(0);
-  }
-}
-
-async function onKey(
-  act: KeyAct,
+async function sendKeyRequest(
+  action: KeyAction,
   relevo: Relevo,
   nameOf: (node: number) => string,
-): Promise<ActAnswer> {
-  switch (act.type) {
+): Promise<ActionAnswer> {
+  switch (action.type) {
     case 'set': {
-      const { revision, servedBy } = await relevo.put(act.key, act.value, { once: act.once });
+      const { revision, servedBy } = await relevo.put(action.key, action.value, {
+        once: action.once,
+      });
       return { ok: true, revision, servedBy: nameOf(servedBy) };
     }
     case 'get': {
-      const consistency = act.stale ? 'stale' : 'linearizable';
-      const { pair, revision, servedBy } = await relevo.getWithMeta(act.key, { consistency });
+      const consistency = action.stale ? 'stale' : 'linearizable';
+      const { pair, revision, servedBy } = await relevo.getWithMeta(action.key, { consistency });
       return { ok: true, revision, servedBy: nameOf(servedBy), value: pair?.text ?? null };
     }
     case 'delete': {
-      const { revision, servedBy, deleted } = await relevo.delete(act.key, { once: act.once });
+      const { revision, servedBy, deleted } = await relevo.delete(action.key, {
+        once: action.once,
+      });
       return { ok: true, revision, servedBy: nameOf(servedBy), succeeded: deleted > 0 };
     }
     case 'cas': {
-      const { key, expected, value } = act;
+      const { key, expected, value } = action;
       const compare: Compare =
         expected === null
           ? { key, result: 'equal', target: 'version', number: 0 }
@@ -174,76 +175,88 @@ async function onKey(
   }
 }
 
-async function onProcess(
-  type: ProcessAct,
+async function controlProcess(
+  type: ProcessAction,
   node: number,
-  { supervisor }: ActDependencies,
-): Promise<ActAnswer> {
+  { access: { supervisor } }: ClusterClient,
+): Promise<ActionAnswer> {
   if (supervisor === null) {
     const reason =
       'the dashboard can control processes only in a cluster of npm start; on a deployment, use systemctl on the ' +
       'host, and relevo member';
     return { ok: false, reason };
   }
-  const reason = await supervisor.act(type, node);
+  const reason = await supervisor.applyAction(type, node);
   return reason === null ? { ok: true } : { ok: false, reason };
 }
 
 /** Cuts the links between the node and all others, in both directions. */
-async function isolate(node: number, dependencies: ActDependencies): Promise<ActAnswer> {
-  const others = dependencies.nodes().filter(({ id }) => id !== node);
+async function isolate(node: number, client: ClusterClient): Promise<ActionAnswer> {
+  const others = client.access.nodes().filter(({ id }) => id !== node);
   const cuts = others.flatMap(({ id }) => [
-    inflict(dependencies, node, { $case: 'cutLink', value: { to: id, cut: true } }),
-    inflict(dependencies, id, { $case: 'cutLink', value: { to: node, cut: true } }),
+    inflict(client, node, { $case: 'cutLink', value: { to: id, cut: true } }),
+    inflict(client, id, { $case: 'cutLink', value: { to: node, cut: true } }),
   ]);
   return firstRefusal(await Promise.all(cuts));
 }
 
-/** Ends all faults. Nodes that are down stay down. */
-async function heal(dependencies: ActDependencies): Promise<ActAnswer> {
-  const { supervisor, nodes } = dependencies;
-  const failed = dependencies.failed();
-  const frozen = nodes().filter(({ id }) => supervisor?.stateOf(id) === 'paused');
-  for (const { id } of frozen) await supervisor?.act('resume', id);
-  const running = nodes().filter(({ id }) => supervisor?.stateOf(id) !== 'down');
-  const healed = running.map(({ id }) => inflict(dependencies, id, { $case: 'heal', value: {} }));
+/** Ends all faults, and restarts the nodes that have stopped writing. Nodes that are down stay down. */
+async function heal(client: ClusterClient, watch: ClusterWatch): Promise<ActionAnswer> {
+  const { supervisor, nodes } = client.access;
+  const failed = watch.failed();
+  const paused = nodes().filter(({ id }) => supervisor?.processState(id) === 'paused');
+  for (const { id } of paused) await supervisor?.applyAction('resume', id);
+  const running = nodes().filter(({ id }) => supervisor?.processState(id) !== 'down');
+  const healed = running.map(({ id }) => inflict(client, id, { $case: 'heal', value: {} }));
   const answer = firstRefusal(await Promise.all(healed));
-  for (const id of failed) {
-    await supervisor?.act('kill', id);
-    await supervisor?.act('start', id);
+  for (const [id] of failed) {
+    await supervisor?.applyAction('kill', id);
+    await supervisor?.applyAction('start', id);
   }
   return answer;
 }
 
-function firstRefusal(answers: readonly ActAnswer[]): ActAnswer {
+function firstRefusal(answers: readonly ActionAnswer[]): ActionAnswer {
   return answers.find(({ ok }) => !ok) ?? { ok: true };
 }
 
 async function inflict(
-  dependencies: ActDependencies,
+  client: ClusterClient,
   id: number,
   fault: InflictRequest['fault'],
-): Promise<ActAnswer> {
+): Promise<ActionAnswer> {
   try {
-    await askNode(dependencies, id, (node) => node.inflict(fault));
+    await client.withObserver(id, (node) => node.inflict(fault));
     return { ok: true };
   } catch (error) {
-    return { ok: false, reason: `${dependencies.nameOf(id)}: ${(error as Error).message}` };
+    return { ok: false, reason: `${client.access.nameOf(id)}: ${(error as Error).message}` };
   }
 }
 
-/** Connects to the node for one request. */
-export async function askNode<Answer>(
-  { nodes, identity, token }: Processes,
-  id: number,
-  ask: (node: NodeObserver) => Promise<Answer>,
-): Promise<Answer> {
-  const node = nodes().find((each) => each.id === id);
-  if (node === undefined) throw new Error(`there is no node ${id}`);
-  const observer = new NodeObserver(node.address, identity, token());
-  try {
-    return await ask(observer);
-  } finally {
-    observer.close();
+/** Describes an action for the feed. It leaves out values, because all viewers see the feed. */
+export function describeAction(action: LiveAction): string {
+  switch (action.type) {
+    case 'set':
+    case 'get':
+    case 'delete':
+    case 'cas':
+      return `${action.type} ${JSON.stringify(action.key)} ${action.via === 'proxy' ? 'through the proxy' : `at #${action.via}`}`;
+    case 'expire':
+      return `expire the election timer of #${action.node}`;
+    case 'cut':
+    case 'mend':
+      return `${action.type} the link from #${action.from} to #${action.to}`;
+    case 'disk':
+      return action.how === 'works'
+        ? `repair the disk of #${action.node}`
+        : `disk fault at #${action.node}: ${action.how}`;
+    case 'add-node':
+      return 'add a node';
+    case 'heal':
+      return 'remove all faults';
+    case 'transfer':
+      return `transfer the leadership to #${action.to}`;
+    default:
+      return `${action.type} #${action.node}`;
   }
 }

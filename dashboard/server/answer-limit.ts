@@ -1,4 +1,7 @@
-/** Limits the size of each answer that the dashboard reads. It makes only a few calls at a time, so this limits its memory. */
+/**
+ * Limits the size of each answer that the dashboard's server reads from the cluster. The server makes only a few calls
+ * at a time, so this bounds the memory that browsers can make the proxy use.
+ */
 import {
   emptyRequest,
   failure,
@@ -8,7 +11,7 @@ import {
 } from '../../core/session/frames.js';
 import type { Link, Transport } from '../../services/client/index.js';
 
-export const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Wraps a transport. An answer in parts that becomes too long is refused immediately, and the rest of it is cancelled. */
 export function withAnswerLimit(transport: Transport): Transport {
@@ -19,8 +22,8 @@ export function withAnswerLimit(transport: Transport): Transport {
         connected: (welcome) => events.connected(welcome),
         lost: (reason, rejected) => events.lost(reason, rejected),
         replies: (replies) => {
-          const passed = replies.flatMap((reply) => partial.take(reply) ?? []);
-          if (passed.length > 0) events.replies(passed);
+          const accepted = replies.flatMap((reply) => partial.filter(reply) ?? []);
+          if (accepted.length > 0) events.replies(accepted);
         },
       });
       return link;
@@ -32,26 +35,26 @@ export function withAnswerLimit(transport: Transport): Transport {
 /** The long answers that are arriving over one link. */
 class PartialAnswers {
   readonly #cancel: (id: number) => void;
-  /** Bytes so far, by request id; null: the answer was refused, and the rest of it is dropped. */
+  /** The bytes received so far, by request id. Null marks a refused answer, whose remaining parts are dropped. */
   readonly #answers = new Map<number, number | null>();
 
   constructor(cancel: (id: number) => void) {
     this.#cancel = cancel;
   }
 
-  /** The reply to pass on: this one, or an error instead of it; null: none. */
-  take(reply: Reply): Reply | null {
+  /** Returns the reply, or an error in its place if the answer has become too long. Returns null for a dropped part. */
+  filter(reply: Reply): Reply | null {
     const { id, more, number: part, payload } = reply;
-    const before = this.#answers.get(id);
+    const receivedBytes = this.#answers.get(id);
     if (!more) this.#answers.delete(id);
-    if (before === null) {
+    if (receivedBytes === null) {
       // Another node took over the request, and starts the answer again.
       if (more && part === 0) this.#cancel(id);
       return null;
     }
-    if (before === undefined && !more) return reply;
+    if (receivedBytes === undefined && !more) return reply;
     // Part 0 starts the answer, or starts it again.
-    const bytes = (part === 0 ? 0 : (before ?? 0)) + payload.length;
+    const bytes = (part === 0 ? 0 : (receivedBytes ?? 0)) + payload.length;
     const isTooLong = reply.outcome === Outcome.ok && bytes > ANSWER_BYTES_MAX;
     if (more) this.#answers.set(id, isTooLong ? null : bytes);
     if (!isTooLong) return reply;

@@ -1,6 +1,7 @@
 /**
- * The state of the whole cluster for a page: the reports of all nodes, the view of the proxy, and the state of each
- * process as the supervisor reports it. Nothing is requested while no page is open.
+ * Builds the status and the feed (the list of events) that the dashboard shows for a running cluster. It combines the
+ * reports of all nodes, the view of the proxy, and the process states from the supervisor. event-streams.ts starts it
+ * only while a dashboard is open, so it costs nothing otherwise.
  */
 import type { ClusterView } from '../../runtime/rpc/admin/admin.js';
 import type { NodeReport } from '../../proto/generated/relevo/v1/observe.js';
@@ -20,36 +21,42 @@ import { feedEvent, phrase, type Phrase } from '../../core/events/phrase.js';
 
 const LINES_KEPT = 1_000;
 
-/** The nodes of the cluster, and how they can be reached. */
-export interface Processes {
-  /** The members, with their addresses for clients. */
+/** What the proxy knows about the cluster, and how the dashboard reaches the nodes. */
+export interface ClusterAccess {
+  /** Returns the current members, with their addresses for clients. */
   readonly nodes: () => readonly WatchedNode[];
-  readonly identity: TlsIdentity | null;
   readonly nameOf: (node: number) => string;
-  /** The login for requests to nodes; undefined: none is needed, or nobody has logged in. */
-  readonly token: () => string | undefined;
-  /** Null: there is no supervisor. */
+  /** Returns the state of the router: the leader, the queue and the counters. */
+  readonly view: () => RouterView;
+  /** Returns the health of the cluster, as `relevo cluster` shows it. */
+  readonly cluster: () => ClusterView;
+  /** The certificate that the proxy presents to the nodes, or null without TLS. */
+  readonly identity: TlsIdentity | null;
+  /** Only a cluster of `npm start` has a supervisor. */
   readonly supervisor: Supervisor | null;
 }
 
-export interface WatchOptions extends Processes {
+export interface WatchOptions extends ClusterAccess {
   readonly proxyName: string;
   /** Members of etcd report neither their links nor enough to check Raft's properties. */
   readonly isOverEtcd: boolean;
-  readonly view: () => RouterView;
-  readonly cluster: () => ClusterView;
+  /** Returns the login with which the reports are requested, if there is one. */
+  readonly token: () => string | undefined;
 }
 
 export class ClusterWatch {
   readonly #options: WatchOptions;
-  readonly #beganAt = performance.now();
+  readonly #startedAt = performance.now();
   #watches: readonly NodeReports[] = [];
   readonly #checker = new SafetyChecker();
   readonly #feed: FeedLine[] = [];
   /** How many lines the feed has had in total. */
-  said = 0;
-  /** By node: the newest incarnation whose lines were taken, and the offset of its clock to ours. */
-  readonly #lives = new Map<number, { readonly incarnation: string; readonly offset: number }>();
+  lineCount = 0;
+  /** For each node: its current incarnation (one run of its process), and the offset of its clock to ours, in ms. */
+  readonly #incarnations = new Map<
+    number,
+    { readonly incarnation: string; readonly offset: number }
+  >();
 
   constructor(options: WatchOptions) {
     this.#options = options;
@@ -59,10 +66,10 @@ export class ClusterWatch {
     return this.#watches.length > 0;
   }
 
-  begin(): void {
+  start(): void {
     if (this.isWatching) return;
     this.#watchMembers();
-    this.#options.supervisor?.begin();
+    this.#options.supervisor?.start();
   }
 
   /** Follows the changes of the members. */
@@ -77,10 +84,10 @@ export class ClusterWatch {
 
   #watch(node: WatchedNode): NodeReports {
     const { identity, token, cluster, isOverEtcd } = this.#options;
-    const told = (report: NodeReport): void => this.#heard(node.id, report);
+    const onReport = (report: NodeReport): void => this.#receive(node.id, report);
     return isOverEtcd
-      ? new RouterReports(node.id, () => cluster().nodes, told)
-      : new NodeWatch(node, { identity, token }, told);
+      ? new RouterReports(node.id, () => cluster().nodes, onReport)
+      : new NodeWatch(node, { identity, token }, onReport);
   }
 
   end(): void {
@@ -89,15 +96,15 @@ export class ClusterWatch {
     this.#options.supervisor?.end();
   }
 
-  /** `node` 0: the line belongs to no node. */
-  say(node: number, kind: string, event: Phrase): void {
+  /** Adds an event to the feed. `node` is 0 if the event belongs to no node. */
+  addEvent(node: number, kind: string, event: Phrase): void {
     this.#add({ atMs: this.#now(), node, ...feedEvent(kind, event) });
   }
 
-  /** The lines after the first `before`, as far as they are still kept. */
+  /** Returns the lines after the first `before`, as far as they are still kept. */
   feedSince(before: number): readonly FeedLine[] {
-    const wanted = this.said - before;
-    return wanted <= 0 ? [] : this.#feed.slice(-wanted);
+    const missing = this.lineCount - before;
+    return missing <= 0 ? [] : this.#feed.slice(-missing);
   }
 
   /** The highest commit index that a node has reported. */
@@ -108,17 +115,17 @@ export class ClusterWatch {
   status(): ClusterStatus {
     if (this.isWatching) this.#watchMembers();
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
-    const { health, nodes: judged, lastFailover, clockMs } = cluster();
+    const { health, nodes: nodeViews, lastFailover, clockMs } = cluster();
     const { leader, queued, nodes } = view();
-    const sum = (of: (node: (typeof nodes)[number]) => number): number =>
-      nodes.reduce((total, node) => total + of(node), 0);
+    const sum = (count: (node: (typeof nodes)[number]) => number): number =>
+      nodes.reduce((total, node) => total + count(node), 0);
     return {
       atMs: this.#now(),
       clockMs,
       members: this.#watches.map((watch) => {
-        const known = judged.find(({ state }) => state?.nodeId === watch.id);
+        const known = nodeViews.find(({ state }) => state?.nodeId === watch.id);
         return {
-          ...this.#member(watch),
+          ...this.#memberStatus(watch),
           problem: known?.problemText ?? '',
           address: known?.address,
           dataBytes: known?.state?.dataBytes,
@@ -126,7 +133,7 @@ export class ClusterWatch {
         };
       }),
       health,
-      links: isOverEtcd ? [] : this.#links(),
+      links: isOverEtcd ? [] : this.#linkStatuses(),
       flights: [],
       proxies: [
         {
@@ -141,96 +148,96 @@ export class ClusterWatch {
       ],
       broken: this.#checker.broken,
       examined: this.#checker.examined,
-      faults: this.#faults(),
+      faults: this.#describeFaults(),
       ...(isOverEtcd && { overEtcd: true }),
     };
   }
 
-  #heard(node: number, report: NodeReport): void {
+  #receive(node: number, report: NodeReport): void {
     const incarnation = report.status?.incarnation ?? '';
     if (report.status !== undefined && !this.#options.isOverEtcd) {
-      this.#checker.heard(report.status);
+      this.#checker.check(report.status);
     }
-    const known = this.#lives.get(node);
-    const isNewLife = known?.incarnation !== incarnation;
-    const offset = isNewLife ? this.#now() - report.atMs : known.offset;
-    if (isNewLife) this.#lives.set(node, { incarnation, offset });
+    const known = this.#incarnations.get(node);
+    const hasRestarted = known?.incarnation !== incarnation;
+    const offset = hasRestarted ? this.#now() - report.atMs : known.offset;
+    if (hasRestarted) this.#incarnations.set(node, { incarnation, offset });
     // A stream that was opened again repeats earlier lines.
-    const newest = this.#feed.findLast((line) => line.node === node && line.kind !== 'act');
+    const newest = this.#feed.findLast((line) => line.node === node && line.kind !== 'action');
     for (const line of report.feed) {
       const atMs = line.atMs + offset;
-      if (isNewLife || newest === undefined || atMs > newest.atMs) this.#add({ ...line, atMs });
+      if (hasRestarted || newest === undefined || atMs > newest.atMs) this.#add({ ...line, atMs });
     }
   }
 
   #add(line: FeedLine): void {
     this.#feed.push(line);
-    this.said += 1;
+    this.lineCount += 1;
     if (this.#feed.length > LINES_KEPT) this.#feed.shift();
   }
 
-  #member({ id, report, silentMs, isSilent }: NodeReports): Omit<MemberStatus, 'problem'> {
+  #memberStatus({ id, report, silentMs, isSilent }: NodeReports): Omit<MemberStatus, 'problem'> {
     const { supervisor, nameOf } = this.#options;
-    const owned = supervisor?.stateOf(id) ?? null;
+    const supervisedState = supervisor?.processState(id) ?? null;
     // The supervisor knows that the process runs, but not whether the node answers.
-    const isNew = owned === 'up' && report === null;
-    const heard = isSilent && !isNew ? 'silent' : 'up';
+    const isNew = supervisedState === 'up' && report === null;
+    const reportedState = isSilent && !isNew ? 'silent' : 'up';
     return {
       node: id,
       name: supervisor?.nameOf(id) ?? report?.status?.name ?? nameOf(id),
-      state: owned === null || owned === 'up' ? heard : owned,
+      state: supervisedState === null || supervisedState === 'up' ? reportedState : supervisedState,
       status: report?.status,
       seenMsAgo: report === null ? 0 : silentMs,
       counters: report?.counters,
     };
   }
 
-  #links(): LinkStatus[] {
+  #linkStatuses(): LinkStatus[] {
     return this.#watches.flatMap((from) =>
       this.#watches
         .filter((to) => to !== from)
         .map((to) => {
-          const isFresh = !from.isSilent && this.#runs(from);
+          const isFresh = !from.isSilent && this.#isRunning(from);
           const { cutTo = [], connected = [], sent = [] } = (isFresh ? from.report : null) ?? {};
           return {
             from: from.id,
             to: to.id,
             cut: cutTo.includes(to.id),
-            open: connected.includes(to.id) && this.#runs(to),
-            sent: sent.filter((one) => one.to === to.id),
+            open: connected.includes(to.id) && this.#isRunning(to),
+            sent: sent.filter((traffic) => traffic.to === to.id),
           };
         }),
     );
   }
 
-  /** Nodes that run but no longer write anything, and the reason. */
-  failed(): readonly (readonly [node: number, why: string])[] {
+  /** Returns the nodes that run but have stopped writing, for example after a disk error. */
+  failed(): readonly (readonly [node: number, reason: string])[] {
     return this.#watches.flatMap(({ id, report, isSilent }) => {
-      const why = report?.status?.failure ?? '';
-      return why === '' || isSilent ? [] : [[id, why] as const];
+      const reason = report?.status?.failure ?? '';
+      return reason === '' || isSilent ? [] : [[id, reason] as const];
     });
   }
 
-  #runs({ id }: NodeReports): boolean {
-    return this.#options.supervisor?.stateOf(id) !== 'down';
+  #isRunning({ id }: NodeReports): boolean {
+    return this.#options.supervisor?.processState(id) !== 'down';
   }
 
-  #faults(): Phrase[] {
-    const inflicted = this.#watches.flatMap(({ id, report, isSilent }) =>
+  #describeFaults(): Phrase[] {
+    const injected = this.#watches.flatMap(({ id, report, isSilent }) =>
       isSilent
         ? []
         : (report?.faults ?? []).map((fault) => phrase('of-node', { node: id, Fact: fault })),
     );
     const paused = this.#watches
-      .filter(({ id }) => this.#options.supervisor?.stateOf(id) === 'paused')
+      .filter(({ id }) => this.#options.supervisor?.processState(id) === 'paused')
       .map(({ id }) => phrase('of-node', { node: id, Fact: phrase('process-paused') }));
-    const failed = this.failed().map(([id, why]) =>
-      phrase('needs-restart', { node: id, detail: why }),
+    const failed = this.failed().map(([id, reason]) =>
+      phrase('needs-restart', { node: id, detail: reason }),
     );
-    return [...inflicted, ...paused, ...failed];
+    return [...injected, ...paused, ...failed];
   }
 
   #now(): number {
-    return performance.now() - this.#beganAt;
+    return performance.now() - this.#startedAt;
   }
 }

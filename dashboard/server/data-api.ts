@@ -1,6 +1,6 @@
 /**
- * The part of etcd's JSON gateway that the data browser uses. Each call has the login of the browser, so the cluster decides
- * what the user may read and change.
+ * Offers the part of etcd's JSON gateway that the dashboard's data browser needs, below `/api/v3/`. Each call carries
+ * the login of the browser, so the cluster decides what the user may read and change.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MethodName } from '../../core/api/methods.js';
@@ -17,7 +17,7 @@ import type { UnaryHandler } from '../../services/proxy/api/handler.js';
 
 export const DATA_PATH = '/api/v3/';
 
-const READING: ReadonlySet<MethodName> = new Set([
+const READ_METHODS: ReadonlySet<MethodName> = new Set([
   'Authenticate',
   'Range',
   'Watch',
@@ -30,8 +30,8 @@ const READING: ReadonlySet<MethodName> = new Set([
   'RoleGet',
   'Alarm',
 ]);
-const CHANGING: ReadonlySet<MethodName> = new Set(['Txn']);
-/** AlarmRequest.action GET. */
+const WRITE_METHODS: ReadonlySet<MethodName> = new Set(['Txn']);
+/** The value GET of `AlarmRequest.action`. */
 const LIST_ALARMS = 0;
 
 /** The methods and the limits of the port for clients. */
@@ -48,7 +48,7 @@ export class DataApi {
     this.#port = port;
     this.#byPath = new Map(
       port.endpoints
-        .filter(({ method }) => READING.has(method.name) || CHANGING.has(method.name))
+        .filter(({ method }) => READ_METHODS.has(method.name) || WRITE_METHODS.has(method.name))
         .map(withoutAlarmChanges)
         .flatMap((each) => (each.method.http ?? []).map((path) => [DATA_PATH + path, each])),
     );
@@ -57,10 +57,10 @@ export class DataApi {
   /** Whether a call of this path can change the data. */
   changes(path: string): boolean {
     const endpoint = this.#byPath.get(path);
-    return endpoint !== undefined && !READING.has(endpoint.method.name);
+    return endpoint !== undefined && !READ_METHODS.has(endpoint.method.name);
   }
 
-  /** Returns false if there is no such method. */
+  /** Passes the request to the gateway. Returns false if the dashboard offers no method at this path. */
   answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     const endpoint = this.#byPath.get(path);
     if (endpoint === undefined) return false;
@@ -70,7 +70,7 @@ export class DataApi {
   }
 }
 
-/** etcd has one method that lists, raises and ends alarms. */
+/** etcd has one method that lists, raises and ends alarms. The dashboard allows only the listing. */
 function withoutAlarmChanges(endpoint: Endpoint): Endpoint {
   if (endpoint.method.name !== 'Alarm' || endpoint.kind !== 'unary') return endpoint;
   const handle: UnaryHandler = async (request, call) => {

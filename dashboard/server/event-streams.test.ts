@@ -58,10 +58,10 @@ class OpenViewer extends EventEmitter {
 
 let watch: ClusterWatch;
 let streams: EventStreams;
-let needsUser: boolean;
+let requiresLogin: boolean;
 
 beforeEach(() => {
-  needsUser = false;
+  requiresLogin = false;
   jest.useFakeTimers();
   watch = new ClusterWatch({
     isOverEtcd: false,
@@ -75,7 +75,7 @@ beforeEach(() => {
     cluster: () => CLUSTER,
     nameOf: String,
   });
-  streams = new EventStreams(watch, () => needsUser);
+  streams = new EventStreams(watch, () => requiresLogin);
 });
 
 afterEach(() => {
@@ -133,7 +133,7 @@ test('a page that comes back soon finds the watch going on', () => {
 test('when authentication is enabled, pages without a user end', () => {
   const before = new OpenViewer();
   streams.add(before.response, '');
-  needsUser = true;
+  requiresLogin = true;
   const after = new OpenViewer();
   streams.add(after.response, '');
   jest.advanceTimersByTime(1_000);

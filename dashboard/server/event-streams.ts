@@ -1,8 +1,10 @@
 /**
- * The streams to all open pages (server-sent events). All pages get the same text, which is made once: at most ten
- * times a second, and under load a third of that. Each event has the whole status, and the lines since the last event.
- * Its id is `epoch.lines`, so that a page that lost its connection can continue where it was. A page that reads slowly
- * misses statuses, but no line that is still kept.
+ * Sends the state of the cluster to all open dashboards, as server-sent events. Each event has the whole status, and
+ * the feed lines since the last event. It is encoded once for all viewers: at most ten times a second, and less often
+ * under load.
+ *
+ * The id of an event is `epoch.lines`, so a dashboard that reconnects continues where it was. A slow reader misses
+ * statuses, but no line that is still kept.
  */
 import type { ServerResponse } from 'node:http';
 import { randomBytes } from 'node:crypto';
@@ -10,23 +12,25 @@ import { UpdateThrottle } from '../../runtime/lifecycle/index.js';
 import type { ClusterWatch } from './cluster-watch.js';
 import { StatusHistory } from './status-history.js';
 
-const EVERY_MS = 100;
+const UPDATE_INTERVAL_MS = 100;
+const RECONNECT_MS = 500;
 /** How often a comment is sent, so that nothing on the way to the browser closes the stream as idle. */
 const PING_MS = 15_000;
-/** How long the watch continues after the last page has closed, so that a page that is reloaded finds the feed. */
+/** The watch continues this long after the last dashboard has closed, so that a reload does not interrupt it. */
 const LINGER_MS = 5_000;
 export const VIEWERS_MAX = 32;
-/** Then the page opens a new stream, and its user is checked again. */
-const ADMITTED_MS = 60_000;
-/** The last event of such a stream. Without it, the page would report that the proxy does not answer. */
+/** A stream with a login ends after this time. The dashboard then opens a new one, and the login is checked again. */
+const LOGIN_VALID_MS = 60_000;
+/** The last event of such a stream. Without it, the dashboard would report that the proxy does not answer. */
 const RENEW = 'event: renew\ndata:\n\n';
 
 interface Viewer {
   readonly response: ServerResponse;
-  /** Until when a login was checked; -Infinity: there was none. */
+  /** The time at which the login must be checked again. It is -Infinity if the stream began without a login. */
   readonly admittedUntil: number;
-  /** How many lines of the feed it has got. */
-  told: number;
+  /** The number of feed lines that the viewer has received. */
+  sentLines: number;
+  /** True while the socket's send buffer is full. */
   isFull: boolean;
 }
 
@@ -42,72 +46,77 @@ export class EventStreams {
   #pings: NodeJS.Timeout | undefined;
   #linger: NodeJS.Timeout | undefined;
 
-  /** `needsUser`: authentication is enabled. */
-  constructor(watch: ClusterWatch, needsUser: () => boolean) {
+  /** `requiresLogin` returns whether authentication is enabled. */
+  constructor(watch: ClusterWatch, requiresLogin: () => boolean) {
     this.#watch = watch;
-    this.#needsUser = needsUser;
+    this.#needsUser = requiresLogin;
   }
 
   get size(): number {
     return this.#viewers.size;
   }
 
-  /** `lastId`: the id of the last event that the page got; empty: none. */
+  /** Starts a stream. `lastId` is the id of the last event that this dashboard has received, or empty. */
   add(response: ServerResponse, lastId: string): void {
-    const admittedUntil = this.#needsUser() ? performance.now() + ADMITTED_MS : -Infinity;
-    const viewer: Viewer = { response, admittedUntil, told: this.#toldBy(lastId), isFull: false };
+    const admittedUntil = this.#needsUser() ? performance.now() + LOGIN_VALID_MS : -Infinity;
+    const viewer: Viewer = {
+      response,
+      admittedUntil,
+      sentLines: this.#parseEventId(lastId),
+      isFull: false,
+    };
     this.#viewers.add(viewer);
-    this.#wake();
+    this.#start();
     response.on('drain', () => {
       viewer.isFull = false;
     });
     response.on('close', () => {
       this.#viewers.delete(viewer);
-      if (this.#viewers.size === 0) this.#rest();
+      if (this.#viewers.size === 0) this.#scheduleStop();
     });
-    response.write('retry: 500\n\n');
-    this.#tell(new Map(), viewer);
+    response.write(`retry: ${RECONNECT_MS}\n\n`);
+    this.#send(new Map(), viewer);
   }
 
-  /** Earlier statuses, recorded while a page was open: a JSON array. */
+  /** The earlier statuses as a JSON array. */
   get past(): Buffer {
     return this.#history.text;
   }
 
-  /** The data of one event, for clients that poll instead of keeping a stream. */
+  /** Returns the data of one event, for clients that poll instead of keeping a stream. */
   snapshot(): string {
-    this.#wake();
-    return this.#text(0);
+    this.#start();
+    return this.#encodeEvent(0);
   }
 
   close(): void {
     for (const { response } of this.#viewers) response.end();
     this.#viewers.clear();
-    this.#sleep();
+    this.#stop();
   }
 
-  #wake(): void {
-    this.#watch.begin();
+  #start(): void {
+    this.#watch.start();
     clearTimeout(this.#linger);
     this.#linger = undefined;
-    this.#timer ??= setInterval(() => this.#tellAll(), EVERY_MS);
+    this.#timer ??= setInterval(() => this.#broadcast(), UPDATE_INTERVAL_MS);
     this.#pings ??= setInterval(() => {
       for (const { response, isFull } of this.#viewers) if (!isFull) response.write(': ping\n\n');
     }, PING_MS);
     // If a client that polls does not return soon, the watch ends.
-    if (this.#viewers.size === 0) this.#rest();
+    if (this.#viewers.size === 0) this.#scheduleStop();
   }
 
-  #toldBy(lastId: string): number {
+  #parseEventId(lastId: string): number {
     const [epoch, lines] = lastId.split('.');
     return epoch === this.#epoch && /^\d{1,15}$/.test(lines ?? '') ? Number(lines) : 0;
   }
 
-  #rest(): void {
-    this.#linger ??= setTimeout(() => this.#sleep(), LINGER_MS).unref();
+  #scheduleStop(): void {
+    this.#linger ??= setTimeout(() => this.#stop(), LINGER_MS).unref();
   }
 
-  #sleep(): void {
+  #stop(): void {
     clearInterval(this.#timer);
     clearInterval(this.#pings);
     clearTimeout(this.#linger);
@@ -117,33 +126,34 @@ export class EventStreams {
     this.#watch.end();
   }
 
-  #tellAll(): void {
+  #broadcast(): void {
     if (this.#viewers.size === 0 || this.#throttle.shouldSkip(this.#watch.newestIndex)) return;
-    this.#history.see(() => this.#watch.status(), performance.now());
-    // Nearly all pages need the same text, because they have the same lines.
+    this.#history.record(() => this.#watch.status(), performance.now());
+    // Nearly all viewers need the same text, because they have received the same lines.
     const texts = new Map<number, string>();
-    const needsUser = this.#needsUser();
+    const requiresLogin = this.#needsUser();
     for (const viewer of this.#viewers) {
       if (viewer.response.writableEnded) continue;
-      // The page opens a new stream, and its login is checked again.
-      if (needsUser && performance.now() >= viewer.admittedUntil) viewer.response.end(RENEW);
-      else if (!viewer.isFull) this.#tell(texts, viewer);
+      if (requiresLogin && performance.now() >= viewer.admittedUntil) viewer.response.end(RENEW);
+      else if (!viewer.isFull) this.#send(texts, viewer);
     }
   }
 
-  #tell(texts: Map<number, string>, viewer: Viewer): void {
-    const text = texts.get(viewer.told) ?? this.#text(viewer.told);
-    texts.set(viewer.told, text);
-    viewer.told = this.#watch.said;
-    viewer.isFull = !viewer.response.write(`id: ${this.#epoch}.${viewer.told}\ndata: ${text}\n\n`);
+  #send(texts: Map<number, string>, viewer: Viewer): void {
+    const text = texts.get(viewer.sentLines) ?? this.#encodeEvent(viewer.sentLines);
+    texts.set(viewer.sentLines, text);
+    viewer.sentLines = this.#watch.lineCount;
+    viewer.isFull = !viewer.response.write(
+      `id: ${this.#epoch}.${viewer.sentLines}\ndata: ${text}\n\n`,
+    );
   }
 
-  #text(told: number): string {
-    const feed = this.#watch.feedSince(told);
+  #encodeEvent(sentLines: number): string {
+    const feed = this.#watch.feedSince(sentLines);
     return JSON.stringify({
       status: this.#watch.status(),
       feed,
-      from: this.#watch.said - feed.length,
+      from: this.#watch.lineCount - feed.length,
     });
   }
 }

@@ -21,19 +21,19 @@ const forAll = (config: Partial<DashboardConfig> = {}) =>
 
 describe('R62 who may ask', () => {
   test.each(['localhost:8080', '127.0.0.1:8080', '[::1]:8080', 'RELEVO.example'])('%s', (host) => {
-    expect(here().mayAsk(asked({ host }))).toBeNull();
+    expect(here().checkOrigin(asked({ host }))).toBeNull();
   });
 
   test.each(['evil.example', 'localhost.evil.example', '10.0.0.1:8080', ''])(
     'a port of this machine is not to be asked for as "%s"',
     (host) => {
-      expect(here().mayAsk(asked({ host }))?.status).toBe(421);
+      expect(here().checkOrigin(asked({ host }))?.status).toBe(421);
     },
   );
 
   test('a port that others reach has the addresses of all of them', () => {
-    expect(forAll().mayAsk(asked({ host: '10.0.0.1:8080' }))).toBeNull();
-    expect(forAll().mayAsk(asked({ host: 'evil.example' }))?.status).toBe(421);
+    expect(forAll().checkOrigin(asked({ host: '10.0.0.1:8080' }))).toBeNull();
+    expect(forAll().checkOrigin(asked({ host: 'evil.example' }))?.status).toBe(421);
   });
 
   test.each([
@@ -42,32 +42,32 @@ describe('R62 who may ask', () => {
     ['no origin at all', { origin: 'null' }],
     ['a script of another page', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'cors' }],
   ])('%s may not', (_what, headers) => {
-    expect(here().mayAsk(asked(headers))?.status).toBe(403);
+    expect(here().checkOrigin(asked(headers))?.status).toBe(403);
   });
 
   test.each([
     ['its own page', { origin: 'http://localhost:8080', 'sec-fetch-site': 'same-origin' }],
     ['a link on another page', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }],
   ])('%s may', (_what, headers) => {
-    expect(here().mayAsk(asked(headers))).toBeNull();
+    expect(here().checkOrigin(asked(headers))).toBeNull();
   });
 });
 
 describe('who may look', () => {
   test('everybody on this machine, where nobody else reaches it', () => {
-    expect(here().mayLook(asked({}), NO_QUERY)).toBeNull();
+    expect(here().checkRead(asked({}), NO_QUERY)).toBeNull();
   });
 
   test('elsewhere the token alone, in a header or in the query', () => {
     const guard = forAll();
-    expect(guard.mayLook(asked({}), NO_QUERY)?.status).toBe(401);
-    expect(guard.mayLook(asked({}), new URLSearchParams({ token: 'secreT' }))?.status).toBe(401);
-    expect(guard.mayLook(asked({}), new URLSearchParams({ token: 'secret' }))).toBeNull();
-    expect(guard.mayLook(asked({ authorization: 'Bearer secret' }), NO_QUERY)).toBeNull();
+    expect(guard.checkRead(asked({}), NO_QUERY)?.status).toBe(401);
+    expect(guard.checkRead(asked({}), new URLSearchParams({ token: 'secreT' }))?.status).toBe(401);
+    expect(guard.checkRead(asked({}), new URLSearchParams({ token: 'secret' }))).toBeNull();
+    expect(guard.checkRead(asked({ authorization: 'Bearer secret' }), NO_QUERY)).toBeNull();
   });
 
   test('nobody elsewhere, if there is no token', () => {
-    const denial = forAll({ token: null }).mayLook(asked({}), NO_QUERY);
+    const denial = forAll({ token: null }).checkRead(asked({}), NO_QUERY);
     expect(denial?.status).toBe(403);
     expect(denial?.text).toContain('DASHBOARD_TOKEN');
   });
@@ -77,8 +77,8 @@ describe('R62 who may act', () => {
   const token = { authorization: 'Bearer secret' };
 
   test('whoever shows the token', () => {
-    expect(here().mayAct(asked(token))).toBeNull();
-    expect(here().mayAct(asked({ ...token, 'sec-fetch-site': 'same-origin' }))).toBeNull();
+    expect(here().checkWrite(asked(token))).toBeNull();
+    expect(here().checkWrite(asked({ ...token, 'sec-fetch-site': 'same-origin' }))).toBeNull();
   });
 
   test.each([
@@ -87,20 +87,22 @@ describe('R62 who may act', () => {
     ['a longer one', { authorization: 'Bearer secret2' }],
     ['another scheme', { authorization: 'Basic secret' }],
   ])('%s: nobody, this machine or not', (_what, headers) => {
-    expect(here().mayAct(asked(headers))?.status).toBe(401);
+    expect(here().checkWrite(asked(headers))?.status).toBe(401);
   });
 
   test('nobody from another page, whatever is shown', () => {
-    expect(here().mayAct(asked({ ...token, 'sec-fetch-site': 'cross-site' }))?.status).toBe(403);
+    expect(here().checkWrite(asked({ ...token, 'sec-fetch-site': 'cross-site' }))?.status).toBe(
+      403,
+    );
   });
 
   test('nobody, where control is off', () => {
-    expect(here({ control: false }).mayAct(asked(token))?.status).toBe(403);
+    expect(here({ control: false }).checkWrite(asked(token))?.status).toBe(403);
   });
 });
 
 test('with TLS, this machine needs the token too', () => {
   const guard = new Guard(CONFIG, '127.0.0.1', true);
-  expect(guard.mayLook(asked({}), NO_QUERY)?.status).toBe(401);
-  expect(guard.mayLook(asked({ 'x-dashboard-token': 'secret' }), NO_QUERY)).toBeNull();
+  expect(guard.checkRead(asked({}), NO_QUERY)?.status).toBe(401);
+  expect(guard.checkRead(asked({ 'x-dashboard-token': 'secret' }), NO_QUERY)).toBeNull();
 });

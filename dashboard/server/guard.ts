@@ -1,7 +1,7 @@
 /**
- * Decides which requests to the page's API are allowed. Another web page could send requests from the browser of an
- * authorised user. So the guard checks the host name of each request and the page that it comes from. An act also needs
- * a token that no other page knows.
+ * Decides which HTTP requests the dashboard's server allows. Another web site could send requests from the browser of
+ * an authorised user (cross-site request forgery). So the guard checks the host name and the origin of each request,
+ * and a change also needs a token that no other site knows. Each check returns null if the request is allowed.
  */
 import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -18,7 +18,7 @@ export interface Denial {
 export class Guard {
   readonly #config: DashboardConfig;
   /** The port can be reached only from this machine. */
-  readonly #isPrivate: boolean;
+  readonly #isLoopback: boolean;
 
   /** The port for clients may ask for a certificate. Other users of this machine must not get around that here. */
   readonly #hasTls: boolean;
@@ -26,27 +26,28 @@ export class Guard {
   constructor(config: DashboardConfig, host: string, hasTls = false) {
     this.#hasTls = hasTls;
     this.#config = config;
-    this.#isPrivate = isLoopback(host);
+    this.#isLoopback = isLoopback(host);
   }
 
-  /** For every request except those for health and metrics. Null: allowed. */
-  mayAsk(request: IncomingMessage): Denial | null {
-    const named = hostOf(request.headers.host ?? '');
-    if (!this.#isOurName(named)) {
-      const text = `the dashboard is not available under the name ${named.slice(0, 80) || '(none)'}; add the name to DASHBOARD_HOSTS`;
+  /** Checks the host name and the origin. Every request to the dashboard must pass this. */
+  checkOrigin(request: IncomingMessage): Denial | null {
+    const headerValue = parseHost(request.headers.host ?? '');
+    if (!this.#isAllowedHost(headerValue)) {
+      const text = `the dashboard is not available under the name ${headerValue.slice(0, 80) || '(none)'}; add the name to DASHBOARD_HOSTS`;
       return { status: 421, text };
     }
-    return this.#fromElsewhere(request);
+    return this.#checkCrossSite(request);
   }
 
-  /** For requests that read the contents or the state of the cluster. */
-  mayLook(request: IncomingMessage, query: URLSearchParams): Denial | null {
-    if (this.#isPrivate && !this.#hasTls) return null;
+  /** Checks a request that reads the data or the state of the cluster. */
+  checkRead(request: IncomingMessage, query: URLSearchParams): Denial | null {
+    if (this.#isLoopback && !this.#hasTls) return null;
     // An EventSource can't set headers, so the token may be in the query.
-    return this.#tokenDenial(request, query.get('token'));
+    return this.#checkToken(request, query.get('token'));
   }
 
-  mayAct(request: IncomingMessage): Denial | null {
+  /** Checks a request that changes the cluster. */
+  checkWrite(request: IncomingMessage): Denial | null {
     if (!this.#config.control) {
       return {
         status: 403,
@@ -54,11 +55,11 @@ export class Guard {
       };
     }
     const { 'sec-fetch-site': site, origin } = request.headers;
-    if (origin === undefined && site !== undefined && site !== 'same-origin') return ELSEWHERE;
-    return this.#tokenDenial(request, null);
+    if (origin === undefined && site !== undefined && site !== 'same-origin') return CROSS_SITE;
+    return this.#checkToken(request, null);
   }
 
-  #tokenDenial({ headers }: IncomingMessage, given: string | null): Denial | null {
+  #checkToken({ headers }: IncomingMessage, queryToken: string | null): Denial | null {
     const { token } = this.#config;
     if (token === null) {
       const text = this.#hasTls
@@ -66,43 +67,43 @@ export class Guard {
         : 'only this machine can see the dashboard; set DASHBOARD_TOKEN to allow others';
       return { status: 403, text };
     }
-    const named =
+    const headerValue =
       headers['x-dashboard-token'] ?? /^Bearer (.+)$/.exec(headers.authorization ?? '')?.[1];
-    const shown = given ?? String(named ?? '');
-    if (isSame(shown, token)) return null;
+    const presented = queryToken ?? String(headerValue ?? '');
+    if (matchesToken(presented, token)) return null;
     const text =
       'the token is missing or wrong; open the complete address that npm start printed, including the part after #';
     return { status: 401, text };
   }
 
-  #fromElsewhere({ headers }: IncomingMessage): Denial | null {
+  #checkCrossSite({ headers }: IncomingMessage): Denial | null {
     const { origin, host = '' } = headers;
     const site = headers['sec-fetch-site'];
     if (origin !== undefined && origin !== `http://${host}` && origin !== `https://${host}`) {
-      return ELSEWHERE;
+      return CROSS_SITE;
     }
     // Another page may link to this one, but its scripts may not send requests to it.
-    const isVisit = headers['sec-fetch-mode'] === 'navigate';
-    return site === 'cross-site' && !isVisit ? ELSEWHERE : null;
+    const isNavigation = headers['sec-fetch-mode'] === 'navigate';
+    return site === 'cross-site' && !isNavigation ? CROSS_SITE : null;
   }
 
   /**
    * A name must be configured, because a foreign name server can make any name point to this machine (DNS rebinding).
    * That is not possible with an IP address.
    */
-  #isOurName(name: string): boolean {
+  #isAllowedHost(name: string): boolean {
     if (this.#config.hosts.includes(name)) return true;
-    return isIP(name) !== 0 && (isLoopback(name) || !this.#isPrivate);
+    return isIP(name) !== 0 && (isLoopback(name) || !this.#isLoopback);
   }
 }
 
-const ELSEWHERE: Denial = {
+const CROSS_SITE: Denial = {
   status: 403,
   text: 'the request comes from another web page; only the dashboard of this proxy may send it',
 };
 
-/** Without port and brackets, in lower case. */
-function hostOf(header: string): string {
+/** Returns the name in a Host header in lower case, without port and brackets. */
+function parseHost(header: string): string {
   return header
     .toLowerCase()
     .replace(/:\d+$/, '')
@@ -110,7 +111,7 @@ function hostOf(header: string): string {
 }
 
 /** Takes the same time for every wrong token of the right length, so that the time reveals nothing. */
-function isSame(shown: string, token: string): boolean {
-  const [one, other] = [Buffer.from(shown), Buffer.from(token)];
-  return one.length === other.length && timingSafeEqual(one, other);
+function matchesToken(presented: string, token: string): boolean {
+  const [actual, expected] = [Buffer.from(presented), Buffer.from(token)];
+  return actual.length === expected.length && timingSafeEqual(actual, expected);
 }

@@ -1,6 +1,7 @@
 /**
- * With authentication enabled, only users with the role root see the state of the cluster, because it has the log and the
- * files of every node. The page logs in through etcd's API, and sends its token. In front of etcd, etcd decides instead.
+ * Decides who may see the state of a cluster that has users. Only the role root may, because the state includes the log
+ * and the files of every node. The dashboard logs in through etcd's API, and sends its token with each request. In
+ * front of etcd, etcd decides instead.
  */
 import { METHODS } from '../../core/api/methods.js';
 import type { NodeState } from '../../core/session/frames.js';
@@ -8,19 +9,20 @@ import { encode } from '../../core/protobuf/index.js';
 import { DEFAULT_CALL, RelevoError, type Calls } from '../../services/client/index.js';
 import { envelopeOf } from '../../services/proxy/api/upstream.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
+import type { ClusterAccess } from './cluster-watch.js';
 
 /** How long a viewer stays admitted while no node answers. */
 const ADMITTED_MS = 60_000;
-const CHECK_MS_MAX = 1_000;
+const CHECK_TIMEOUT_MS = 1_000;
 const VIEWERS_MAX = 1_000;
-/** Printable ASCII, as gRPC's metadata requires. */
+/** A token must be printable ASCII, because it travels as gRPC metadata. */
 const TOKEN = /^[ -~]{1,4096}$/;
 
-const IS_ROOT = encode(METHODS.CheckRights.request, { purpose: 'dashboard' });
+const ROOT_CHECK_REQUEST = encode(METHODS.CheckRights.request, { purpose: 'dashboard' });
 
 /**
- * Whether authentication is enabled, from what was known and what the nodes report now; null: unknown. Only a healthy node can
- * end it, because another one may have a state from before it was enabled.
+ * Returns whether authentication is enabled, from what was known and what the nodes report now, or null if that is
+ * unknown. Only a healthy node can report its end, because another one may have a state from before it was enabled.
  */
 export function authEnabledAfter(
   known: boolean | null,
@@ -34,18 +36,37 @@ export function authEnabledAfter(
 export class DashboardLogin {
   readonly #calls: Calls;
   readonly #viewers: Viewers | undefined;
+  readonly #view: ClusterAccess['view'];
+  #isAuthEnabled: boolean | null = null;
   /** When the cluster last confirmed each token, the oldest first. */
   readonly #admittedAt = new Map<string, number>();
-  /** The login of the last user who was admitted. Only the reports of the nodes, which all pages share, use it. */
+  /** The login of the last admitted user. It is used only for the reports of the nodes, which all dashboards share. */
   token: string | undefined;
 
-  /** `calls`: to this proxy itself. */
-  constructor(calls: Calls, viewers: Viewers | undefined) {
+  constructor(calls: Calls, viewers: Viewers | undefined, view: ClusterAccess['view']) {
+    this.#view = view;
     this.#viewers = viewers;
     this.#calls = calls;
   }
 
-  /** `address`: of the browser. `token`: the header `authorization`. Rejects if the cluster does not answer. */
+  /** Returns whether each request must pass `admits`. */
+  isRequired(): boolean {
+    // The states of etcd's members do not say whether it has users, so each viewer is checked.
+    if (this.#viewers !== undefined) return true;
+    const states = this.#view().nodes.flatMap(({ state }) => state ?? []);
+    this.#isAuthEnabled = authEnabledAfter(this.#isAuthEnabled, states);
+    return this.#isAuthEnabled === true;
+  }
+
+  /** This is false until a node has answered. Until then the cluster may have users although `isRequired` is false. */
+  get knowsAuthState(): boolean {
+    return this.#isAuthEnabled !== null;
+  }
+
+  /**
+   * Resolves with whether the user may see the cluster. `address` is the browser's IP address, and `token` its header
+   * `authorization`. Rejects if the cluster does not answer.
+   */
   async admits(address: string, token = ''): Promise<boolean> {
     if ((await this.#viewers?.admits(null)) === true) return true;
     if (!TOKEN.test(token)) return false;
@@ -64,15 +85,18 @@ export class DashboardLogin {
     return true;
   }
 
-  /** The header `authorization`, if it is the login of a viewer. Without users it may have DASHBOARD_TOKEN instead. */
+  /**
+   * Returns the header `authorization` if it is an admitted login. Without users it may contain DASHBOARD_TOKEN
+   * instead.
+   */
   admittedToken(header = ''): string | undefined {
     return this.#admittedAt.has(header) ? header : undefined;
   }
 
   async #isRoot(token: string, address: string): Promise<boolean> {
-    const settings = { ...DEFAULT_CALL, timeoutMs: CHECK_MS_MAX, caller: { token, address } };
+    const settings = { ...DEFAULT_CALL, timeoutMs: CHECK_TIMEOUT_MS, caller: { token, address } };
     // Any node can answer this, so the dashboard also shows a cluster without a leader.
-    const request = envelopeOf(METHODS.CheckRights, 'staleRead', IS_ROOT);
+    const request = envelopeOf(METHODS.CheckRights, 'staleRead', ROOT_CHECK_REQUEST);
     try {
       return await this.#calls.call(request, settings, () => true);
     } catch (error) {

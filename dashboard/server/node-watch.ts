@@ -1,4 +1,7 @@
-/** Watches one node: receives its reports over a stream, and opens the stream again when it breaks. */
+/**
+ * Receives the reports of one node over the stream `Observer.Observe`, and reconnects when the stream breaks.
+ * `ClusterWatch` has one for each member while a dashboard is open.
+ */
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import { performance } from 'node:perf_hooks';
 import { NodeObserver } from '../../runtime/rpc/admin/observer.js';
@@ -11,7 +14,7 @@ const SILENT_MS = 1_600;
 
 export interface WatchedNode {
   readonly id: number;
-  /** `host:port`. */
+  /** The node's address for clients, as `host:port`. */
   readonly address: string;
 }
 
@@ -20,7 +23,7 @@ export interface NodeAccess {
   readonly token: () => string | undefined;
 }
 
-/** What the page knows about one node. */
+/** A source of reports about one node. router-reports.ts is the source for a member of etcd. */
 export type NodeReports = Pick<NodeWatch, 'id' | 'report' | 'silentMs' | 'isSilent' | 'close'>;
 
 export class NodeWatch {
@@ -28,29 +31,29 @@ export class NodeWatch {
   readonly #address: string;
   readonly #access: NodeAccess;
   #observer: NodeObserver | null = null;
-  readonly #told: (report: NodeReport) => void;
+  readonly #onReport: (report: NodeReport) => void;
   #call: ClientReadableStream<NodeReport> | null = null;
   #redial: NodeJS.Timeout | null = null;
   #isClosed = false;
-  /** The newest report; null: there is none yet. */
+  /** The newest report, or null before the first one. */
   report: NodeReport | null = null;
-  #heardAt = -Infinity;
+  #receivedAt = -Infinity;
 
   constructor(
     { id, address }: WatchedNode,
     access: NodeAccess,
-    told: (report: NodeReport) => void,
+    onReport: (report: NodeReport) => void,
   ) {
     this.id = id;
     this.#address = address;
     this.#access = access;
-    this.#told = told;
+    this.#onReport = onReport;
     this.#dial();
   }
 
   /** Milliseconds since the newest report. */
   get silentMs(): number {
-    return performance.now() - this.#heardAt;
+    return performance.now() - this.#receivedAt;
   }
 
   get isSilent(): boolean {
@@ -66,15 +69,15 @@ export class NodeWatch {
 
   #dial(): void {
     this.#redial = null;
-    // A new connection each time: gRPC waits longer and longer before it dials a failed one again.
+    // Each attempt uses a new channel, because gRPC's backoff would delay the reconnection of the old one.
     this.#observer?.close();
     this.#observer = new NodeObserver(this.#address, this.#access.identity, this.#access.token());
     const call = this.#observer.observe();
     this.#call = call;
     call.on('data', (report: NodeReport) => {
       this.report = report;
-      this.#heardAt = performance.now();
-      this.#told(report);
+      this.#receivedAt = performance.now();
+      this.#onReport(report);
     });
     // An error is always followed by `close`.
     call.on('error', () => undefined);

@@ -1,4 +1,7 @@
-/** Reports about a member of etcd, which sends none itself. They contain only what the router knows. */
+/**
+ * Makes reports about a member of etcd, which sends none itself. It polls what the proxy's router knows about the
+ * member, so that `ClusterWatch` can treat it like a node of Relevo.
+ */
 import type { NodeView } from '../../proto/generated/relevo/v1/admin.js';
 import { NodeReport } from '../../proto/generated/relevo/v1/observe.js';
 import { NodeRole, type NodeState } from '../../proto/generated/relevo/v1/session.js';
@@ -6,7 +9,7 @@ import { NodeStatus, type FeedLine } from '../../proto/generated/relevo/v1/statu
 import type { NodeReports } from './node-watch.js';
 import { describeRole, feedEvent, phrase } from '../../core/events/phrase.js';
 
-const LOOK_MS = 50;
+const POLL_INTERVAL_MS = 50;
 const EMPTY_REPORT = NodeReport.decode(new Uint8Array(0));
 const EMPTY_STATUS = NodeStatus.decode(new Uint8Array(0));
 
@@ -19,46 +22,51 @@ export class RouterReports implements NodeReports {
   silentMs = 0;
   isSilent = true;
   readonly #nodes: () => readonly NodeView[];
-  readonly #told: (report: NodeReport) => void;
-  readonly #timer = setInterval(() => this.#look(), LOOK_MS);
-  /** The text of the newest line for the feed. */
-  #said = '';
+  readonly #onReport: (report: NodeReport) => void;
+  readonly #timer = setInterval(() => this.#poll(), POLL_INTERVAL_MS);
+  /** The text of the newest feed line. A line is added only when the text changes. */
+  #lastText = '';
 
-  constructor(id: number, nodes: () => readonly NodeView[], told: (report: NodeReport) => void) {
+  constructor(
+    id: number,
+    nodes: () => readonly NodeView[],
+    onReport: (report: NodeReport) => void,
+  ) {
     this.id = id;
     this.#nodes = nodes;
-    this.#told = told;
-    this.#look();
+    this.#onReport = onReport;
+    this.#poll();
   }
 
   close(): void {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #poll(): void {
     const nodes = this.#nodes();
     const node = nodes.find(({ state }) => state?.nodeId === this.id);
     if (node?.state === undefined) return;
     this.silentMs = node.silentMs;
     this.isSilent = !node.connected || node.problem === 'silent';
-    const current = this.isSilent ? null : statusOf(node.state);
+    const current = this.isSilent ? null : toStatus(node.state);
     const description = current === null ? NO_ANSWER : describeStatus(current, nodes);
     const atMs = performance.now();
-    const feed = description.text === this.#said ? [] : [{ ...description, atMs, node: this.id }];
-    this.#said = description.text;
+    const feed =
+      description.text === this.#lastText ? [] : [{ ...description, atMs, node: this.id }];
+    this.#lastText = description.text;
     this.report = { ...EMPTY_REPORT, atMs, feed, status: current ?? this.report?.status };
-    this.#told(this.report);
+    this.#onReport(this.report);
   }
 }
 
-function statusOf(state: NodeState): NodeStatus {
+function toStatus(state: NodeState): NodeStatus {
   const { nodeId: node, name, incarnation, term, leader, commitIndex, appliedIndex } = state;
   return {
     ...EMPTY_STATUS,
     node,
     name,
     incarnation,
-    role: roleOf(state),
+    role: toRoleName(state),
     term,
     leader,
     commitIndex,
@@ -67,7 +75,7 @@ function statusOf(state: NodeState): NodeStatus {
 }
 
 /** etcd does not say whether a member is a candidate. */
-function roleOf({ role }: NodeState): string {
+function toRoleName({ role }: NodeState): string {
   if (role === NodeRole.NODE_ROLE_LEADER) return 'leader';
   return role === NodeRole.NODE_ROLE_LEARNER ? 'learner' : 'follower';
 }

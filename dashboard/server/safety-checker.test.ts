@@ -40,7 +40,7 @@ function statusOf(node: number, changes: Partial<NodeStatus> = {}): NodeStatus {
 
 function examined(...statuses: readonly NodeStatus[]): SafetyChecker {
   const checker = new SafetyChecker();
-  for (const status of statuses) checker.heard(status);
+  for (const status of statuses) checker.check(status);
   return checker;
 }
 

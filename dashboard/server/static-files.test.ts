@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { staticFiles } from './static-files.js';
+import { readStaticFiles } from './static-files.js';
 
 let folder: string;
 beforeEach(() => {
@@ -19,7 +19,7 @@ describe('the page’s files', () => {
     mkdirSync(join(folder, 'inner'));
     writeFileSync(join(folder, 'inner/style.css'), 'p {}');
 
-    const files = staticFiles(folder);
+    const files = readStaticFiles(folder);
     expect([...(files?.keys() ?? [])].sort()).toEqual([
       '/',
       '/index.html',
@@ -34,7 +34,7 @@ describe('the page’s files', () => {
     writeFileSync(join(folder, 'index.html'), '');
     writeFileSync(join(folder, 'main-0A1B2C3D.js'), '');
 
-    const files = staticFiles(folder);
+    const files = readStaticFiles(folder);
     expect(files?.get('/index.html')).toMatchObject({
       type: 'text/html; charset=utf-8',
       caching: 'no-store',
@@ -46,7 +46,7 @@ describe('the page’s files', () => {
   });
 
   test('are none before the page was built', () => {
-    expect(staticFiles(join(folder, 'nowhere'))).toBeNull();
-    expect(staticFiles(folder)).toBeNull();
+    expect(readStaticFiles(join(folder, 'nowhere'))).toBeNull();
+    expect(readStaticFiles(folder)).toBeNull();
   });
 });

@@ -1,4 +1,7 @@
-/** The built files of the page. They are few and small, and are read once. */
+/**
+ * Loads the built files of the dashboard for its server. They are few and small, so they are read once and kept in
+ * memory. A request therefore never reaches the file system.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,11 +9,11 @@ import { fileURLToPath } from 'node:url';
 export interface StaticFile {
   readonly type: string;
   readonly data: Buffer;
-  /** The header cache-control. */
+  /** The value of the header cache-control. */
   readonly caching: string;
 }
 
-const TYPES: Readonly<Record<string, string>> = {
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
@@ -21,31 +24,31 @@ const TYPES: Readonly<Record<string, string>> = {
   '.webmanifest': 'application/manifest+json',
 };
 
-/** The files by path; `/` is the first page. Null: the page was not built. */
-export function staticFiles(folder: string): ReadonlyMap<string, StaticFile> | null {
+/** Returns the files by URL path, with index.html also at `/`. Returns null if the directory has no built dashboard. */
+export function readStaticFiles(directory: string): ReadonlyMap<string, StaticFile> | null {
   let names: readonly string[];
   try {
-    names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+    names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   } catch {
     return null;
   }
   const files = new Map<string, StaticFile>();
   for (const name of names) {
-    const type = TYPES[extname(name)];
+    const type = CONTENT_TYPES[extname(name)];
     if (type === undefined) continue;
     const path = `/${name.replaceAll('\\', '/')}`;
-    const data = readFileSync(join(folder, name));
+    const data = readFileSync(join(directory, name));
     // A name with a hash changes with the contents, so a browser may keep the file forever.
     const caching = /-[A-Z0-9]{8}\./.test(name) ? 'max-age=31536000, immutable' : 'no-store';
     files.set(path, { type, data, caching });
   }
-  const first = files.get('/index.html');
-  if (first === undefined) return null;
-  files.set('/', first);
+  const index = files.get('/index.html');
+  if (index === undefined) return null;
+  files.set('/', index);
   return files;
 }
 
-/** The build puts the files into dist/site, and the artefact into site/. Null: the page was not built. */
-export function builtDashboard(): ReadonlyMap<string, StaticFile> | null {
-  return staticFiles(fileURLToPath(new URL('../../site', import.meta.url)));
+/** Loads the files from where they are installed: dist/site after a build, and site/ in the release artefact. */
+export function readBuiltDashboard(): ReadonlyMap<string, StaticFile> | null {
+  return readStaticFiles(fileURLToPath(new URL('../../site', import.meta.url)));
 }

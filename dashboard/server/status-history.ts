@@ -1,32 +1,35 @@
-/** Earlier states of the cluster, recorded while a page was open. A page that is opened or reloaded can show them. */
+/**
+ * Keeps earlier statuses of the cluster for `/api/past`, so that a dashboard that was just opened or reloaded can show
+ * the recent past. They are recorded only while some dashboard is open.
+ */
 import type { ClusterStatus, MemberStatus } from '../../proto/generated/relevo/v1/status.js';
 
 /** The time between two recorded states. */
-const EVERY_MS = 2_000;
-/** Ten minutes. This needs one or two megabytes. */
-const SIGHTS_MAX = 300;
-/** How many entries of each log are kept: as many as a page has columns. */
-const CELLS = 18;
+const INTERVAL_MS = 2_000;
+/** This covers ten minutes, and needs one or two megabytes. */
+const STATUSES_MAX = 300;
+/** Only this many entries of each log are kept, because the dashboard has no room for many more. */
+const LOG_ENTRIES_MAX = 18;
 
 export class StatusHistory {
   readonly #statuses: string[] = [];
-  #keptMs = -Infinity;
-  /** One buffer for all pages, because some of them read it slowly. */
+  #recordedAtMs = -Infinity;
+  /** All responses share this buffer, so slow readers need no copies. */
   #text: Buffer | null = null;
 
-  /** Must be called for every status; records one every `EVERY_MS`. */
-  see(status: () => ClusterStatus, atMs: number): void {
-    if (atMs - this.#keptMs < EVERY_MS) return;
-    this.#keptMs = atMs;
-    const whole = status();
+  /** Records a status if `INTERVAL_MS` has passed since the last one. `status` is called only then. */
+  record(status: () => ClusterStatus, atMs: number): void {
+    if (atMs - this.#recordedAtMs < INTERVAL_MS) return;
+    this.#recordedAtMs = atMs;
+    const current = status();
     this.#statuses.push(
-      JSON.stringify({ ...whole, members: whole.members.map(withoutOldEntries) }),
+      JSON.stringify({ ...current, members: current.members.map(withoutOldEntries) }),
     );
-    if (this.#statuses.length > SIGHTS_MAX) this.#statuses.shift();
+    if (this.#statuses.length > STATUSES_MAX) this.#statuses.shift();
     this.#text = null;
   }
 
-  /** A JSON array, oldest first. */
+  /** The statuses as a JSON array, oldest first. */
   get text(): Buffer {
     return (this.#text ??= Buffer.from(`[${this.#statuses.join()}]`));
   }
@@ -36,5 +39,5 @@ function withoutOldEntries(member: MemberStatus): MemberStatus {
   const { status } = member;
   return status === undefined
     ? member
-    : { ...member, status: { ...status, log: status.log.slice(-CELLS) } };
+    : { ...member, status: { ...status, log: status.log.slice(-LOG_ENTRIES_MAX) } };
 }

@@ -1,44 +1,45 @@
 /**
- * The connection to the supervisor, which is the program that started the processes. Its socket is in its data folder,
- * and only this user can open it. While a page is open, it reports the state of each process. It also starts and stops
- * processes for the page.
+ * A client of the supervisor: the program of `npm start`, which owns the processes of a local cluster. The dashboard
+ * uses it to show the state of each process, and to start and stop nodes. It speaks HTTP over a Unix socket that only
+ * the same user can open.
  */
 import { request } from 'node:http';
 
-const LOOK_EVERY_MS = 250;
-const ANSWER_MS_MAX = 15_000;
-/** In characters: the beginning of a file, encoded as JSON. */
+const POLL_INTERVAL_MS = 250;
+const TIMEOUT_MS = 15_000;
+/** The limit of an answer, in characters. The longest answer is the beginning of a file, encoded as JSON. */
 const ANSWER_LENGTH_MAX = 4 * 1024 * 1024;
 
 /** `GET /processes` returns an array of these. */
 export interface SupervisedProcess {
-  /** 0: a proxy. */
+  /** The id of the node, or 0 for a proxy. */
   readonly node: number;
   readonly name: string;
   readonly state: 'up' | 'down' | 'paused';
 }
 
-export const PROCESS_ACTS = ['kill', 'stop', 'start', 'pause', 'resume', 'remove-node'] as const;
-export type ProcessAct = (typeof PROCESS_ACTS)[number] | 'add-node';
+export const PROCESS_ACTIONS = ['kill', 'stop', 'start', 'pause', 'resume', 'remove-node'] as const;
+export type ProcessAction = (typeof PROCESS_ACTIONS)[number] | 'add-node';
 
 export class Supervisor {
   readonly #socketPath: string;
-  readonly #changed: (node: number, state: SupervisedProcess['state']) => void;
+  readonly #onChange: (node: number, state: SupervisedProcess['state']) => void;
   #processes: readonly SupervisedProcess[] = [];
   #timer: NodeJS.Timeout | null = null;
 
-  /** `changed`: called when the state of a node has changed. */
+  /** `onChange` is called when the state of a node's process has changed. */
   constructor(
     socketPath: string,
-    changed: (node: number, state: SupervisedProcess['state']) => void,
+    onChange: (node: number, state: SupervisedProcess['state']) => void,
   ) {
     this.#socketPath = socketPath;
-    this.#changed = changed;
+    this.#onChange = onChange;
   }
 
-  begin(): void {
-    this.#look();
-    this.#timer ??= setInterval(() => this.#look(), LOOK_EVERY_MS);
+  /** Polls the states of the processes until `end` is called. */
+  start(): void {
+    this.#poll();
+    this.#timer ??= setInterval(() => this.#poll(), POLL_INTERVAL_MS);
   }
 
   end(): void {
@@ -47,8 +48,8 @@ export class Supervisor {
     this.#processes = [];
   }
 
-  /** Null: unknown. */
-  stateOf(node: number): SupervisedProcess['state'] | null {
+  /** Returns null if the supervisor has not reported this node. */
+  processState(node: number): SupervisedProcess['state'] | null {
     return this.#processes.find((each) => each.node === node)?.state ?? null;
   }
 
@@ -56,26 +57,26 @@ export class Supervisor {
     return this.#processes.find((each) => each.node === node)?.name ?? null;
   }
 
-  /** Null: it is done, or has begun; else why not. `node`: 0 for `add-node`. */
-  async act(type: ProcessAct, node: number): Promise<string | null> {
-    const { status, text } = await this.#ask('POST', '/act', JSON.stringify({ type, node }));
-    this.#look();
+  /**
+   * Resolves with null if the action is done or has begun, and otherwise with the reason. `node` is 0 for `add-node`.
+   */
+  async applyAction(type: ProcessAction, node: number): Promise<string | null> {
+    const { status, text } = await this.#request('POST', '/act', JSON.stringify({ type, node }));
+    this.#poll();
     return status === 200 ? null : text;
   }
 
-  /**
-   * The files of a node that does not run, as `GET /api/files` returns them: all names, or the beginning of one file.
-   */
+  /** Lists the files of a node that does not run, or reads the beginning of one, in the form of `GET /api/files`. */
   async files(node: number, path: string): Promise<unknown> {
-    const { status, text } = await this.#ask('GET', `/files/${node}/${path}`);
+    const { status, text } = await this.#request('GET', `/files/${node}/${path}`);
     if (status !== 200) throw new Error(text);
     return JSON.parse(text);
   }
 
-  #look(): void {
-    this.#ask('GET', '/processes').then(
+  #poll(): void {
+    this.#request('GET', '/processes').then(
       ({ status, text }) => {
-        if (status === 200) this.#heard(JSON.parse(text) as SupervisedProcess[]);
+        if (status === 200) this.#update(JSON.parse(text) as SupervisedProcess[]);
       },
       () => {
         this.#processes = [];
@@ -83,29 +84,30 @@ export class Supervisor {
     );
   }
 
-  #heard(processes: readonly SupervisedProcess[]): void {
+  #update(processes: readonly SupervisedProcess[]): void {
     const before = this.#processes;
     this.#processes = processes;
     for (const { node, state } of processes) {
-      const was = before.find((each) => each.node === node)?.state;
-      if (node !== 0 && was !== undefined && was !== state) this.#changed(node, state);
+      const previous = before.find((each) => each.node === node)?.state;
+      if (node !== 0 && previous !== undefined && previous !== state) this.#onChange(node, state);
     }
   }
 
-  #ask(
+  #request(
     method: string,
     path: string,
     body?: string,
   ): Promise<{ readonly status: number; readonly text: string }> {
     return new Promise((resolve, reject) => {
-      const asked = request(
-        { socketPath: this.#socketPath, method, path, timeout: ANSWER_MS_MAX },
+      const outgoing = request(
+        { socketPath: this.#socketPath, method, path, timeout: TIMEOUT_MS },
         (response) => {
           let text = '';
           response.setEncoding('utf8');
-          response.on('data', (piece: string) => {
-            text += piece;
-            if (text.length > ANSWER_LENGTH_MAX) asked.destroy(new Error('the answer is too long'));
+          response.on('data', (chunk: string) => {
+            text += chunk;
+            if (text.length > ANSWER_LENGTH_MAX)
+              outgoing.destroy(new Error(`its answer exceeds ${ANSWER_LENGTH_MAX} characters`));
           });
           response.on('end', () =>
             resolve({ status: response.statusCode ?? 0, text: text.trim() }),
@@ -113,15 +115,17 @@ export class Supervisor {
           response.on('error', reject);
         },
       );
-      asked.on('timeout', () => asked.destroy(new Error('no answer in time')));
-      asked.on('error', (error) =>
+      outgoing.on('timeout', () =>
+        outgoing.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)),
+      );
+      outgoing.on('error', (error) =>
         reject(
           new Error(
             `cannot reach the program that started the processes (npm start): ${error.message}`,
           ),
         ),
       );
-      asked.end(body);
+      outgoing.end(body);
     });
   }
 }

@@ -1,6 +1,6 @@
 /** Keyboard shortcuts for frequent actions. They are ignored while the user types. */
 import {
-  act,
+  applyAction,
   cursor,
   forkHere,
   forkLive,
@@ -63,7 +63,7 @@ function dropNext(): void {
     .filter((flight) => mayBeLost(flight) && (node === 0 || flight.to === node))
     .sort((one, other) => one.dueMs - other.dueMs);
   if (next === undefined) say(t('no Raft message is in flight to this node'));
-  else void act({ type: 'drop', flight: next.flight });
+  else void applyAction({ type: 'drop', flight: next.flight });
 }
 
 /** Returns false if the key has no function. */
@@ -91,7 +91,7 @@ function onNode(key: string, node: number, isDown: boolean): boolean {
       void confirmed({ type: 'kill', node });
       return true;
     case 't':
-      void act({ type: 'expire', node, timer: 'election' });
+      void applyAction({ type: 'expire', node, timer: 'election' });
       return true;
     case 'x':
       void confirmed({ type: 'isolate', node });
@@ -122,7 +122,7 @@ function onAll(key: string): boolean {
       if (kind.value === 'playground') dropNext();
       return true;
     case 'a':
-      if (kind.value === 'playground') void act({ type: 'align-timers' });
+      if (kind.value === 'playground') void applyAction({ type: 'align-timers' });
       return true;
     case 'p':
       isPresenting.value = !isPresenting.value;

@@ -1,5 +1,5 @@
 import type { Playground } from './index.js';
-import { type Act } from './index.js';
+import { type Action } from './index.js';
 import {
   done,
   elected,
@@ -10,7 +10,7 @@ import {
   texts,
   until,
 } from './testing/played.js';
-import { toEnglish } from '../../core/events/phrase.js';
+import { phrase, toEnglish } from '../../core/events/phrase.js';
 
 /** The last call, once it is over. */
 function outcomeOf(playground: Playground) {
@@ -363,12 +363,12 @@ test('a follower that is too far behind gets a snapshot', () => {
   );
 });
 
-test('every act that is refused changes nothing', () => {
+test('every action that is refused changes nothing', () => {
   const playground = elected();
   const { script } = playground;
   const hash = playground.hash();
   const lines = playground.feed().length;
-  const acts: Act[] = [
+  const actions: Action[] = [
     { type: 'kill', node: 1 },
     { type: 'resume', node: leaderOf(playground) },
     { type: 'mend', from: 6787, to: 6788 },
@@ -377,7 +377,7 @@ test('every act that is refused changes nothing', () => {
     { type: 'disk', node: 6787, how: 'works' },
     { type: 'transfer', to: 5 },
   ];
-  for (const act of acts) expect(refusalOf(playground, act)).not.toBe('');
+  for (const action of actions) expect(refusalOf(playground, action)).not.toBe('');
   expect(playground.script).toEqual(script);
   expect(playground.hash()).toBe(hash);
   expect(playground.feed()).toHaveLength(lines);
@@ -391,7 +391,7 @@ describe('the network', () => {
     expect(refusalOf(playground, lossy)).toBe('the network is like this already');
     expect(playground.status(0)).toMatchObject({
       conditions: { linkMs: 80, jitter: 0.5, loss: 0.2 },
-      faults: ["20 % of Raft's messages are lost"],
+      faults: [phrase('message-loss', { percent: 20 })],
     });
     done(playground, { type: 'set', key: 'k', value: 'v', via: 'proxy' });
     expect(outcomeOf(playground)).toMatchObject({ outcome: 'ok' });
@@ -412,7 +412,7 @@ describe('the network', () => {
   });
 
   test('an invalid share is refused', () => {
-    const act = { type: 'network', linkMs: 20, jitter: 0, loss: 7 } as const;
-    expect(refusalOf(elected(), act)).toContain('loss: give a number from 0 to 1');
+    const action = { type: 'network', linkMs: 20, jitter: 0, loss: 7 } as const;
+    expect(refusalOf(elected(), action)).toContain('loss: give a number from 0 to 1');
   });
 });

@@ -1,9 +1,13 @@
-/** A world without random faults, slow enough for people to follow its messages. */
+/**
+ * Builds the simulator's `Plan` (the parameters of a run) for a playground. Unlike the plan of a random test, it has no
+ * random faults and no automatic clients, and its links are slow enough for people to follow the messages.
+ */
 import type { NetworkConditions } from '../cluster/network.js';
 import type { Plan } from '../cluster/plan.js';
 import type { Start } from './types.js';
 
-export const CALM = Object.freeze({
+/** The values for settings that `Start` leaves out. */
+export const DEFAULTS = Object.freeze({
   linkMs: 10,
   diskMs: 2,
   heartbeatMs: 100,
@@ -17,20 +21,30 @@ export const CALM = Object.freeze({
  */
 const FAST_LINK_MS = 0.4;
 
+/** A stream over a cut link breaks after this time. */
+const KEEP_ALIVE_MS = 8_000;
+const HEARTBEATS_PER_TIMEOUT = 10;
+const NEVER_MS = 1e9;
+
 /** How much the delays of messages vary at first, as a part of their mean. */
 export const JITTER = 0.1;
 
-export function delaysOf(linkMs: number, jitter: number): Omit<NetworkConditions, 'keepAliveMs'> {
+/** Returns network conditions with delays of `linkMs`, plus or minus the share `jitter` of it. */
+export function computeDelays(
+  linkMs: number,
+  jitter: number,
+): Omit<NetworkConditions, 'keepAliveMs'> {
   const delayMin = linkMs * (1 - jitter);
   return { delayMin, delayMean: 0, spikeChance: 1, spikeMs: linkMs * 2 * jitter };
 }
 
-export function calmPlan(start: Start): Plan {
-  const linkMs = start.linkMs ?? CALM.linkMs;
-  const snapshotEntries = start.snapshotEntries ?? CALM.snapshotEntries;
-  const heartbeatMs = start.heartbeatMs ?? CALM.heartbeatMs;
+export function createPlan(start: Start): Plan {
+  const linkMs = start.linkMs ?? DEFAULTS.linkMs;
+  const snapshotEntries = start.snapshotEntries ?? DEFAULTS.snapshotEntries;
+  const heartbeatMs = start.heartbeatMs ?? DEFAULTS.heartbeatMs;
   const electionTimeoutMsMin =
-    start.electionMsMin ?? Math.max(CALM.electionTimeoutMsMin, 10 * heartbeatMs);
+    start.electionMsMin ??
+    Math.max(DEFAULTS.electionTimeoutMsMin, HEARTBEATS_PER_TIMEOUT * heartbeatMs);
   return {
     seed: start.seed,
     nodes: start.nodes,
@@ -48,7 +62,7 @@ export function calmPlan(start: Start): Plan {
     heartbeatMs,
     // Adaptive timers measure the links themselves.
     ...(start.adaptive === true ? { adaptive: true } : { hintPauses: linkMs / FAST_LINK_MS }),
-    conditions: { ...delaysOf(linkMs, JITTER), keepAliveMs: 8_000 },
+    conditions: { ...computeDelays(linkMs, JITTER), keepAliveMs: KEEP_ALIVE_MS },
     lossChance: 0,
     duplicateChance: 0,
     strayChance: 0,
@@ -58,7 +72,7 @@ export function calmPlan(start: Start): Plan {
     batchBytesMax: 65_536,
     clockSkewMax: 0,
     snapshotEntries,
-    snapshotQuietMs: 1e9,
+    snapshotQuietMs: NEVER_MS,
     // Keep only a short log, so that a node that was down for long needs the snapshot.
     trailingEntries: Math.floor(snapshotEntries / 10),
     trailingBytes: 1 << 20,
@@ -69,7 +83,7 @@ export function calmPlan(start: Start): Plan {
     sessionTimeoutMs: 60_000,
     callTimeoutMs: 30_000,
     queueTimeoutMs: 15_000,
-    diskMsMean: start.diskMs ?? CALM.diskMs,
+    diskMsMean: start.diskMs ?? DEFAULTS.diskMs,
     thinkMs: 0,
     readersPerNode: 0,
     readerThinkMs: 0,

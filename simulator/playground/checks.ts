@@ -1,18 +1,22 @@
-/** Validates external input, especially scripts from links. */
-import { CALM } from './calm-plan.js';
+/**
+ * Validates scripts, start settings and actions before the playground uses them. They may come from a link that a
+ * stranger has made, so every field has a limit. Each function returns a copy with only the known fields, or throws a
+ * RangeError that names the invalid one.
+ */
+import { DEFAULTS } from './calm-plan.js';
 import type {
-  Act,
+  Action,
   DiskState,
   ForkedNode,
-  NodeActType,
+  NodeActionType,
   Script,
-  ScriptedAct,
+  ScriptedAction,
   Start,
-  Asked,
+  RequestOptions,
 } from './types.js';
 
 export const SCRIPT_LIMITS = Object.freeze({
-  actsMax: 2_000,
+  actionsMax: 2_000,
   eventsMax: 5_000_000,
   /** The maximum length of a key and of a value, in characters. */
   keyMax: 1_024,
@@ -24,63 +28,93 @@ export const SCRIPT_LIMITS = Object.freeze({
 });
 
 const NODES_MAX = 7;
-/** Thirty years. */
+const RULES_MAX = 20;
+const FILES_MAX = 10_000;
+const NAME_LENGTH_MAX = 100;
+const PATH_LENGTH_MAX = 200;
+const SNAPSHOT_ENTRIES_MAX = 1_000_000;
+const DELAY_MS_MIN = 0.01;
+const DELAY_MS_MAX = 10_000;
+const HEARTBEAT_MS_MIN = 10;
+const HEARTBEAT_MS_MAX = 60_000;
+const ELECTION_MS_MAX = 600_000;
+const TIMEOUT_MS_MAX = 3_600_000;
+/** This is about thirty years. */
 const TIME_MAX_MS = 1e12;
-const NODE_ACTS: ReadonlySet<string> = new Set<NodeActType>([
-  ...(['kill', 'stop', 'start', 'pause', 'resume', 'lose-power', 'wipe'] as const),
-  ...(['isolate', 'remove-node'] as const),
+const NODE_ACTIONS: ReadonlySet<string> = new Set<NodeActionType>([
+  'kill',
+  'stop',
+  'start',
+  'pause',
+  'resume',
+  'lose-power',
+  'wipe',
+  'isolate',
+  'remove-node',
 ]);
 const DISK_STATES: readonly DiskState[] = ['stalls', 'full', 'fails', 'works'];
 
-/** These functions throw a RangeError that names the invalid value. */
-export function checkedScript(from: unknown): Script {
-  const { start, acts, events, atMs } = fieldsOf(from, 'the script');
-  const { actsMax, eventsMax } = SCRIPT_LIMITS;
-  if (!Array.isArray(acts) || acts.length > actsMax)
-    throw new RangeError(`acts: give a list of at most ${String(actsMax)}`);
+/** Also checks that the actions are in the order of time. */
+export function checkScript(from: unknown): Script {
+  const { start, actions, events, atMs } = checkObject(from, 'the script');
+  const { actionsMax, eventsMax } = SCRIPT_LIMITS;
+  if (!Array.isArray(actions) || actions.length > actionsMax)
+    throw new RangeError(`actions: give a list of at most ${String(actionsMax)}`);
   const script = {
-    start: checkedStart(start),
-    acts: acts.map(scriptedAct),
-    events: whole(events, 'events', 0, eventsMax),
-    atMs: number(atMs, 'atMs', 0, TIME_MAX_MS),
+    start: checkStart(start),
+    actions: actions.map(checkScriptedAction),
+    events: checkInteger(events, 'events', 0, eventsMax),
+    atMs: checkNumber(atMs, 'atMs', 0, TIME_MAX_MS),
   };
-  let last: Pick<ScriptedAct, 'at' | 'atMs'> = { at: 0, atMs: 0 };
-  for (const one of script.acts) {
-    if (one.at < last.at || one.atMs < last.atMs || one.at > script.events)
-      throw new RangeError(`acts: that at event ${String(one.at)} is out of order`);
-    last = one;
+  let last: Pick<ScriptedAction, 'at' | 'atMs'> = { at: 0, atMs: 0 };
+  for (const item of script.actions) {
+    if (item.at < last.at || item.atMs < last.atMs || item.at > script.events)
+      throw new RangeError(`actions: the action at event ${String(item.at)} is out of order`);
+    last = item;
   }
   return script;
 }
 
-function scriptedAct(from: unknown): ScriptedAct {
-  const { at, atMs, act } = fieldsOf(from, 'an act of the script');
+function checkScriptedAction(from: unknown): ScriptedAction {
+  const { at, atMs, action } = checkObject(from, 'an action of the script');
   return {
-    at: whole(at, 'at', 0, SCRIPT_LIMITS.eventsMax),
-    atMs: number(atMs, 'atMs', 0, TIME_MAX_MS),
-    act: checkedAct(act),
+    at: checkInteger(at, 'at', 0, SCRIPT_LIMITS.eventsMax),
+    atMs: checkNumber(atMs, 'atMs', 0, TIME_MAX_MS),
+    action: checkAction(action),
   };
 }
 
-export function checkedStart(from: unknown): Start {
-  const start = fieldsOf(from, 'start');
-  const files = optional(start.files, forkedNodes);
-  const nodes = files === undefined ? whole(start.nodes, 'nodes', 1, NODES_MAX) : files.length;
-  const heartbeatMs = optional(start.heartbeatMs, (ms) => number(ms, 'heartbeatMs', 10, 60_000));
+export function checkStart(from: unknown): Start {
+  const start = checkObject(from, 'start');
+  const files = optional(start.files, checkForkedNodes);
+  const nodes =
+    files === undefined ? checkInteger(start.nodes, 'nodes', 1, NODES_MAX) : files.length;
+  const heartbeatMs = optional(start.heartbeatMs, (ms) =>
+    checkNumber(ms, 'heartbeatMs', HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX),
+  );
   const electionMs = optional(start.electionMs, (list) =>
-    timeouts(list, nodes, heartbeatMs ?? CALM.heartbeatMs),
+    checkTimeouts(list, nodes, heartbeatMs ?? DEFAULTS.heartbeatMs),
   );
   const electionMsMin = optional(start.electionMsMin, (ms) =>
-    number(ms, 'electionMsMin', ELECTION_HEARTBEATS * (heartbeatMs ?? CALM.heartbeatMs), 600_000),
+    checkNumber(
+      ms,
+      'electionMsMin',
+      ELECTION_HEARTBEATS * (heartbeatMs ?? DEFAULTS.heartbeatMs),
+      ELECTION_MS_MAX,
+    ),
   );
-  const diskMs = optional(start.diskMs, (ms) => number(ms, 'diskMs', 0.01, 10_000));
-  const linkMs = optional(start.linkMs, (ms) => number(ms, 'linkMs', 0.01, 10_000));
-  const rulesOff = optional(start.rulesOff, ruleNames);
+  const diskMs = optional(start.diskMs, (ms) =>
+    checkNumber(ms, 'diskMs', DELAY_MS_MIN, DELAY_MS_MAX),
+  );
+  const linkMs = optional(start.linkMs, (ms) =>
+    checkNumber(ms, 'linkMs', DELAY_MS_MIN, DELAY_MS_MAX),
+  );
+  const rulesOff = optional(start.rulesOff, checkRuleNames);
   const snapshotEntries = optional(start.snapshotEntries, (entries) =>
-    whole(entries, 'snapshotEntries', 2, 1_000_000),
+    checkInteger(entries, 'snapshotEntries', 2, SNAPSHOT_ENTRIES_MAX),
   );
   return {
-    seed: whole(start.seed, 'seed', 0, Number.MAX_SAFE_INTEGER),
+    seed: checkInteger(start.seed, 'seed', 0, Number.MAX_SAFE_INTEGER),
     nodes,
     ...(electionMs && { electionMs }),
     ...(heartbeatMs !== undefined && { heartbeatMs }),
@@ -97,26 +131,28 @@ export function checkedStart(from: unknown): Start {
 /** An election timeout must have at least this many heartbeats, otherwise healthy leaders would be replaced. */
 export const ELECTION_HEARTBEATS = 3;
 
-function timeouts(from: unknown, nodes: number, heartbeatMs: number): (number | null)[] {
+function checkTimeouts(from: unknown, nodes: number, heartbeatMs: number): (number | null)[] {
   if (!Array.isArray(from) || from.length > nodes)
     throw new RangeError(`electionMs: give a list of at most ${String(nodes)}, one for each node`);
   return from.map((ms: unknown) =>
-    ms === null ? null : number(ms, 'electionMs', ELECTION_HEARTBEATS * heartbeatMs, 3_600_000),
+    ms === null
+      ? null
+      : checkNumber(ms, 'electionMs', ELECTION_HEARTBEATS * heartbeatMs, TIMEOUT_MS_MAX),
   );
 }
 
-function ruleNames(from: unknown): string[] {
-  if (!Array.isArray(from) || from.length > 20)
-    throw new RangeError('rulesOff: give a list of at most 20 names');
-  return from.map((name) => text(name, 'rulesOff', 100));
+function checkRuleNames(from: unknown): string[] {
+  if (!Array.isArray(from) || from.length > RULES_MAX)
+    throw new RangeError(`rulesOff: give a list of at most ${RULES_MAX} names`);
+  return from.map((name) => checkText(name, 'rulesOff', NAME_LENGTH_MAX));
 }
 
-function forkedNodes(from: unknown): ForkedNode[] {
+function checkForkedNodes(from: unknown): ForkedNode[] {
   if (!Array.isArray(from) || from.length === 0 || from.length > NODES_MAX)
     throw new RangeError(`files: give 1 to ${String(NODES_MAX)} nodes`);
-  const nodes = from.map(forkedNode);
+  const nodes = from.map(checkForkedNode);
   const size = nodes.reduce((all, { files }) => {
-    return files.reduce((sum, one) => sum + one.text.length, all);
+    return files.reduce((sum, item) => sum + item.text.length, all);
   }, 0);
   if (size > SCRIPT_LIMITS.filesMax)
     throw new RangeError(`files: at most ${String(SCRIPT_LIMITS.filesMax)} characters in all`);
@@ -125,98 +161,103 @@ function forkedNodes(from: unknown): ForkedNode[] {
   return nodes;
 }
 
-function forkedNode(from: unknown): ForkedNode {
-  const { node, name, files, led, down } = fieldsOf(from, 'files');
-  if (!Array.isArray(files) || files.length > 10_000)
-    throw new RangeError('files: give a list of at most 10,000 files for each node');
+function checkForkedNode(from: unknown): ForkedNode {
+  const { node, name, files, wasLeader, down } = checkObject(from, 'files');
+  if (!Array.isArray(files) || files.length > FILES_MAX)
+    throw new RangeError(`files: give a list of at most ${FILES_MAX} files for each node`);
   return {
-    node: nodeOf(node, 'node'),
-    name: text(name, 'name', 100),
+    node: checkNodeId(node, 'node'),
+    name: checkText(name, 'name', NAME_LENGTH_MAX),
     files: files.map((file: unknown) => {
-      const fields = fieldsOf(file, 'files');
-      const path = text(fields.path, 'path', 200);
-      return { path, text: text(fields.text, path, SCRIPT_LIMITS.filesMax) };
+      const fields = checkObject(file, 'files');
+      const path = checkText(fields.path, 'path', PATH_LENGTH_MAX);
+      return { path, text: checkText(fields.text, path, SCRIPT_LIMITS.filesMax) };
     }),
-    ...(led === true && { led }),
+    ...(wasLeader === true && { wasLeader }),
     ...(down === true && { down }),
   };
 }
 
-export function checkedAct(from: unknown): Act {
-  const act = fieldsOf(from, 'an act');
-  const { type } = act;
+export function checkAction(from: unknown): Action {
+  const action = checkObject(from, 'an action');
+  const { type } = action;
   switch (type) {
     case 'set':
-      return { type, ...keyOf(act), value: valueOf(act.value, 'value') };
+      return { type, ...checkRequest(action), value: checkValue(action.value, 'value') };
     case 'get':
-      return { type, ...keyOf(act), ...(act.stale === true && { stale: true }) };
+      return { type, ...checkRequest(action), ...(action.stale === true && { stale: true }) };
     case 'delete':
-      return { type, ...keyOf(act) };
+      return { type, ...checkRequest(action) };
     case 'cas': {
-      const expected = act.expected === null ? null : valueOf(act.expected, 'expected');
-      return { type, ...keyOf(act), expected, value: valueOf(act.value, 'value') };
+      const expected = action.expected === null ? null : checkValue(action.expected, 'expected');
+      return { type, ...checkRequest(action), expected, value: checkValue(action.value, 'value') };
     }
     case 'expire':
-      if (act.timer !== 'election') throw new RangeError('timer: expected "election"');
-      return { type, node: nodeOf(act.node, 'node'), timer: act.timer };
+      if (action.timer !== 'election') throw new RangeError('timer: expected "election"');
+      return { type, node: checkNodeId(action.node, 'node'), timer: action.timer };
     case 'cut':
     case 'mend':
-      return { type, from: nodeOf(act.from, 'from'), to: nodeOf(act.to, 'to') };
+      return { type, from: checkNodeId(action.from, 'from'), to: checkNodeId(action.to, 'to') };
     case 'drop':
-      return { type, flight: whole(act.flight, 'flight', 1, Number.MAX_SAFE_INTEGER) };
+      return { type, flight: checkInteger(action.flight, 'flight', 1, Number.MAX_SAFE_INTEGER) };
     case 'disk': {
-      const how = DISK_STATES.find((one) => one === act.how);
+      const how = DISK_STATES.find((item) => item === action.how);
       if (how === undefined) throw new RangeError(`how: give one of ${DISK_STATES.join(', ')}`);
-      return { type, node: nodeOf(act.node, 'node'), how };
+      return { type, node: checkNodeId(action.node, 'node'), how };
     }
     case 'network':
       return {
         type,
-        linkMs: number(act.linkMs, 'linkMs', 0.01, 10_000),
-        jitter: number(act.jitter, 'jitter', 0, 1),
-        loss: number(act.loss, 'loss', 0, 1),
+        linkMs: checkNumber(action.linkMs, 'linkMs', DELAY_MS_MIN, DELAY_MS_MAX),
+        jitter: checkNumber(action.jitter, 'jitter', 0, 1),
+        loss: checkNumber(action.loss, 'loss', 0, 1),
       };
     case 'heal':
     case 'add-node':
     case 'align-timers':
       return { type };
     case 'transfer':
-      return { type, to: nodeOf(act.to, 'to') };
+      return { type, to: checkNodeId(action.to, 'to') };
     default:
-      if (!isNodeAct(type)) throw new RangeError(`unknown action ${JSON.stringify(type)}`);
-      return { type, node: nodeOf(act.node, 'node') };
+      if (!isNodeAction(type)) throw new RangeError(`unknown action ${JSON.stringify(type)}`);
+      return { type, node: checkNodeId(action.node, 'node') };
   }
 }
 
-function isNodeAct(type: unknown): type is NodeActType {
-  return typeof type === 'string' && NODE_ACTS.has(type);
+function isNodeAction(type: unknown): type is NodeActionType {
+  return typeof type === 'string' && NODE_ACTIONS.has(type);
 }
 
-function keyOf({ key, via, timeoutMs, once }: Fields): { readonly key: string } & Asked {
-  const known = text(key, 'key', SCRIPT_LIMITS.keyMax);
-  if (known === '') throw new RangeError('key: it must not be empty');
-  const limit = optional(timeoutMs, (ms) => number(ms, 'timeoutMs', 1, 3_600_000));
+function checkRequest({
+  key,
+  via,
+  timeoutMs,
+  once,
+}: Fields): { readonly key: string } & RequestOptions {
+  const validKey = checkText(key, 'key', SCRIPT_LIMITS.keyMax);
+  if (validKey === '') throw new RangeError('key: it must not be empty');
+  const limit = optional(timeoutMs, (ms) => checkNumber(ms, 'timeoutMs', 1, TIMEOUT_MS_MAX));
   return {
-    key: known,
-    via: via === 'proxy' ? via : nodeOf(via, 'via'),
+    key: validKey,
+    via: via === 'proxy' ? via : checkNodeId(via, 'via'),
     ...(limit !== undefined && { timeoutMs: limit }),
     ...(once === true && { once }),
   };
 }
 
-function valueOf(from: unknown, what: string): string {
-  return text(from, what, SCRIPT_LIMITS.valueMax);
+function checkValue(from: unknown, field: string): string {
+  return checkText(from, field, SCRIPT_LIMITS.valueMax);
 }
 
-function nodeOf(from: unknown, what: string): number {
-  return whole(from, what, 1, 2 ** 32 - 1);
+function checkNodeId(from: unknown, field: string): number {
+  return checkInteger(from, field, 1, 2 ** 32 - 1);
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function fieldsOf(from: unknown, what: string): Fields {
+function checkObject(from: unknown, field: string): Fields {
   if (typeof from !== 'object' || from === null || Array.isArray(from))
-    throw new RangeError(`${what}: give an object`);
+    throw new RangeError(`${field}: give an object`);
   return from as Fields;
 }
 
@@ -224,20 +265,20 @@ function optional<Checked>(from: unknown, check: (from: unknown) => Checked): Ch
   return from === undefined ? undefined : check(from);
 }
 
-function text(from: unknown, what: string, max: number): string {
+function checkText(from: unknown, field: string, max: number): string {
   if (typeof from !== 'string' || from.length > max)
-    throw new RangeError(`${what}: give a text of at most ${String(max)} characters`);
+    throw new RangeError(`${field}: give a text of at most ${String(max)} characters`);
   return from;
 }
 
-function number(from: unknown, what: string, min: number, max: number): number {
+function checkNumber(from: unknown, field: string, min: number, max: number): number {
   if (typeof from !== 'number' || !(from >= min && from <= max))
-    throw new RangeError(`${what}: give a number from ${String(min)} to ${String(max)}`);
+    throw new RangeError(`${field}: give a number from ${String(min)} to ${String(max)}`);
   return from;
 }
 
-function whole(from: unknown, what: string, min: number, max: number): number {
+function checkInteger(from: unknown, field: string, min: number, max: number): number {
   if (!Number.isInteger(from))
-    throw new RangeError(`${what}: give a whole number from ${String(min)} to ${String(max)}`);
-  return number(from, what, min, max);
+    throw new RangeError(`${field}: give a whole number from ${String(min)} to ${String(max)}`);
+  return checkNumber(from, field, min, max);
 }

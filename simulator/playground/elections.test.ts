@@ -9,7 +9,7 @@ test('after the death of a leader, more than one node rarely campaigns', () => {
   for (let seed = 1; seed <= KILLS; seed += 1) {
     const playground = elected({ seed });
     const before = termOf(playground);
-    playground.act({ type: 'kill', node: leaderOf(playground) });
+    playground.applyAction({ type: 'kill', node: leaderOf(playground) });
     until(playground, () => leaderOf(playground) !== 0);
     if (termOf(playground) > before + 1) repeated += 1;
   }

@@ -12,12 +12,12 @@ import {
 
 /** The directories of all nodes, as the production storage wrote them. */
 function filesOf(playground: Playground): ForkedNode[] {
-  const led = leaderOf(playground);
+  const wasLeader = leaderOf(playground);
   return playground.status().members.map(({ node, name }) => {
     const files = playground
       .files(node)
       .map(({ path }) => ({ path, text: playground.readFile(node, path) }));
-    return { node, name, files, ...(node === led && { led: true }) };
+    return { node, name, files, ...(node === wasLeader && { wasLeader: true }) };
   });
 }
 

@@ -1,4 +1,7 @@
-/** A fork of a running cluster: puts the files of its nodes on simulated disks, and derives the cluster's state. */
+/**
+ * Copies ("forks") a running cluster into the playground. The dashboard reads the data files of the real nodes. This
+ * file checks them with the production recovery, derives the membership, and puts them on the simulated disks.
+ */
 import { logIndex, nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
 import { Storage } from '../cluster/state-machines.js';
 import { SimulatedDisk } from '../cluster/disk/disk.js';
@@ -7,36 +10,40 @@ import type { SimulatedNode } from '../cluster/node/node.js';
 import { Random } from '../cluster/random.js';
 import type { ForkedNode } from './types.js';
 
-export interface Forked {
+export interface Fork {
   readonly clusterId: string;
   readonly nodes: readonly Named[];
   /** The newest committed membership that any node knows. */
   readonly membership: Membership;
   readonly commitIndex: number;
-  readonly led: NodeId | null;
+  /** The node that was the leader, if there was one. */
+  readonly formerLeader: NodeId | null;
+  /** Writes the node's files to its simulated disk. */
   plant(node: SimulatedNode): void;
   isDown(node: SimulatedNode): boolean;
 }
 
-type Recovered = Extract<ReturnType<typeof recovered>, { readonly entries: unknown }>;
+type Recovered = Extract<ReturnType<typeof recover>, { readonly entries: unknown }>;
 
 const encoder = new TextEncoder();
 
 /** Throws a RangeError if the files are not valid data directories of one cluster. */
-export function fork(files: readonly ForkedNode[], seed: number): Forked {
-  const known = files.filter((one) => one.files.length > 0);
-  const clusterId = clusterOf(known);
-  const states = known.map((one) => recoveredOf(one, clusterId, seed));
-  const newest = states.reduce((best, one) => (one.commitIndex > best.commitIndex ? one : best));
-  const led = files.find((one) => one.led === true);
-  const directories = new Map(files.map((one) => [one.node, one.files]));
-  const down = files.filter((one) => one.down === true || one.files.length === 0);
+export function fork(files: readonly ForkedNode[], seed: number): Fork {
+  const withFiles = files.filter((member) => member.files.length > 0);
+  const clusterId = readClusterId(withFiles);
+  const states = withFiles.map((member) => recoverOrThrow(member, clusterId, seed));
+  const newest = states.reduce((best, member) =>
+    member.commitIndex > best.commitIndex ? member : best,
+  );
+  const formerLeader = files.find((member) => member.wasLeader === true);
+  const directories = new Map(files.map((member) => [member.node, member.files]));
+  const down = files.filter((member) => member.down === true || member.files.length === 0);
   return {
     clusterId,
     nodes: files.map(({ node, name }) => ({ id: nodeId(node), name })),
-    membership: membershipOf(newest, files),
+    membership: findMembership(newest, files),
     commitIndex: newest.commitIndex,
-    led: led === undefined ? null : nodeId(led.node),
+    formerLeader: formerLeader === undefined ? null : nodeId(formerLeader.node),
     plant: (node) => {
       for (const { path, text } of directories.get(node.id) ?? [])
         node.disk.plant(path, encoder.encode(text));
@@ -45,8 +52,8 @@ export function fork(files: readonly ForkedNode[], seed: number): Forked {
   };
 }
 
-function clusterOf(known: readonly ForkedNode[]): string {
-  const ids = known.map(({ node, files }) => {
+function readClusterId(withFiles: readonly ForkedNode[]): string {
+  const ids = withFiles.map(({ node, files }) => {
     const identity = files.find(({ path }) => path === 'identity.json');
     const id = /"clusterId":"([^"\\]*)"/.exec(identity?.text ?? '')?.[1];
     if (id === undefined)
@@ -63,19 +70,19 @@ function clusterOf(known: readonly ForkedNode[]): string {
 }
 
 /** Runs the same recovery as the node will, on a temporary disk. */
-function recoveredOf(one: ForkedNode, clusterId: string, seed: number): Recovered {
-  const found = recovered(one, clusterId, seed);
-  if ('code' in found) throw new RangeError(`node ${String(one.node)}: ${found.message}`);
-  return found;
+function recoverOrThrow(member: ForkedNode, clusterId: string, seed: number): Recovered {
+  const result = recover(member, clusterId, seed);
+  if ('code' in result) throw new RangeError(`node ${String(member.node)}: ${result.message}`);
+  return result;
 }
 
-function recovered({ node, name, files }: ForkedNode, clusterId: string, seed: number) {
+function recover({ node, name, files }: ForkedNode, clusterId: string, seed: number) {
   const disk = new SimulatedDisk(new Random(seed), { complete: () => undefined, now: () => 0 });
   for (const { path, text } of files) disk.plant(path, encoder.encode(text));
   return disk.runStart(Storage.recover({ clusterId, nodeId: nodeId(node), name }));
 }
 
-function membershipOf(newest: Recovered, files: readonly ForkedNode[]): Membership {
+function findMembership(newest: Recovered, files: readonly ForkedNode[]): Membership {
   const { entries, snapshot, commitIndex } = newest;
   for (const { index, body } of [...entries].reverse()) {
     if (index <= logIndex(commitIndex) && body.kind === 'membership') return body.membership;

@@ -1,22 +1,25 @@
-/** A simulated cluster for the dashboard, for scenarios and for lessons. It also runs in browsers. */
+/**
+ * The entry point of the playground: a simulated cluster that a person controls. The dashboard and the scenarios use
+ * it. It needs nothing of Node, so it also runs in browsers. README.md has its contract.
+ */
 export { named } from '../cluster/state-machines.js';
-export { Playground, type DataFile, type Resolve } from './playground.js';
+export { Playground, type DataFile, type ResolveRules } from './playground.js';
 export { describeFailure } from './calls.js';
 export { describeCuts } from './cut-descriptions.js';
 export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './checks.js';
 export { decodeScript, encodeScript, scriptUntil } from './script.js';
 export { ScriptPlayer } from './script-player.js';
 export type {
-  Act,
-  ActResult,
+  Action,
+  ActionResult,
   CallStatus,
   DiskState,
   ForkedNode,
   KeyStatus,
   Moment,
-  NodeActType,
+  NodeActionType,
   Script,
-  ScriptedAct,
+  ScriptedAction,
   Start,
   Via,
 } from './types.js';

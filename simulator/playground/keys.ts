@@ -1,9 +1,13 @@
-/** Reads the keys in the state of one node. */
+/**
+ * Reads keys directly from the store of one simulated node, for the data browser and for scenarios. These reads send no
+ * message, so they do not change the course of the simulation.
+ */
 import type { Range, RangeResult, Store } from '../../core/kv/index.js';
-import { shown } from './calls.js';
+import { toDisplayText } from './calls.js';
 import type { KeyStatus } from './types.js';
 
-const ALL = {
+/** In etcd's API, a range from a zero byte to a zero byte means all keys. */
+const ALL_KEYS = {
   kind: 'range',
   key: '\0',
   end: '\0',
@@ -12,24 +16,32 @@ const ALL = {
   countOnly: false,
 } as const;
 
-/** Sorted by their bytes; at most `limit` (0: all). */
-export function keysOf(store: Store, limit: number): readonly KeyStatus[] {
-  const { pairs } = store.read({ ...ALL, limit }) as RangeResult;
+/** Returns at most `limit` keys, sorted by their bytes. A limit of 0 returns all. */
+export function listKeys(store: Store, limit: number): readonly KeyStatus[] {
+  const { pairs } = store.read({ ...ALL_KEYS, limit }) as RangeResult;
   return pairs.map(({ key, value, createRevision, modRevision, version }) => {
-    return { key: shown(key), value: shown(value), createRevision, modRevision, version };
+    return {
+      key: toDisplayText(key),
+      value: toDisplayText(value),
+      createRevision,
+      modRevision,
+      version,
+    };
   });
 }
 
 export type KeyQuery = Omit<Range, 'kind'>;
 
-/** Null: the revision is compacted. */
-export function rangeIn(store: Store, query: KeyQuery): RangeResult | null {
+/** Returns null if the requested revision is compacted. */
+export function readRange(store: Store, query: KeyQuery): RangeResult | null {
   const result = store.read({ kind: 'range', ...query });
   return result.kind === 'range' ? result : null;
 }
 
-/** `key`: one character for each byte. */
-export function deletionsIn(store: Store, key: string): readonly number[] {
+/**
+ * Returns the revisions at which a key was deleted, since the last compaction. `key` has one character for each byte.
+ */
+export function findDeletions(store: Store, key: string): readonly number[] {
   const from = { revision: store.compactedRevision + 1, sub: 0, key: '' };
   const history = store.changesFrom(from, Infinity);
   return ('kind' in history ? [] : history.changes)

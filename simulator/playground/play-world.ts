@@ -1,4 +1,8 @@
-/** The playground's world: production state machines, without random faults. */
+/**
+ * Builds and runs the simulated cluster behind `Playground`: the nodes, one proxy, and the user's clients. It uses the
+ * parts of the random simulator, but nothing fails by itself. A violated invariant is reported in the feed and the run
+ * continues, so that a lesson can show the consequences.
+ */
 import type { FeedLine, SimulatedConditions } from '../../proto/generated/relevo/v1/status.js';
 import { nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
 import { Invariants, PropertyBroken } from '../cluster/invariants/index.js';
@@ -12,10 +16,10 @@ import { Random } from '../cluster/random.js';
 import { Simulation } from '../cluster/simulation.js';
 import { Trace } from '../cluster/trace.js';
 import { ManualClient } from './manual-client.js';
-import { CALM, calmPlan, JITTER } from './calm-plan.js';
-import { fork, type Forked } from './fork.js';
+import { DEFAULTS, createPlan, JITTER } from './calm-plan.js';
+import { fork, type Fork } from './fork.js';
 import type { Start } from './types.js';
-import { PlayWatch, type LastStatus } from './watch.js';
+import { PlaygroundWatch, type LastStatus } from './watch.js';
 import {
   describeViolation,
   feedEvent,
@@ -25,19 +29,20 @@ import {
 } from '../../core/events/phrase.js';
 
 /** The maximum number of nodes, including those that may be added later. */
-export const CAST_MAX = 14;
-const PROXY = CAST_MAX;
-const EXAMINE_EVERY_MS = 1_000;
-const CAMPAIGN_LOOK_MS = 10;
-const CAMPAIGN_LOOKS_MAX = 300;
+const NODES_MAX = 14;
+/** Processes are numbered: first all possible nodes, then the proxy, then the clients. */
+const PROXY = NODES_MAX;
+const CHECK_INTERVAL_MS = 1_000;
+const CAMPAIGN_RETRY_MS = 10;
+const CAMPAIGN_ATTEMPTS_MAX = 300;
 
-type PlayEvent =
+type WorldEvent =
   | { readonly type: 'examine' }
   | { readonly type: 'operate' }
   /** The former leader campaigns as soon as it is connected. */
-  | { readonly type: 'campaign'; readonly node: SimulatedNode; readonly looks: number };
+  | { readonly type: 'campaign'; readonly node: SimulatedNode; readonly attempts: number };
 
-export class PlayWorld extends Simulation<PlayEvent> {
+export class PlaygroundWorld extends Simulation<WorldEvent> {
   /** All nodes that ever existed. Removed ones are not in service. */
   readonly nodes: SimulatedNode[] = [];
   readonly proxy: SimulatedProxy;
@@ -49,33 +54,33 @@ export class PlayWorld extends Simulation<PlayEvent> {
   /** The violated properties, in the order of their detection. */
   readonly broken: Phrase[] = [];
   /** Nodes that were removed permanently. */
-  readonly dismissed = new Set<SimulatedNode>();
-  /** As the user has set them. */
+  readonly removed = new Set<SimulatedNode>();
+  /** The network and the timers, as the user has set them. */
   readonly conditions: SimulatedConditions;
-  private readonly askers = new Map<number, ManualClient>();
-  private readonly cast: readonly Named[];
+  private readonly clients = new Map<number, ManualClient>();
+  private readonly identities: readonly Named[];
   private readonly voters: readonly NodeId[];
-  private readonly watch: PlayWatch;
+  private readonly watch: PlaygroundWatch;
 
   constructor(start: Start, rules: WorldRules) {
     const forked = start.files === undefined ? null : fork(start.files, start.seed);
-    super(calmPlan(start), new Trace(), null, new Random(start.seed), {
+    super(createPlan(start), new Trace(), null, new Random(start.seed), {
       rules,
       ...(forked === null ? {} : { clusterId: forked.clusterId }),
     });
     const { heartbeatMs, electionTimeoutMsMin: electionMs } = this.plan;
-    const linkMs = start.linkMs ?? CALM.linkMs;
+    const linkMs = start.linkMs ?? DEFAULTS.linkMs;
     this.conditions = { linkMs, jitter: JITTER, loss: 0, heartbeatMs, electionMs };
-    this.cast = castOf(start, forked);
-    this.voters = this.cast.slice(0, start.nodes).map(({ id }) => id);
+    this.identities = assignIdentities(forked);
+    this.voters = this.identities.slice(0, start.nodes).map(({ id }) => id);
     this.invariants = this.makeInvariants(forked);
-    this.watch = new PlayWatch(this);
+    this.watch = new PlaygroundWatch(this);
     for (let i = 0; i < start.nodes; i += 1) this.makeMember();
-    const ids = this.cast.map(({ id }) => id);
+    const ids = this.identities.map(({ id }) => id);
     this.proxy = new SimulatedProxy(this, PROXY, 'proxy', this.rate(), this.nodes, ids);
     this.put(this.proxy);
-    this.addAsker(0, this.proxy);
-    for (const node of this.nodes) this.addAsker(node.id, node);
+    this.addClient(0, this.proxy);
+    for (const node of this.nodes) this.addClient(node.id, node);
     this.operator = this.makeOperator();
     this.begin(forked);
   }
@@ -88,7 +93,7 @@ export class PlayWorld extends Simulation<PlayEvent> {
     return this.conditions.loss;
   }
 
-  /** The message stays visible while it travels. */
+  /** Sends a message that will not arrive, so that the dashboard can draw it on its way. */
   override lose(stream: number, message: PeerPayload): void {
     this.network.send(stream, 0, { type: 'peer', message }, this.now, true);
   }
@@ -100,14 +105,14 @@ export class PlayWorld extends Simulation<PlayEvent> {
 
   /** Current and future members. */
   get members(): readonly SimulatedNode[] {
-    return this.nodes.filter((node) => !this.dismissed.has(node));
+    return this.nodes.filter((node) => !this.removed.has(node));
   }
 
   node(id: number): SimulatedNode | null {
     return this.members.find((node) => Number(node.id) === id) ?? null;
   }
 
-  /** The leader of the newest term; null: there is none. */
+  /** The running leader of the newest term, or null. */
   get leader(): SimulatedNode | null {
     const leaders = this.members.filter(
       ({ replica, state }) => state === 'up' && replica?.raft.role === 'leader',
@@ -116,17 +121,17 @@ export class PlayWorld extends Simulation<PlayEvent> {
     return leaders[0] ?? null;
   }
 
-  /** `id` 0: the client that uses the proxy. */
-  asker(id: number): ManualClient | null {
-    return this.askers.get(id) ?? null;
+  /** Returns the client of the node with this id. The id 0 returns the client of the proxy. */
+  client(id: number): ManualClient | null {
+    return this.clients.get(id) ?? null;
   }
 
-  /** Creates the next node; null if the maximum is reached. */
+  /** Creates the next node. Returns null if the maximum is reached. */
   makeMember(): SimulatedNode | null {
     const number = this.nodes.length;
-    const named = this.cast[number];
-    if (named === undefined) return null;
-    const node = this.makeNode(number, named, this.voters, this.watch);
+    const identity = this.identities[number];
+    if (identity === undefined) return null;
+    const node = this.makeNode(number, identity, this.voters, this.watch);
     node.peers.meet(this.nodes);
     for (const other of this.nodes) other.peers.meet([node]);
     this.nodes.push(node);
@@ -134,19 +139,20 @@ export class PlayWorld extends Simulation<PlayEvent> {
     return node;
   }
 
-  addAsker(id: number, endpoint: Process): void {
+  addClient(id: number, endpoint: Process): void {
     const name = id === 0 ? 'client' : `client of ${endpoint.name}`;
-    const manualClient = new ManualClient(this, PROXY + 1 + this.askers.size, name, endpoint);
+    const manualClient = new ManualClient(this, PROXY + 1 + this.clients.size, name, endpoint);
     this.put(manualClient);
-    this.askers.set(id, manualClient);
+    this.clients.set(id, manualClient);
     manualClient.start();
   }
 
+  /** Identifies a process by its number. `node` is 0 for the proxy and for clients. */
   name(process: number): { readonly node: number; readonly name: string } {
     const node = this.nodes[process];
     if (node !== undefined) return { node: node.id, name: node.name };
     if (process === PROXY) return { node: 0, name: this.proxy.name };
-    const manualClient = [...this.askers.values()].find(({ number }) => number === process);
+    const manualClient = [...this.clients.values()].find(({ number }) => number === process);
     return { node: 0, name: manualClient?.name ?? '' };
   }
 
@@ -165,7 +171,7 @@ export class PlayWorld extends Simulation<PlayEvent> {
         error instanceof PropertyBroken
           ? describeViolation(error.property, error.what)
           : describeViolation(error.name, error.message);
-      this.breaks(violation, this.name(process.number).node);
+      this.reportViolation(violation, this.name(process.number).node);
       process.crash(`stopped because of an error: ${toEnglish(violation)}`);
     }
   }
@@ -175,47 +181,47 @@ export class PlayWorld extends Simulation<PlayEvent> {
     this.feed.push({ atMs: this.now, node, ...feedEvent(kind, event) });
   }
 
-  private breaks(violation: Phrase, node = 0): void {
+  private reportViolation(violation: Phrase, node = 0): void {
     this.broken.push(violation);
     this.report(node, 'broken', phrase('violated', { Violation: violation }));
   }
 
   /** Makes the node campaign as soon as it is connected to a majority. */
   campaignSoon(node: SimulatedNode): void {
-    this.later(CAMPAIGN_LOOK_MS, { type: 'campaign', node, looks: 0 });
+    this.later(CAMPAIGN_RETRY_MS, { type: 'campaign', node, attempts: 0 });
   }
 
   protected override tell(process: Process, signal: Signal): void {
     this.guard(process, () => process.tell(signal));
   }
 
-  protected handleOwn(event: PlayEvent): void {
+  protected handleOwn(event: WorldEvent): void {
     switch (event.type) {
       case 'examine':
         this.invariants.examined(this.views.all);
-        this.later(EXAMINE_EVERY_MS, event);
+        this.later(CHECK_INTERVAL_MS, event);
         return;
       case 'operate':
         this.operator.look();
         return;
       case 'campaign':
-        this.campaign(event.node, event.looks);
+        this.campaign(event.node, event.attempts);
     }
   }
 
-  private campaign(node: SimulatedNode, looks: number): void {
+  private campaign(node: SimulatedNode, attempts: number): void {
     const { replica } = node;
     if (replica?.raft.role !== 'follower' || replica.raft.leader !== null) return;
-    const met = this.nodes.filter(
+    const connected = this.nodes.filter(
       (peer) => peer !== node && node.peers.isLinkedTo(peer.number),
     ).length;
-    const isMet = 2 * (met + 1) > replica.raft.membership.voters.length;
-    if (isMet) this.guard(node, () => node.expireElectionTimer());
-    else if (looks < CAMPAIGN_LOOKS_MAX)
-      this.later(CAMPAIGN_LOOK_MS, { type: 'campaign', node, looks: looks + 1 });
+    const hasQuorum = 2 * (connected + 1) > replica.raft.membership.voters.length;
+    if (hasQuorum) this.guard(node, () => node.expireElectionTimer());
+    else if (attempts < CAMPAIGN_ATTEMPTS_MAX)
+      this.later(CAMPAIGN_RETRY_MS, { type: 'campaign', node, attempts: attempts + 1 });
   }
 
-  private makeInvariants(forked: Forked | null): Invariants {
+  private makeInvariants(forked: Fork | null): Invariants {
     const first: Membership = forked?.membership ?? { voters: this.voters, learners: [] };
     return new Invariants(
       () => this.views.ever,
@@ -223,11 +229,12 @@ export class PlayWorld extends Simulation<PlayEvent> {
       () => undefined,
       {
         base: forked?.commitIndex ?? 0,
-        broken: ({ property, what }) => this.breaks(describeViolation(property, what)),
+        broken: ({ property, what }) => this.reportViolation(describeViolation(property, what)),
       },
     );
   }
 
+  /** The operator carries out membership changes step by step, as an administrator would. */
   private makeOperator(): Operator {
     return new Operator(
       this,
@@ -238,17 +245,17 @@ export class PlayWorld extends Simulation<PlayEvent> {
         admit: (node) => {
           node.inService = true;
           this.proxy.meet(node);
-          this.addAsker(node.id, node);
+          this.addClient(node.id, node);
           this.guard(node, () => node.start());
         },
         dismiss: (node) => {
           node.inService = false;
           this.guard(node, () => node.crash('is switched off, because it is no longer a member'));
-          this.report(node.id, 'act', phrase('switched-off'));
+          this.report(node.id, 'action', phrase('switched-off'));
           this.views.forget(node);
           this.proxy.part(node);
           for (const other of this.nodes) other.peers.part(node.number);
-          this.dismissed.add(node);
+          this.removed.add(node);
         },
         maySpare: () => true,
         renewed: (node) => node.renew(),
@@ -260,7 +267,7 @@ export class PlayWorld extends Simulation<PlayEvent> {
     );
   }
 
-  private begin(forked: Forked | null): void {
+  private begin(forked: Fork | null): void {
     for (const node of this.nodes) {
       node.inService = true;
       forked?.plant(node);
@@ -269,20 +276,19 @@ export class PlayWorld extends Simulation<PlayEvent> {
     for (const node of this.nodes) {
       if (forked?.isDown(node) !== true) this.guard(node, () => node.start());
     }
-    if (forked?.led !== undefined) this.watch.campaigner = forked.led;
-    this.later(EXAMINE_EVERY_MS, { type: 'examine' });
+    if (forked?.formerLeader !== undefined) this.watch.campaigner = forked.formerLeader;
+    this.later(CHECK_INTERVAL_MS, { type: 'examine' });
   }
 }
 
-/** The names of all possible nodes: first the forked ones, then new ones with unused names and ids. */
-function castOf(start: Start, forked: Forked | null): readonly Named[] {
-  const cast: Named[] = [...(forked?.nodes ?? [])];
-  const highest = Math.max(0, ...cast.map(({ id }) => id));
-  for (let i = 0; cast.length < CAST_MAX; i += 1) {
-    const named = namedNode(i);
-    if (cast.some(({ name }) => name === named.name)) continue;
-    cast.push(forked === null ? named : { ...named, id: nodeId(highest + 1 + i) });
+/** Returns the ids and names of all possible nodes: first the forked ones, then unused ones. */
+function assignIdentities(forked: Fork | null): readonly Named[] {
+  const identities: Named[] = [...(forked?.nodes ?? [])];
+  const highest = Math.max(0, ...identities.map(({ id }) => id));
+  for (let i = 0; identities.length < NODES_MAX; i += 1) {
+    const identity = namedNode(i);
+    if (identities.some(({ name }) => name === identity.name)) continue;
+    identities.push(forked === null ? identity : { ...identity, id: nodeId(highest + 1 + i) });
   }
-  if (start.nodes > cast.length) throw new RangeError('there are too many nodes');
-  return cast;
+  return identities;
 }

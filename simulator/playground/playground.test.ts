@@ -83,20 +83,20 @@ describe('the same script', () => {
     }
   });
 
-  test('R61 continued with another act gives another history', () => {
+  test('R61 continued with another action gives another history', () => {
     const [, early] = moments as [Seen, Seen];
     const fork = Playground.replay(scriptUntil(playground.script, early.moment));
     done(fork, { type: 'set', key: 'x', value: 'otherwise', via: 'proxy' });
     fork.advance(20_000);
     expect(fork.hash()).not.toBe(playground.hash());
-    expect(fork.script.acts.slice(0, 3)).toEqual(playground.script.acts.slice(0, 3));
+    expect(fork.script.actions.slice(0, 3)).toEqual(playground.script.actions.slice(0, 3));
     expect(fork.keys(leaderOf(fork)).map(({ value }) => value)).toEqual(['otherwise']);
     expect(playground.keys(leaderOf(playground)).map(({ value }) => value)).toEqual(['2']);
   });
 
   test('another seed gives another hash', () => {
     const { script } = playground;
-    const other = { ...script, start: { ...script.start, seed: 8 }, acts: [] };
+    const other = { ...script, start: { ...script.start, seed: 8 }, actions: [] };
     expect(Playground.replay(other).hash()).not.toBe(playground.hash());
   });
 });

@@ -1,32 +1,33 @@
 /**
- * A cluster for experiments: production state machines in simulated time. The same actions always lead to the same
- * steps. To go back in time, it runs again from the start.
+ * A cluster for experiments, which the dashboard and the scenarios control: the production state machines in simulated
+ * time. The same start and the same actions always lead to the same events. So a `Script` of them is enough to share a
+ * state as a link, or to go back in time by running again.
  */
 import type { RangeResult } from '../../core/kv/index.js';
 import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
 import type { WorldRules } from '../cluster/state-machines.js';
-import { ActExecutor } from './act-executor.js';
+import { ActionExecutor } from './act-executor.js';
 import { Faults } from './faults.js';
 import { Calls } from './calls.js';
-import { digestOf } from './digest.js';
-import { deletionsIn, keysOf, rangeIn, type KeyQuery } from './keys.js';
-import { PlayWorld } from './play-world.js';
-import { checkedAct, checkedStart } from './checks.js';
+import { Trace } from '../cluster/trace.js';
+import { findDeletions, listKeys, readRange, type KeyQuery } from './keys.js';
+import { PlaygroundWorld } from './play-world.js';
+import { checkAction, checkStart } from './checks.js';
 import { clusterStatus } from './statuses.js';
 import type {
-  Act,
-  ActResult,
+  Action,
+  ActionResult,
   CallStatus,
   KeyStatus,
   Moment,
   Script,
-  ScriptedAct,
+  ScriptedAction,
   Start,
 } from './types.js';
 import { phrase, toEnglish } from '../../core/events/phrase.js';
 
-/** Finds wrong rules by name. Throws a RangeError for an unknown name. */
-export type Resolve = (rulesOff: readonly string[]) => WorldRules;
+/** Finds mutants (deliberately wrong rules of the protocol) by name. Throws a RangeError for an unknown name. */
+export type ResolveRules = (rulesOff: readonly string[]) => WorldRules;
 
 export interface DataFile {
   readonly path: string;
@@ -34,41 +35,41 @@ export interface DataFile {
 }
 
 const decoder = new TextDecoder();
-const CELLS = 40;
-const TRAFFIC = new Set(['peer', 'requests', 'replies']);
+const DEFAULT_LOG_CELLS = 40;
+const VISIBLE_MESSAGES = new Set(['peer', 'requests', 'replies']);
 
 export class Playground {
   private readonly start: Start;
-  private readonly acts: ScriptedAct[] = [];
-  private readonly world: PlayWorld;
+  private readonly actions: ScriptedAction[] = [];
+  private readonly world: PlaygroundWorld;
   private readonly faults: Faults;
-  private readonly asked = new Calls();
-  private readonly executor: ActExecutor;
+  private readonly userCalls = new Calls();
+  private readonly executor: ActionExecutor;
 
   /** Throws a RangeError that explains what is wrong with the start. */
-  constructor(start: Start, resolve: Resolve = noRules) {
-    this.start = checkedStart(start);
+  constructor(start: Start, resolve: ResolveRules = refuseRules) {
+    this.start = checkStart(start);
     const { rulesOff = [] } = this.start;
-    this.world = new PlayWorld(this.start, rulesOff.length === 0 ? {} : resolve(rulesOff));
+    this.world = new PlaygroundWorld(this.start, rulesOff.length === 0 ? {} : resolve(rulesOff));
     this.faults = new Faults(this.world);
-    this.executor = new ActExecutor(this.world, this.faults, this.asked);
+    this.executor = new ActionExecutor(this.world, this.faults, this.userCalls);
   }
 
   /** Runs a script from its start. */
-  static replay(script: Script, resolve?: Resolve): Playground {
+  static replay(script: Script, resolve?: ResolveRules): Playground {
     const playground = new Playground(script.start, resolve);
-    for (const act of script.acts) playground.redo(act);
+    for (const action of script.actions) playground.redo(action);
     playground.goTo(script);
     return playground;
   }
 
   /** The script so far. It does not contain refused actions. */
   get script(): Script {
-    return { start: this.start, acts: [...this.acts], events: this.events, atMs: this.atMs };
+    return { start: this.start, actions: [...this.actions], events: this.events, atMs: this.atMs };
   }
 
   get moment(): Moment {
-    return { events: this.events, atMs: this.atMs, acts: this.acts.length };
+    return { events: this.events, atMs: this.atMs, actions: this.actions.length };
   }
 
   get atMs(): number {
@@ -91,10 +92,10 @@ export class Playground {
    */
   get travelMs(): number {
     const { network, now } = this.world;
-    const shown = network
+    const inFlight = network
       .flights()
-      .filter(({ message, dueAt }) => dueAt > now && TRAFFIC.has(message.type));
-    return Math.min(...shown.map(({ sentAt, dueAt }) => dueAt - sentAt));
+      .filter(({ message, dueAt }) => dueAt > now && VISIBLE_MESSAGES.has(message.type));
+    return Math.min(...inFlight.map(({ sentAt, dueAt }) => dueAt - sentAt));
   }
 
   /** Handles the next event. */
@@ -103,7 +104,8 @@ export class Playground {
   }
 
   advance(ms: number): void {
-    if (!(ms >= 0 && Number.isFinite(ms))) throw new RangeError(`advance by ${String(ms)} ms: no`);
+    if (!(ms >= 0 && Number.isFinite(ms)))
+      throw new RangeError(`cannot advance by ${ms} ms; give a finite time that is not negative`);
     this.advanceTo(this.world.now + ms);
   }
 
@@ -112,9 +114,9 @@ export class Playground {
   }
 
   /** Repeats a recorded action at its original time. */
-  redo({ at, atMs, act }: ScriptedAct): void {
+  redo({ at, atMs, action }: ScriptedAction): void {
     this.goTo({ events: at, atMs });
-    this.act(act);
+    this.applyAction(action);
   }
 
   /** Runs until this number of events was handled and this time is reached. */
@@ -123,28 +125,29 @@ export class Playground {
     this.world.wait(atMs);
   }
 
-  act(act: Act): ActResult {
-    const checked = tried(act);
+  /** Carries out an action now and adds it to the script, or refuses it with a reason. */
+  applyAction(action: Action): ActionResult {
+    const checked = validate(action);
     if (typeof checked === 'string')
       return { ok: false, reason: phrase('verbatim', { text: checked }) };
     const { events: at, now: atMs } = this.world;
-    const result = this.executor.act(checked);
-    if (result.ok) this.acts.push({ at, atMs, act: checked });
+    const result = this.executor.applyAction(checked);
+    if (result.ok) this.actions.push({ at, atMs, action: checked });
     return result;
   }
 
-  /** `cells`: the maximum number of newest entries to show for each log. */
-  status(cells = CELLS): ClusterStatus {
+  /** Returns the state of the cluster, with the newest `cells` entries of each log. */
+  status(cells = DEFAULT_LOG_CELLS): ClusterStatus {
     return clusterStatus(this.world, this.faults, cells);
   }
 
-  /** The lines from position `from` on. */
+  /** Returns the events of the feed, without the first `from`. */
   feed(from = 0): readonly FeedLine[] {
     return this.world.feed.slice(from);
   }
 
   calls(): readonly CallStatus[] {
-    return this.asked.all;
+    return this.userCalls.all;
   }
 
   /** All violated properties with their reasons, in the order of their detection. */
@@ -157,23 +160,25 @@ export class Playground {
     return new Map(this.world.nodes.map(({ id, name }) => [id, name]));
   }
 
-  /** The keys in this node's state; empty if the node does not run. `limit` 0: all. */
+  /** Returns at most `limit` keys of a node, or all for 0. A node that does not run has none. */
   keys(node: number, limit = 0): readonly KeyStatus[] {
     const store = this.world.node(node)?.replica?.store;
-    return store === undefined ? [] : keysOf(store, limit);
+    return store === undefined ? [] : listKeys(store, limit);
   }
 
-  /** Reads the state of one node. Null: the revision is compacted. Throws a RangeError if the node does not run. */
+  /**
+   * Reads a range from one node, or null if the revision is compacted. Throws a RangeError if the node does not run.
+   */
   range(node: number, query: KeyQuery): RangeResult | null {
     const store = this.world.node(node)?.replica?.store;
     if (store === undefined) throw new RangeError(`node ${String(node)} does not run`);
-    return rangeIn(store, query);
+    return readRange(store, query);
   }
 
   /** The revisions at which a key was deleted, as far as this node's history goes back. */
   deletions(node: number, key: string): readonly number[] {
     const store = this.world.node(node)?.replica?.store;
-    return store === undefined ? [] : deletionsIn(store, key);
+    return store === undefined ? [] : findDeletions(store, key);
   }
 
   /** The files on the node's simulated disk, sorted by path. */
@@ -194,20 +199,34 @@ export class Playground {
 
   /** A hash of all events and of the current state. The same script gives the same hash on any host. */
   hash(): string {
-    return digestOf(this.world);
+    const digest = new Trace();
+    digest.mixText(this.world.trace.hash);
+    digest.mix(this.world.events);
+    for (const node of this.world.nodes) {
+      digest.mixText(`${node.name} ${node.state} ${String(node.incarnation)}`);
+      for (const [path, bytes] of node.disk.files()) {
+        digest.mixText(path);
+        for (const byte of bytes) digest.mix(byte);
+      }
+      const { replica } = node;
+      if (replica === null) continue;
+      digest.mixText(JSON.stringify(replica.raft.dump()));
+      digest.mixText(replica.store.hash());
+    }
+    return digest.hash;
   }
 }
 
 /** Returns the validated action, or the reason why it is invalid. */
-function tried(act: Act): Act | string {
+function validate(action: Action): Action | string {
   try {
-    return checkedAct(act);
+    return checkAction(action);
   } catch (error) {
     if (error instanceof RangeError) return error.message;
     throw error;
   }
 }
 
-function noRules(rulesOff: readonly string[]): WorldRules {
+function refuseRules(rulesOff: readonly string[]): WorldRules {
   throw new RangeError(`no table of wrong rules was given: ${rulesOff.join(', ')}`);
 }

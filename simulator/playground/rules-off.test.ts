@@ -18,7 +18,7 @@ function cutOff(rulesOff: readonly string[]): Playground {
 test('R64 with the rule, a write that no majority has is not answered', () => {
   const sound = cutOff([]);
   expect(sound.calls().map(({ outcome }) => outcome)).toEqual(['ok', 'pending']);
-  expect(leaderOf(sound)).not.toBe(sound.calls()[1]?.act.via);
+  expect(leaderOf(sound)).not.toBe(sound.calls()[1]?.action.via);
   expect(sound.status().broken).toBeUndefined();
 });
 

@@ -6,7 +6,7 @@ interface Stretch {
   readonly hash: string;
 }
 
-/** Sections that end where the acts of the next one begin. One of them takes no time. */
+/** Sections that end where the actions of the next one begin. One of them takes no time. */
 function story(): { readonly playground: Playground; readonly stretches: readonly Stretch[] } {
   const playground = elected();
   const stretches: Stretch[] = [];

@@ -1,11 +1,14 @@
-/** Replays a script in sections, at any speed. */
+/**
+ * Replays a recorded script in sections, at any speed. The dashboard uses it to play a lesson step by step, and to
+ * rebuild the past of a shared link.
+ */
 import type { Playground } from './playground.js';
 import type { Moment, Script } from './types.js';
 
 export class ScriptPlayer {
   readonly script: Script;
-  /** Where to stop; null: do not play. */
-  end: Pick<Moment, 'acts' | 'atMs'> | null = null;
+  /** The end of the current section. Nothing is played while it is null. */
+  end: Pick<Moment, 'actions' | 'atMs'> | null = null;
 
   constructor(script: Script) {
     this.script = script;
@@ -15,8 +18,8 @@ export class ScriptPlayer {
   advance(playground: Playground, ms: number): boolean {
     if (this.end === null) return false;
     const target = Math.min(playground.atMs + ms, this.end.atMs);
-    for (let { acts } = playground.moment; acts < this.end.acts; acts += 1) {
-      const next = this.script.acts[acts];
+    for (let { actions } = playground.moment; actions < this.end.actions; actions += 1) {
+      const next = this.script.actions[actions];
       if (next === undefined || next.atMs > target) break;
       playground.redo(next);
     }

@@ -1,9 +1,9 @@
-import { decodeScript, encodeScript, Playground, SCRIPT_LIMITS, type Act } from './index.js';
+import { decodeScript, encodeScript, Playground, SCRIPT_LIMITS, type Action } from './index.js';
 import { refusalOf } from './testing/played.js';
 
 const SCRIPT = {
   start: { seed: 1, nodes: 3, electionMs: [1_000, null], rulesOff: ['x'] },
-  acts: [{ at: 4, atMs: 17.5, act: { type: 'set', key: 'ключ', value: '', via: 'proxy' } }],
+  actions: [{ at: 4, atMs: 17.5, action: { type: 'set', key: 'ключ', value: '', via: 'proxy' } }],
   events: 9,
   atMs: 20,
 } as const;
@@ -19,11 +19,15 @@ test('a script survives the link', () => {
 
 test.each<[string, unknown, RegExp]>([
   ['no object', 7, /the script: give an object/],
-  ['no acts', { ...SCRIPT, acts: undefined }, /acts: give a list/],
-  ['too many acts', { ...SCRIPT, acts: Array(2_001).fill(SCRIPT.acts[0]) }, /at most 2000/],
+  ['no actions', { ...SCRIPT, actions: undefined }, /actions: give a list/],
+  [
+    'too many actions',
+    { ...SCRIPT, actions: Array(2_001).fill(SCRIPT.actions[0]) },
+    /at most 2000/,
+  ],
   ['too many events', { ...SCRIPT, events: 1e9 }, /events: give a number from 0 to 5000000/],
   ['no time', { ...SCRIPT, atMs: 'soon' }, /atMs: give a number/],
-  ['an act behind the end', { ...SCRIPT, events: 3 }, /event 4 is out of order/],
+  ['an action behind the end', { ...SCRIPT, events: 3 }, /event 4 is out of order/],
   ['eight nodes', { ...SCRIPT, start: { seed: 1, nodes: 8 } }, /nodes: give a number from 1 to 7/],
   ['half a node', { ...SCRIPT, start: { seed: 1, nodes: 1.5 } }, /nodes: give a whole number/],
   ['no seed', { ...SCRIPT, start: { nodes: 3 } }, /seed: give a whole number/],
@@ -58,7 +62,7 @@ test('refused: a text that is not a script', () => {
 });
 
 test.each<[unknown, RegExp]>([
-  [null, /an act: give an object/],
+  [null, /an action: give an object/],
   [{ type: 'explode' }, /unknown action "explode"/],
   [{ type: 'set', key: '', value: '', via: 'proxy' }, /key: it must not be empty/],
   [{ type: 'set', key: 'k'.repeat(1_025), value: '', via: 'proxy' }, /key: give a text of at most/],
@@ -69,10 +73,10 @@ test.each<[unknown, RegExp]>([
   [{ type: 'disk', node: 6787, how: 'melts' }, /how: give one of stalls, full, fails, works/],
   [{ type: 'drop', flight: -1 }, /flight/],
   [{ type: 'kill' }, /node: give a whole number/],
-])('an invalid act is refused with its reason: %j', (act, reason) => {
+])('an invalid action is refused with its reason: %j', (action, reason) => {
   const playground = new Playground({ seed: 1, nodes: 1 });
-  expect(refusalOf(playground, act as Act)).toMatch(reason);
-  expect(playground.script.acts).toEqual([]);
+  expect(refusalOf(playground, action as Action)).toMatch(reason);
+  expect(playground.script.actions).toEqual([]);
 });
 
 test('wrong rules need a table of them', () => {

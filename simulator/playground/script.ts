@@ -1,13 +1,21 @@
-/** Encodes a script for a link: a version, and the JSON as base64url. */
+/**
+ * Converts a script (a playground's start and actions) to the text in a shared link, and back. The text is a version
+ * prefix, followed by the script's JSON in base64url.
+ */
 import { fromBase64, fromBytes, toBase64, toBytes } from '../../core/kv/index.js';
-import { checkedScript, SCRIPT_LIMITS } from './checks.js';
+import { checkScript, SCRIPT_LIMITS } from './checks.js';
 import type { Moment, Script } from './types.js';
 
 const VERSION = '1.';
 
-/** The script up to this moment. */
-export function scriptUntil({ start, acts }: Script, moment: Moment): Script {
-  return { start, acts: acts.slice(0, moment.acts), events: moment.events, atMs: moment.atMs };
+/** Returns the part of the script up to this moment. */
+export function scriptUntil({ start, actions }: Script, moment: Moment): Script {
+  return {
+    start,
+    actions: actions.slice(0, moment.actions),
+    events: moment.events,
+    atMs: moment.atMs,
+  };
 }
 
 export function encodeScript(script: Script): string {
@@ -24,10 +32,10 @@ export function decodeScript(text: string): Script {
     throw new RangeError(
       `the link is from another version; expected one that starts with ${VERSION}`,
     );
-  return checkedScript(parsed(text.slice(VERSION.length)));
+  return checkScript(parsePayload(text.slice(VERSION.length)));
 }
 
-function parsed(text: string): unknown {
+function parsePayload(text: string): unknown {
   const padding = '='.repeat((4 - (text.length % 4)) % 4);
   const bytes = fromBase64(text.replaceAll('-', '+').replaceAll('_', '/') + padding);
   if (bytes === null) throw new RangeError('the link is damaged or incomplete (not base64url)');

@@ -1,4 +1,7 @@
-/** The status of the playground, in the same form as that of a running cluster. */
+/**
+ * Builds the `ClusterStatus` of a playground. A running cluster reports the same message, so the dashboard draws both
+ * with the same views. Only the playground also knows the messages in flight.
+ */
 import type {
   ClusterStatus,
   CountersStatus,
@@ -13,9 +16,14 @@ import type { SimulatedNode } from '../cluster/node/node.js';
 import type { WireMessage } from '../cluster/process.js';
 import { failoverStatus } from '../cluster/state-machines.js';
 import type { Faults } from './faults.js';
-import type { PlayWorld } from './play-world.js';
+import type { PlaygroundWorld } from './play-world.js';
 
-export function clusterStatus(world: PlayWorld, faults: Faults, cells: number): ClusterStatus {
+/** Returns the current status, with the newest `cells` entries of each log. */
+export function clusterStatus(
+  world: PlaygroundWorld,
+  faults: Faults,
+  cells: number,
+): ClusterStatus {
   return {
     atMs: world.now,
     members: world.members.map((node) => memberStatus(world, node, cells)),
@@ -29,35 +37,36 @@ export function clusterStatus(world: PlayWorld, faults: Faults, cells: number): 
   };
 }
 
+/** A node that is down keeps its last status, together with the age of that status. */
 function memberStatus(
-  { lastStatuses, now }: PlayWorld,
+  { lastStatuses, now }: PlaygroundWorld,
   node: SimulatedNode,
   cells: number,
 ): MemberStatus {
   const { id, name, state, replica } = node;
-  const shown = state === 'frozen' ? 'paused' : state;
+  const memberState = state === 'frozen' ? 'paused' : state;
   if (replica !== null) {
     const status = replica.status(node.clock, cells);
-    const counters = countersOf(replica);
+    const counters = countersStatus(replica);
     const problem = replica.state().problemText;
-    return { node: id, name, state: shown, status, seenMsAgo: 0, counters, problem };
+    return { node: id, name, state: memberState, status, seenMsAgo: 0, counters, problem };
   }
   const last = lastStatuses.get(id);
-  const unseen = { node: id, name, state: shown, problem: '' };
-  if (last === undefined) return { ...unseen, status: undefined, seenMsAgo: 0 };
+  const member = { node: id, name, state: memberState, problem: '' };
+  if (last === undefined) return { ...member, status: undefined, seenMsAgo: 0 };
   const log = last.status.log.slice(-cells);
   const status = { ...last.status, log: cells === 0 ? [] : log };
-  return { ...unseen, status, seenMsAgo: Math.max(0, now - last.at) };
+  return { ...member, status, seenMsAgo: Math.max(0, now - last.at) };
 }
 
 /** Omits the times of the simulated disk, because the plan determines them. */
-function countersOf({ counters }: NonNullable<SimulatedNode['replica']>): CountersStatus {
+function countersStatus({ counters }: NonNullable<SimulatedNode['replica']>): CountersStatus {
   const { elections, readsServed, staleReadsServed, commits, commitMs } = counters;
   const reads = readsServed + staleReadsServed;
   return { syncs: 0, syncMs: 0, elections, reads, commits, commitMs };
 }
 
-function linkStatuses({ members, network }: PlayWorld): LinkStatus[] {
+function linkStatuses({ members, network }: PlaygroundWorld): LinkStatus[] {
   return members.flatMap((from) =>
     members.flatMap((to): LinkStatus[] => {
       if (from === to) return [];
@@ -67,7 +76,7 @@ function linkStatuses({ members, network }: PlayWorld): LinkStatus[] {
   );
 }
 
-function flightStatus(world: PlayWorld, flight: Flight<WireMessage>): FlightStatus {
+function flightStatus(world: PlaygroundWorld, flight: Flight<WireMessage>): FlightStatus {
   const [from, to] = [world.name(flight.from), world.name(flight.to)];
   const { number, sentAt, dueAt, message, isLost } = flight;
   return {
@@ -83,7 +92,9 @@ function flightStatus(world: PlayWorld, flight: Flight<WireMessage>): FlightStat
   };
 }
 
-function describeMessage(message: WireMessage): { readonly kind: string; readonly text: string } {
+type MessageDescription = Pick<FlightStatus, 'kind' | 'text'>;
+
+function describeMessage(message: WireMessage): MessageDescription {
   switch (message.type) {
     case 'peer':
       return describePeer(message.message);
@@ -107,39 +118,39 @@ function describeMessage(message: WireMessage): { readonly kind: string; readonl
   }
 }
 
-function describePeer(message: (WireMessage & { readonly type: 'peer' })['message']): {
-  readonly kind: string;
-  readonly text: string;
-} {
+function describePeer(
+  message: (WireMessage & { readonly type: 'peer' })['message'],
+): MessageDescription {
   if (message instanceof Uint8Array) return { kind: 'bytes', text: '' };
   if (message.type !== 'raft') return { kind: message.type, text: '' };
-  const { message: inner } = message;
-  const term = `term ${String(inner.term)}`;
-  switch (inner.type) {
+  const { message: raftMessage } = message;
+  const term = `term ${String(raftMessage.term)}`;
+  switch (raftMessage.type) {
     case 'append-request': {
-      const [first] = inner.entries;
-      const last = inner.entries.at(-1);
-      const committed = `committed ${String(inner.commitIndex)}`;
+      const [first] = raftMessage.entries;
+      const last = raftMessage.entries.at(-1);
+      const committed = `committed ${String(raftMessage.commitIndex)}`;
       if (first === undefined || last === undefined)
-        return { kind: inner.type, text: `${term}, no entries, ${committed}` };
+        return { kind: raftMessage.type, text: `${term}, no entries, ${committed}` };
       const indexes =
         first === last
           ? `entry ${String(first.index)}`
           : `entries ${String(first.index)} to ${String(last.index)}`;
-      return { kind: inner.type, text: `${term}, ${indexes}, ${committed}` };
+      return { kind: raftMessage.type, text: `${term}, ${indexes}, ${committed}` };
     }
     case 'vote-reply':
     case 'pre-vote-reply':
-      return { kind: inner.type, text: `${term}, ${inner.granted ? 'yes' : 'no'}` };
+      return { kind: raftMessage.type, text: `${term}, ${raftMessage.granted ? 'yes' : 'no'}` };
     default:
-      return { kind: inner.type, text: term };
+      return { kind: raftMessage.type, text: term };
   }
 }
 
-function proxyStatus({ proxy }: PlayWorld): ProxyStatus {
+function proxyStatus({ proxy }: PlaygroundWorld): ProxyStatus {
   const view = proxy.router?.view();
   const nodes = view?.nodes ?? [];
-  const sum = (of: 'reads' | 'writes'): number => nodes.reduce((all, node) => all + node[of], 0);
+  const sum = (counter: 'reads' | 'writes'): number =>
+    nodes.reduce((all, node) => all + node[counter], 0);
   return {
     name: proxy.name,
     up: proxy.isUp,

@@ -1,23 +1,27 @@
-/** The types of the playground: its start, the possible actions, and its status. */
+/**
+ * The types of the playground's interface: its start settings, the actions of a user, scripts, and results. They are
+ * plain data, because the dashboard sends them to its worker and puts them into links.
+ */
 import type { Phrase } from '../../core/events/phrase.js';
 
 /** The data directory of a node: relative paths, and the text of each file. */
 export interface ForkedNode {
   readonly node: number;
   readonly name: string;
-  /** Empty: the node's data is unknown, and the node stays down. */
+  /** A node without files stays down. */
   readonly files: readonly { readonly path: string; readonly text: string }[];
   /** The node was the leader, and campaigns as soon as it is connected. */
-  readonly led?: boolean;
+  readonly wasLeader?: boolean;
   /** The node stays down until it is started. */
   readonly down?: boolean;
 }
 
+/** The settings of a new playground. */
 export interface Start {
   readonly seed: number;
-  /** 1 to 7. */
+  /** The number of nodes, from 1 to 7. */
   readonly nodes: number;
-  /** Fixed election timeouts by node, ms; null or missing: random, 1 to 2 s. */
+  /** A fixed election timeout for each node, in ms. A node without one has a random timeout. */
   readonly electionMs?: readonly (number | null)[];
   readonly heartbeatMs?: number;
   /** The shortest random election timeout, ms; the longest is twice as long. */
@@ -30,42 +34,43 @@ export interface Start {
   readonly diskMs?: number;
   /** The mean delay of a message, ms. It varies by one tenth. */
   readonly linkMs?: number;
-  /** The names of wrong rules. The `Resolve` function of the playground must know them. */
+  /** The names of mutants: deliberately wrong rules that replace those of the protocol. */
   readonly rulesOff?: readonly string[];
   /** The data of all members of a running cluster. `nodes` must be their number. */
   readonly files?: readonly ForkedNode[];
 }
 
+/** Where a request goes: to the proxy, or directly to the node with this id. */
 export type Via = 'proxy' | number;
 
-export interface Asked {
+export interface RequestOptions {
   readonly via: Via;
-  /** How long the caller waits, ms; default 30 s. */
+  /** How long the caller waits, in ms. The default is 30 s. */
   readonly timeoutMs?: number;
   /** Send a write once, without a session: the node adds no other entry to its log before it. */
   readonly once?: boolean;
 }
 
 /** The possible actions. Nodes are identified by their ids. */
-export type Act =
-  | ({ readonly type: 'set'; readonly key: string; readonly value: string } & Asked)
-  | ({ readonly type: 'get'; readonly key: string; readonly stale?: boolean } & Asked)
-  | ({ readonly type: 'delete'; readonly key: string } & Asked)
-  /** Sets the value if the current one is `expected`; null: if the key does not exist. */
+export type Action =
+  | ({ readonly type: 'set'; readonly key: string; readonly value: string } & RequestOptions)
+  | ({ readonly type: 'get'; readonly key: string; readonly stale?: boolean } & RequestOptions)
+  | ({ readonly type: 'delete'; readonly key: string } & RequestOptions)
+  /** Sets the value if the current one is `expected`. Null expects that the key does not exist. */
   | ({
       readonly type: 'cas';
       readonly key: string;
       readonly expected: string | null;
       readonly value: string;
-    } & Asked)
-  | { readonly type: NodeActType; readonly node: number }
+    } & RequestOptions)
+  | { readonly type: NodeActionType; readonly node: number }
   | { readonly type: 'expire'; readonly node: number; readonly timer: 'election' }
   /** Cuts or restores one direction of a link. */
   | { readonly type: 'cut' | 'mend'; readonly from: number; readonly to: number }
-  /** Drops a message between nodes. `flight`: its number in the status. */
+  /** Drops a message between nodes. `flight` is its number in the status. */
   | { readonly type: 'drop'; readonly flight: number }
   | { readonly type: 'disk'; readonly node: number; readonly how: DiskState }
-  | NetworkAct
+  | NetworkAction
   /** Restores links and disks, and resumes paused nodes. Stopped nodes stay down. */
   | { readonly type: 'heal' }
   | { readonly type: 'add-node' }
@@ -75,7 +80,7 @@ export type Act =
   | { readonly type: 'align-timers' };
 
 /** Changes the whole network at once. */
-export interface NetworkAct {
+export interface NetworkAction {
   readonly type: 'network';
   /** The mean one-way delay of a message, ms. */
   readonly linkMs: number;
@@ -85,8 +90,8 @@ export interface NetworkAct {
   readonly loss: number;
 }
 
-/** `kill`: ends the process; `lose-power`: crashes the host, with unsynced data; `wipe`: only for a stopped node. */
-export type NodeActType =
+/** `kill` ends the process. `lose-power` also loses unsynced data. `wipe` erases the disk of a stopped node. */
+export type NodeActionType =
   | 'kill'
   | 'stop'
   | 'start'
@@ -100,22 +105,22 @@ export type NodeActType =
 
 export type DiskState = 'stalls' | 'full' | 'fails' | 'works';
 
-export type ActResult =
-  /** `call`: the number of the new request. */
+export type ActionResult =
+  /** If the action has sent a request, `call` is its number. */
   { readonly ok: true; readonly call?: number } | { readonly ok: false; readonly reason: Phrase };
 
-export interface ScriptedAct {
+export interface ScriptedAction {
   /** The number of events that were handled before the action. */
   readonly at: number;
   /** The time of the action in the playground, ms. It is between two events. */
   readonly atMs: number;
-  readonly act: Act;
+  readonly action: Action;
 }
 
 /** Everything that is needed to repeat a run. */
 export interface Script {
   readonly start: Start;
-  readonly acts: readonly ScriptedAct[];
+  readonly actions: readonly ScriptedAction[];
   /** The end of the script: the number of handled events, and the time. */
   readonly events: number;
   readonly atMs: number;
@@ -124,15 +129,15 @@ export interface Script {
 /** A position in a script: the numbers of handled events and of actions, and the time. */
 export interface Moment {
   readonly events: number;
-  readonly acts: number;
+  readonly actions: number;
   readonly atMs: number;
 }
 
 /** A request, and its result. */
 export interface CallStatus {
   readonly call: number;
-  readonly act: Extract<Act, { readonly via: Via }>;
-  readonly askedMs: number;
+  readonly action: Extract<Action, { readonly via: Via }>;
+  readonly sentMs: number;
   /** Null while the request is pending. */
   readonly doneMs: number | null;
   /** `not-done`: it was not applied. `refused`: it is not possible. `unknown`: it may have been applied. */
@@ -144,9 +149,9 @@ export interface CallStatus {
   readonly revision: number;
   /** The node that answered; 0 unless the outcome is `ok`. */
   readonly servedBy: number;
-  /** For `get`, and for a `cas` that found another value: the current value; null: none. */
+  /** The value that a `get` or a failed `cas` has found, or null. */
   readonly value: string | null;
-  /** For `cas`: whether it set the value. For `delete`: whether the key existed. */
+  /** Whether a `cas` has set the value, or whether a `delete` has found the key. */
   readonly succeeded: boolean | null;
 }
 

@@ -1,4 +1,7 @@
-/** Observes the nodes: writes their events to the feed, and checks all properties. */
+/**
+ * Receives what the simulated nodes of a playground do. It writes their reports to the feed (the list of events that
+ * the dashboard shows), and lets the invariants check each step.
+ */
 import type { NodeId } from '../../core/raft/index.js';
 import type { FeedLine, NodeStatus } from '../../proto/generated/relevo/v1/status.js';
 import type { Invariants } from '../cluster/invariants/index.js';
@@ -7,11 +10,13 @@ import type { NodeViews } from '../cluster/node/views.js';
 import type { NodeWatch, SimulatedNode } from '../cluster/node/node.js';
 import { phrase, type Phrase } from '../../core/events/phrase.js';
 
+/** The status of a node when it went down, and that time in ms. */
 export interface LastStatus {
   readonly status: NodeStatus;
   readonly at: number;
 }
 
+/** The part of the playground's world that the watch uses. Importing the class would be a cycle. */
 export interface WatchedWorld {
   readonly now: number;
   readonly feed: FeedLine[];
@@ -23,9 +28,9 @@ export interface WatchedWorld {
 }
 
 /** How many entries to keep for the last status of a node that goes down. */
-const CELLS_KEPT = 200;
+const LOG_CELLS_KEPT = 200;
 
-export class PlayWatch implements NodeWatch {
+export class PlaygroundWatch implements NodeWatch {
   /** This node campaigns at its first start. */
   campaigner: NodeId | null = null;
 
@@ -51,29 +56,29 @@ export class PlayWatch implements NodeWatch {
   stopped(node: SimulatedNode): void {
     const { views, lastStatuses, now } = this.world;
     views.down(node);
-    const status = node.replica?.status(node.clock, CELLS_KEPT);
+    const status = node.replica?.status(node.clock, LOG_CELLS_KEPT);
     if (status !== undefined) lastStatuses.set(node.id, { status, at: now });
     if (node.leaving) this.world.report(node.id, 'stopped', phrase('exited'));
   }
 
-  refused(node: SimulatedNode, why: string): void {
+  refused(node: SimulatedNode, reason: string): void {
     node.inService = true;
-    this.world.report(node.id, 'failed', phrase('start-refused', { detail: why }));
+    this.world.report(node.id, 'failed', phrase('start-refused', { detail: reason }));
   }
 
-  strangerRefused(node: SimulatedNode, peer: number, why: string): void {
+  strangerRefused(node: SimulatedNode, peer: number, reason: string): void {
     this.world.report(
       node.id,
       'decision',
-      phrase('connection-refused', { node: peer, detail: why }),
+      phrase('connection-refused', { node: peer, detail: reason }),
     );
   }
 
   sent(node: SimulatedNode, to: NodeId, message: PeerMessage): void {
     if (message.type !== 'raft') return;
-    const { message: inner } = message;
-    if (inner.type === 'vote-reply' && inner.granted)
-      this.world.invariants.voted(node.name, node.id, inner.term, to);
+    const { message: raftMessage } = message;
+    if (raftMessage.type === 'vote-reply' && raftMessage.granted)
+      this.world.invariants.voted(node.name, node.id, raftMessage.term, to);
   }
 
   reported(node: SimulatedNode, report: Report): void {

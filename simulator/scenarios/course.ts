@@ -1,4 +1,7 @@
-/** The lessons in the order of a course. Each uses only what the earlier ones have shown. */
+/**
+ * The lessons in the order of a course, as the dashboard lists them and its demo plays them. Each name is a `.scenario`
+ * file in this directory. A lesson uses only what the earlier ones have shown.
+ */
 export const COURSE = [
   { title: 'One node', names: ['one-node'] },
   {

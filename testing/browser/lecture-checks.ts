@@ -61,7 +61,7 @@ const showsElections: Check = {
     await watched.sees(killed, 'down');
     assert.ok((await page.locator('.ring .answer').count()) > 0, 'no answer to the candidate');
     await watched.press('elections');
-    assert.equal(await page.locator('.feed li.act, .feed li.call').count(), 0);
+    assert.equal(await page.locator('.feed li.action, .feed li.call').count(), 0);
     const first = page.locator('.feed li').last().getByRole('button');
     const moment = await first.innerText();
     await first.click();

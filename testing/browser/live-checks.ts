@@ -81,7 +81,7 @@ const refusesWithoutToken: Check = {
     const body = { type: 'set', key: 'x', value: '1' };
     const status = await watched.page.evaluate(async (act) => {
       const headers = { 'content-type': 'application/json' };
-      return (await fetch('/api/act', { method: 'POST', headers, body: JSON.stringify(act) }))
+      return (await fetch('/api/action', { method: 'POST', headers, body: JSON.stringify(act) }))
         .status;
     }, body);
     assert.equal(status, 401);

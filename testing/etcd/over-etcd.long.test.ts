@@ -226,14 +226,14 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       });
       const statusOf = async (path: string, login = ''): Promise<number> => {
         const response = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/${path}`, {
-          method: path === 'act' ? 'POST' : 'GET',
+          method: path === 'action' ? 'POST' : 'GET',
           headers: { 'x-dashboard-token': token, authorization: login },
         });
         await response.body?.cancel();
         return response.status;
       };
       expect(await statusOf('state')).toBe(200);
-      for (const path of ['keys', 'files/1', 'act']) expect(await statusOf(path)).toBe(403);
+      for (const path of ['keys', 'files/1', 'action']) expect(await statusOf(path)).toBe(403);
 
       await direct.call('Auth/UserAdd', { name: 'root', password: 'secret', options: {} });
       await direct.call('Auth/UserGrantRole', { user: 'root', role: 'root' });

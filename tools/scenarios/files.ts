@@ -1,4 +1,7 @@
-/** Reads the scenarios and their texts from simulator/scenarios. */
+/**
+ * Reads the scenarios and their texts from simulator/scenarios, for `npm run scenario`, the tests and the build of the
+ * dashboard. The parser cannot do that itself, because it is pure code.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +12,7 @@ import {
   type Language,
   type Scenario,
   type ScenarioTexts,
-} from '../../simulator/scenarios/language/index.js';
+} from '../../simulator/scenarios/index.js';
 
 /** The unparsed files, as the build passes them to the dashboard. */
 export interface ScenarioSource {
@@ -18,37 +21,38 @@ export interface ScenarioSource {
   readonly texts: Readonly<Record<Language, string>>;
 }
 
+/** A parsed scenario with its texts in all languages. */
 export interface Lesson {
   readonly scenario: Scenario;
   readonly texts: Readonly<Record<Language, ScenarioTexts>>;
 }
 
-const ENDING = '.scenario';
+const EXTENSION = '.scenario';
 
-/** Sorted by name. */
-export function scenarioNames(): readonly string[] {
-  const names = readdirSync(folder()).filter((name) => name.endsWith(ENDING));
-  return names.map((name) => name.slice(0, -ENDING.length)).sort();
+/** Returns the names of all scenarios, sorted. */
+export function listScenarios(): readonly string[] {
+  const names = readdirSync(findDirectory()).filter((name) => name.endsWith(EXTENSION));
+  return names.map((name) => name.slice(0, -EXTENSION.length)).sort();
 }
 
-/** Throws a RangeError that lists the known names. */
-export function scenarioSource(name: string): ScenarioSource {
-  const names = scenarioNames();
+/** Reads the files of a scenario. For an unknown name it throws a RangeError that lists the known ones. */
+export function readScenario(name: string): ScenarioSource {
+  const names = listScenarios();
   if (!names.includes(name)) {
     throw new RangeError(`there is no scenario "${name}"; the scenarios are ${names.join(', ')}`);
   }
-  const textIn = (language: Language): [Language, string] => {
-    return [language, readFileSync(join(folder(), textFile(name, language)), 'utf8')];
+  const readText = (language: Language): [Language, string] => {
+    return [language, readFileSync(join(findDirectory(), textFile(name, language)), 'utf8')];
   };
   return {
     name,
-    text: readFileSync(join(folder(), `${name}${ENDING}`), 'utf8'),
-    texts: Object.fromEntries(LANGUAGES.map(textIn)) as Record<Language, string>,
+    text: readFileSync(join(findDirectory(), `${name}${EXTENSION}`), 'utf8'),
+    texts: Object.fromEntries(LANGUAGES.map(readText)) as Record<Language, string>,
   };
 }
 
 /** Throws a ScenarioProblem if a file is invalid. */
-export function lessonOf({ name, text, texts }: ScenarioSource): Lesson {
+export function parseLesson({ name, text, texts }: ScenarioSource): Lesson {
   const parsed = LANGUAGES.map((language) => {
     return [language, parseTexts(textFile(name, language), texts[language])] as const;
   });
@@ -62,8 +66,8 @@ function textFile(name: string, language: Language): string {
   return `texts/${language}/${name}.md`;
 }
 
-/** The folder of the scenarios, relative to this source file or to its compiled version. */
-function folder(): string {
+/** Finds the scenarios, both from this source file and from its compiled version in dist/. */
+function findDirectory(): string {
   const here = dirname(fileURLToPath(import.meta.url));
   const root = join(here, import.meta.url.endsWith('.ts') ? '../..' : '../../..');
   return join(root, 'simulator/scenarios');

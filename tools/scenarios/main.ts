@@ -1,17 +1,20 @@
-/** `npm run scenario NAME`: runs scenarios and explains them step by step. */
+/**
+ * The program of `npm run scenario`: it runs scenarios and explains them step by step (docs/scenarios.md). The exit
+ * status is 0 if all have passed, 1 if one has failed, and 2 for a wrong command or an invalid scenario.
+ */
 import process from 'node:process';
 import { CommanderError } from 'commander';
 import { invocationDirectory } from '../../runtime/config/index.js';
-import { listing } from './cli/listing.js';
+import { formatList } from './cli/listing.js';
 import { parseScenarioOptions, type ScenarioOptions } from './cli/options.js';
-import { show } from './cli/show.js';
-import { ScenarioProblem } from '../../simulator/scenarios/language/index.js';
-import { lessonOf, scenarioNames, scenarioSource, type Lesson } from './files.js';
+import { runLesson } from './cli/show.js';
+import { ScenarioError } from '../../simulator/scenarios/index.js';
+import { parseLesson, listScenarios, readScenario, type Lesson } from './files.js';
 
-// npm runs this in the package's folder, but paths in the options are relative to the user's folder.
+// npm runs this in the package's directory, but paths in the options are relative to the user's directory.
 process.chdir(invocationDirectory(process.env, process.cwd()));
 
-const say = (line: string): void => {
+const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
@@ -25,28 +28,29 @@ async function main(): Promise<number> {
     const options = parseScenarioOptions(process.argv.slice(2), (text) => {
       process.stderr.write(text);
     });
-    const lessons = lessonsOf(options);
-    if (!options.list) return await showAll(lessons, options);
-    for (const line of listing(lessons, options.language)) say(line);
+    const lessons = loadLessons(options);
+    if (!options.list) return await runAll(lessons, options);
+    for (const line of formatList(lessons, options.language)) print(line);
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-    if (!(error instanceof RangeError || error instanceof ScenarioProblem)) throw error;
+    if (!(error instanceof RangeError || error instanceof ScenarioError)) throw error;
     process.stderr.write(`${error.message}\n`);
     return 2;
   }
 }
 
-function lessonsOf({ names, all, list }: ScenarioOptions): readonly Lesson[] {
-  const wanted = names.length === 0 && (all || list) ? scenarioNames() : names;
-  return wanted.map((name) => lessonOf(scenarioSource(name)));
+function loadLessons({ names, all, list }: ScenarioOptions): readonly Lesson[] {
+  const selected = names.length === 0 && (all || list) ? listScenarios() : names;
+  return selected.map((name) => parseLesson(readScenario(name)));
 }
 
-async function showAll(lessons: readonly Lesson[], options: ScenarioOptions): Promise<number> {
+async function runAll(lessons: readonly Lesson[], options: ScenarioOptions): Promise<number> {
   const failed: string[] = [];
   for (const lesson of lessons) {
-    if (!(await show(lesson, options, say))) failed.push(lesson.scenario.name);
+    if (!(await runLesson(lesson, options, print))) failed.push(lesson.scenario.name);
   }
-  if (lessons.length > 1) say(`${lessons.length - failed.length} passed, ${failed.length} failed`);
+  if (lessons.length > 1)
+    print(`${lessons.length - failed.length} passed, ${failed.length} failed`);
   return failed.length === 0 ? 0 : 1;
 }

@@ -1,15 +1,13 @@
 /** Runs every scenario in the simulator: with its wrong rule, if it has one, and with the production rules. */
 import { createHash } from 'node:crypto';
 import { RULES_OFF, rulesOf } from '../../simulator/mutants/rules.js';
-import { lessonOf, scenarioNames, scenarioSource } from './files.js';
+import { parseLesson, listScenarios, readScenario } from './files.js';
 import {
   COURSE,
   LANGUAGES,
   parseScenario,
-  perform,
   PlaygroundStage,
-  runInPlayground,
-  runsOf,
+  listRuns,
   type ScenarioRunRecord,
 } from '../../simulator/scenarios/index.js';
 
@@ -18,7 +16,7 @@ const stage = {
   sha256: (text: string) => createHash('sha256').update(text).digest('hex'),
 };
 
-const lessons = scenarioNames().map((name) => lessonOf(scenarioSource(name)));
+const lessons = listScenarios().map((name) => parseLesson(readScenario(name)));
 
 /** The failed statements, each with what was observed instead. */
 function failures({ steps }: ScenarioRunRecord): readonly string[] {
@@ -31,7 +29,7 @@ function failures({ steps }: ScenarioRunRecord): readonly string[] {
 
 describe('R65 the scenarios', () => {
   const runs = lessons.flatMap(({ scenario }) =>
-    runsOf(scenario).flatMap(({ ruleOff }) => {
+    listRuns(scenario).flatMap(({ ruleOff }) => {
       const forms = scenario.settings.fast > 1 ? [false, true] : [false];
       return forms.map((fast) => ({ scenario, ruleOff, fast }));
     }),
@@ -46,7 +44,7 @@ describe('R65 the scenarios', () => {
   )(
     'R7 R16 R17 R18 R22 R23 R25 R31 R33 R35 R37 R40 R45 R62 R63 R68 %s',
     (_, { scenario, ruleOff, fast }) => {
-      const record = runInPlayground(scenario, { ruleOff, fast }, stage);
+      const record = new PlaygroundStage(stage).run(scenario, { ruleOff, fast });
 
       expect(failures(record)).toEqual([]);
       expect(record.passed).toBe(true);
@@ -57,9 +55,9 @@ describe('R65 the scenarios', () => {
   );
 
   test('the same scenario gives exactly the same record twice', () => {
-    const { scenario } = lessonOf(scenarioSource('leader-off'));
+    const { scenario } = parseLesson(readScenario('leader-off'));
     const run = (): ScenarioRunRecord =>
-      runInPlayground(scenario, { ruleOff: false, fast: false }, stage);
+      new PlaygroundStage(stage).run(scenario, { ruleOff: false, fast: false });
     expect(run()).toEqual(run());
   });
 });
@@ -81,7 +79,7 @@ describe('R64 each wrong rule', () => {
       }));
       for (const ruleOff of [true, false]) {
         const lie = { name, cluster, settings, rule, steps: swapped };
-        expect(runInPlayground(lie, { ruleOff, fast: true }, stage).passed).toBe(false);
+        expect(new PlaygroundStage(stage).run(lie, { ruleOff, fast: true }).passed).toBe(false);
       }
     },
   );
@@ -93,17 +91,15 @@ describe('R64 each wrong rule', () => {
 
 describe('texts', () => {
   test('the course has each scenario once', () => {
-    expect(COURSE.flatMap(({ names }) => [...names]).sort()).toEqual(scenarioNames());
+    expect(COURSE.flatMap(({ names }) => [...names]).sort()).toEqual(listScenarios());
   });
 
   test.each(lessons.map(({ scenario }) => [scenario.name, scenario] as const))(
     'each event of %s is translated',
     (_, scenario) => {
-      for (const { ruleOff } of runsOf(scenario)) {
+      for (const { ruleOff } of listRuns(scenario)) {
         const playing = new PlaygroundStage(stage);
-        const steps = perform(scenario, { ruleOff, fast: true });
-        for (let turn = steps.next(); turn.done !== true;)
-          turn = steps.next(playing.answer(turn.value));
+        playing.run(scenario, { ruleOff, fast: true });
         // The compiler checks all other events. A property has a translation only if it has a code.
         const violations = playing.playground.feed().filter(({ kind }) => kind === 'broken');
         expect(JSON.stringify(violations)).not.toContain('verbatim');
@@ -135,7 +131,7 @@ describe('a scenario that is wrong about the cluster fails', () => {
     ['expect quorum lost', '3 of 3 nodes are running'],
     ['expect state cy down', 'cy is up'],
     ['expect role cy leader', 'cy is follower'],
-    ['expect told cy "leads"', 'last message of cy'],
+    ['expect reported cy "leads"', 'last message of cy'],
     ['expect broken', 'all invariants hold'],
     ['expect version ada 1 2', '1 was changed 1 times'],
     ['expect files equal', 'ada none'],
@@ -152,11 +148,10 @@ describe('a scenario that is wrong about the cluster fails', () => {
       'step one\n until leader is ada\n set 1 one as w\n until call w done\n until converged',
       `step two\n ${statement}\n wait 1s`,
     ].join('\n');
-    const record = runInPlayground(
-      parseScenario('t', text),
-      { ruleOff: false, fast: false },
-      stage,
-    );
+    const record = new PlaygroundStage(stage).run(parseScenario('t', text), {
+      ruleOff: false,
+      fast: false,
+    });
 
     expect(record.passed).toBe(false);
     expect(failures(record).join()).toContain(seen);

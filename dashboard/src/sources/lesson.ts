@@ -2,7 +2,6 @@
 import {
   parseScenario,
   PlaygroundStage,
-  perform,
   type StatementRecord,
 } from '../../../simulator/scenarios/index.js';
 import type { Script } from '../../../simulator/playground/index.js';
@@ -19,33 +18,29 @@ export function performLesson(name: string, text: string, ruleOff: boolean): Per
   const stage = new PlaygroundStage({ resolve: resolveRules, sha256: fingerprint });
   /** When each statement was done. */
   const places = new Map<StatementRecord, Place>();
+  /** The number of actions before each step. */
+  const actions: number[] = [];
   const observer = {
+    stepBegins: () => actions.push(stage.playground.moment.actions),
     statementDone: (record: StatementRecord) => {
-      const { atMs, acts } = stage.playground.moment;
-      places.set(record, { atMs, acts });
+      const { atMs, actions } = stage.playground.moment;
+      places.set(record, { atMs, actions });
     },
   };
-  const performance = perform(parseScenario(name, text), { ruleOff, fast: true, observer });
-  /** The number of acts before each step. */
-  const acts: number[] = [];
-  let turn = performance.next();
-  while (turn.done !== true) {
-    if (turn.value.type === 'step') acts.push(stage.playground.moment.acts);
-    turn = performance.next(stage.answer(turn.value));
-  }
-  const all = stage.playground.moment.acts;
-  const steps = turn.value.steps.map(({ id, beganMs, endedMs, passed, statements }, at) => ({
+  const run = stage.run(parseScenario(name, text), { ruleOff, fast: true, observer });
+  const all = stage.playground.moment.actions;
+  const steps = run.steps.map(({ id, beganMs, endedMs, passed, statements }, at) => ({
     id,
     passed,
-    began: { atMs: beganMs, acts: acts[at] ?? all },
-    ended: { atMs: endedMs, acts: acts[at + 1] ?? all },
+    began: { atMs: beganMs, actions: actions[at] ?? all },
+    ended: { atMs: endedMs, actions: actions[at + 1] ?? all },
     statements: statements
       .filter(({ verdict }) => verdict !== 'skipped')
       .map((statement) => ({
         text: statement.text,
         description: statement.description,
         held: statement.verdict === 'held',
-        done: places.get(statement) ?? { atMs: endedMs, acts: acts[at + 1] ?? all },
+        done: places.get(statement) ?? { atMs: endedMs, actions: actions[at + 1] ?? all },
       })),
   }));
   return { steps, script: stage.playground.script };

@@ -18,6 +18,8 @@ test('without the proxy, an action says that its outcome is unknown', async () =
   const source = await LiveSource.open(new ProxyApi('token'));
   setFetch(() => Promise.reject(new TypeError('Failed to fetch')));
 
-  await expect(source.act({ type: 'heal' })).rejects.toThrow('unknown whether this was done');
+  await expect(source.applyAction({ type: 'heal' })).rejects.toThrow(
+    'unknown whether this was done',
+  );
   await expect(source.keys(0, '')).rejects.toThrow('the proxy does not answer');
 });

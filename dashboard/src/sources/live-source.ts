@@ -1,12 +1,12 @@
 /** The running cluster, through its proxy. */
 import { batch } from '@preact/signals';
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
-import type { Act } from '../../../simulator/playground/index.js';
+import type { Action } from '../../../simulator/playground/index.js';
 import { Etcd } from '../data/etcd.js';
 import { LiveStream } from './live-stream.js';
 import { Refusal, type ProxyApi } from './proxy-api.js';
 import {
-  type ActAnswer,
+  type ActionAnswer,
   type ForkedNode,
   type ShownFile,
   type ReplicaKeys,
@@ -74,11 +74,11 @@ export class LiveSource implements Source {
       : null;
   }
 
-  async act(act: Act): Promise<ActAnswer> {
+  async applyAction(action: Action): Promise<ActionAnswer> {
     // Browsers may resend a request by themselves.
     const headers = { 'idempotency-key': crypto.getRandomValues(new Uint32Array(4)).join('-') };
     try {
-      return await this.api.json<ActAnswer>('act', { body: act, headers, changes: true });
+      return await this.api.json<ActionAnswer>('action', { body: action, headers, changes: true });
     } catch (error) {
       if (error instanceof Refusal) return { ok: false, reason: error.message };
       throw error;
@@ -105,10 +105,10 @@ export class LiveSource implements Source {
   async forkedNodes(status: ClusterStatus): Promise<readonly ForkedNode[]> {
     return Promise.all(
       status.members.map(async ({ node, name, status: own, state }): Promise<ForkedNode> => {
-        const led = own?.role === 'leader' && state === 'up';
+        const wasLeader = own?.role === 'leader' && state === 'up';
         if (state === 'up') {
           const files = await this.#filesOf(node);
-          return { node, name, files, led: led && files.length > 0 };
+          return { node, name, files, wasLeader: wasLeader && files.length > 0 };
         }
         // The supervisor can read the files of a stopped node. Without one, the playground starts without that node.
         const files = state === 'silent' ? [] : await this.#filesOf(node).catch(() => []);

@@ -1,10 +1,10 @@
 /** The messages between the dashboard and the worker that runs the playground. */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import type { Act, CallStatus, Moment, Start } from '../../../simulator/playground/index.js';
+import type { Action, CallStatus, Moment, Start } from '../../../simulator/playground/index.js';
 import type { Query } from '../data/key-store.js';
 
 export type Question =
-  | { readonly type: 'act'; readonly act: Act }
+  | { readonly type: 'action'; readonly action: Action }
   /** `node` 0: the node that has applied most. */
   | { readonly type: 'range'; readonly node: number; readonly query: Query }
   | { readonly type: 'deletions'; readonly key: string }
@@ -13,8 +13,8 @@ export type Question =
   | { readonly type: 'fork'; readonly moment: Moment }
   | { readonly type: 'script' };
 
-/** A point in a lesson. It needs the number of acts, because two acts of different steps may have the same time. */
-export type Place = Pick<Moment, 'acts' | 'atMs'>;
+/** A point in a lesson. It needs the number of actions, because two actions of different steps may have the same time. */
+export type Place = Pick<Moment, 'actions' | 'atMs'>;
 
 export interface LessonStep {
   readonly id: string;

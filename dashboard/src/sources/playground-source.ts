@@ -1,12 +1,12 @@
 /** The playground: a simulated cluster in a worker. */
 import { batch } from '@preact/signals';
-import type { Act, ActResult, Moment, Start } from '../../../simulator/playground/index.js';
+import type { Action, ActionResult, Moment, Start } from '../../../simulator/playground/index.js';
 import { endOfPrefix, fromText } from '../data/bytes.js';
 import type { KeyStore } from '../data/key-store.js';
 import { isAlone, urlOf } from '../state/files.js';
 import type { FromWorker, Place, Question, ToWorker } from './messages.js';
 import type {
-  ActAnswer,
+  ActionAnswer,
   Playable,
   Script,
   ShownFile,
@@ -74,8 +74,8 @@ export class PlaygroundSource implements Playable {
     this.#tell({ type: 'play-to', from, to });
   }
 
-  async act(act: Act): Promise<ActAnswer> {
-    const result = await this.#ask<ActResult>({ type: 'act', act });
+  async applyAction(action: Action): Promise<ActionAnswer> {
+    const result = await this.#ask<ActionResult>({ type: 'action', action });
     return result.ok ? result : { ok: false, reason: translate(result.reason) };
   }
 

@@ -40,7 +40,7 @@ export function openRecording(text: string, events: SourceEvents): Source {
     get readOnly() {
       return t('a recording is read-only');
     },
-    act: () => Promise.resolve({ ok: false, reason: t('a recording is read-only') }),
+    applyAction: () => Promise.resolve({ ok: false, reason: t('a recording is read-only') }),
     store: null,
     keys: nothing,
     files: nothing,

@@ -1,5 +1,5 @@
 /** Finds the wrong rules of lessons by name. */
-import type { Resolve } from '../../../simulator/playground/index.js';
+import type { ResolveRules } from '../../../simulator/playground/index.js';
 import { rulesOf } from '../../../simulator/mutants/rules.js';
 
-export const resolveRules: Resolve = (rulesOff) => rulesOf(rulesOff);
+export const resolveRules: ResolveRules = (rulesOff) => rulesOf(rulesOff);

@@ -1,7 +1,7 @@
 /** The sources of the dashboard's data: a running cluster, the playground or a recording. All have the same interface. */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type {
-  Act,
+  Action,
   CallStatus,
   ForkedNode,
   Moment,
@@ -17,7 +17,7 @@ export interface Frame {
   readonly moment?: Moment;
 }
 
-export interface ActAnswer {
+export interface ActionAnswer {
   readonly ok: boolean;
   readonly reason?: string;
   /** For `get`: the value; null: the key does not exist. */
@@ -64,7 +64,7 @@ export interface Source {
   readonly kind: 'live' | 'playground' | 'recording';
   /** Why the user can't change anything here; null: actions are allowed. */
   readonly readOnly: string | null;
-  act(act: Act): Promise<ActAnswer>;
+  applyAction(action: Action): Promise<ActionAnswer>;
   /** Null: the source has no data. */
   readonly store: KeyStore | null;
   keys(node: number, prefix: string): Promise<ReplicaKeys>;
@@ -87,4 +87,4 @@ export interface Playable extends Source {
   script(): Promise<{ readonly script: Script; readonly link: string; readonly hash: string }>;
 }
 
-export type { Act, CallStatus, ForkedNode, Script };
+export type { Action, CallStatus, ForkedNode, Script };

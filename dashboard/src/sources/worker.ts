@@ -26,7 +26,7 @@ let playground: Playground | null = null;
 let player: ScriptPlayer | null = null;
 let speed = 0;
 let lastAt = performance.now();
-const NONE: Moment = { events: -1, atMs: -1, acts: -1 };
+const NONE: Moment = { events: -1, atMs: -1, actions: -1 };
 let last = NONE;
 let told = 0;
 let calls = '';
@@ -103,8 +103,8 @@ function take(message: ToWorker): void {
 /** Plays the part of the lesson between two places. If `from` has passed, the lesson first runs again up to there. */
 function playTo(from: Place, to: Place): void {
   if (player === null || playground === null) return;
-  const { atMs, acts } = playground.moment;
-  if (atMs > from.atMs || acts > from.acts) {
+  const { atMs, actions } = playground.moment;
+  if (atMs > from.atMs || actions > from.actions) {
     const { script } = player;
     begin(new Playground(script.start, resolveRules));
     player = new ScriptPlayer(script);
@@ -123,13 +123,13 @@ function load(script: Script): void {
   begin(story);
   const past: Picture[] = [];
   const whole = new ScriptPlayer(script);
-  whole.end = { acts: script.acts.length, atMs: script.atMs };
+  whole.end = { actions: script.actions.length, atMs: script.atMs };
   for (let i = 1; i < PICTURES; i += 1) {
     whole.advance(story, script.atMs / PICTURES);
     past.push(...picture());
   }
   post({ type: 'past', pictures: past });
-  for (const act of script.acts.slice(story.moment.acts)) story.redo(act);
+  for (const action of script.actions.slice(story.moment.actions)) story.redo(action);
   story.goTo(script);
   show();
 }
@@ -153,7 +153,7 @@ function picture(): readonly Picture[] {
   if (playground === null) return [];
   const { moment } = playground;
   const isNew = moment.atMs !== last.atMs || moment.events !== last.events;
-  if (!isNew && moment.acts === last.acts) return [];
+  if (!isNew && moment.actions === last.actions) return [];
   last = moment;
   const lines = playground.feed(told);
   told += lines.length;
@@ -177,10 +177,10 @@ function answer(id: number, question: Question): void {
 
 function answerTo(world: Playground, question: Question): unknown {
   switch (question.type) {
-    case 'act': {
+    case 'action': {
       // The user's own action ends the lesson.
       player = null;
-      const result = world.act(question.act);
+      const result = world.applyAction(question.action);
       show();
       return result;
     }

@@ -1,6 +1,6 @@
 /** The lessons: those that the build collected, and those that the user has opened as a file. */
 import { signal } from '@preact/signals';
-import { lessonParts, parseScenario, parseTexts } from '../../../simulator/scenarios/index.js';
+import { splitLesson, parseScenario, parseTexts } from '../../../simulator/scenarios/index.js';
 import { textOf } from './files.js';
 import type { Language } from '../views/translations.js';
 
@@ -46,7 +46,7 @@ async function load(): Promise<void> {
 
 /** Adds a lesson from a file. Throws an Error that explains what is wrong with it. */
 export function addLesson(name: string, file: string): LessonSource {
-  const { scenario, texts } = lessonParts(file);
+  const { scenario, texts } = splitLesson(file);
   const { title, about, steps } =
     texts === null ? { title: name, about: '', steps: new Map() } : parseTexts(name, texts);
   const own = { title, about, steps: Object.fromEntries(steps) as LessonTexts['steps'] };

@@ -4,7 +4,7 @@ import { packed, unpacked } from './link.js';
 function scriptOf(text: string): Script {
   const files = [{ path: 'log/1.jsonl', text }];
   const start = { seed: 1, nodes: 1, files: [{ node: 1, name: 'ada', files }] };
-  return { start, acts: [], events: 0, atMs: 0 };
+  return { start, actions: [], events: 0, atMs: 0 };
 }
 
 test('a short script stays as it is, a long one is compressed, and both can be read back', async () => {

@@ -1,13 +1,13 @@
 /** The state of the dashboard as signals, and the actions that change it. */
 import { batch, computed, signal } from '@preact/signals';
 import type { FeedLine, SimulatedConditions } from '../../../proto/generated/relevo/v1/status.js';
-import type { Act, CallStatus, Start } from '../../../simulator/playground/index.js';
+import type { Action, CallStatus, Start } from '../../../simulator/playground/index.js';
 import { LiveSource } from '../sources/live-source.js';
 import { PlaygroundSource, type Beginning } from '../sources/playground-source.js';
 import { ProxyApi } from '../sources/proxy-api.js';
 import { openRecording, recordingText } from '../sources/recording-source.js';
 import type { LessonStep } from '../sources/messages.js';
-import type { ActAnswer, Frame, Playable, Source, SourceEvents } from '../sources/source.js';
+import type { ActionAnswer, Frame, Playable, Source, SourceEvents } from '../sources/source.js';
 import { isElectionLine, statusAt } from './elections.js';
 import { isAlone } from './files.js';
 import { packed } from './link.js';
@@ -261,7 +261,7 @@ export function playable(): Playable | null {
 }
 
 /** Applies an action at the selected time. In the playground's past, this discards everything later. */
-export async function act(what: Act): Promise<ActAnswer> {
+export async function applyAction(what: Action): Promise<ActionAnswer> {
   const now = source.value;
   if (now === null) return { ok: false, reason: 'there is no cluster' };
   isDemo.value = false;
@@ -277,7 +277,7 @@ export async function act(what: Act): Promise<ActAnswer> {
   }
   if (at !== null) await forkHere();
   const answer = await now
-    .act(what)
+    .applyAction(what)
     .catch((error: unknown) => ({ ok: false, reason: messageOf(error) }));
   if (!answer.ok) say(answer.reason ?? 'not done');
   return answer;
@@ -294,7 +294,7 @@ export async function forkHere(): Promise<void> {
 const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
 
-function refusedHere(reason: string): ActAnswer {
+function refusedHere(reason: string): ActionAnswer {
   say(reason);
   return { ok: false, reason };
 }
@@ -379,7 +379,7 @@ export function shiftEvent(by: -1 | 1): void {
   else if (by > 0) goLive();
 }
 
-const STEPS = new Set(['act', 'call', 'process']);
+const STEPS = new Set(['action', 'call', 'process']);
 
 export function look(atMs: number): void {
   isPlaying.value = false;
@@ -402,5 +402,5 @@ export async function restartWith(conditions: SimulatedConditions): Promise<void
   const { linkMs, jitter, loss, heartbeatMs, electionMs: electionMsMin } = conditions;
   const nodes = frame.value?.status.members.length ?? STANDARD_START.nodes;
   openPlayground({ start: { ...STANDARD_START, nodes, linkMs, heartbeatMs, electionMsMin } });
-  await source.value?.act({ type: 'network', linkMs, jitter, loss });
+  await source.value?.applyAction({ type: 'network', linkMs, jitter, loss });
 }

@@ -45,7 +45,7 @@ test('a reign begins when the term or the leader changes', () => {
 
 test('a new history keeps the frames before it, and discards the later ones', () => {
   const timeline = timelineOf(frameAt(0), frameAt(10), frameAt(20), frameAt(30));
-  const line = (atMs: number) => ({ atMs, node: 0, kind: 'act', text: String(atMs) });
+  const line = (atMs: number) => ({ atMs, node: 0, kind: 'action', text: String(atMs) });
   timeline.say([line(5), line(20), line(25)]);
   timeline.cut(20);
   timeline.add(frameAt(20));

@@ -18,7 +18,7 @@ export interface LeadershipPeriod {
 /** A mark on the time slider. */
 export interface Mark {
   readonly atMs: number;
-  readonly kind: 'act' | 'fault' | 'broken';
+  readonly kind: 'action' | 'fault' | 'broken';
   readonly text: string;
 }
 
@@ -73,7 +73,7 @@ export class Timeline {
 
   marks(): readonly Mark[] {
     return this.lines.flatMap(({ atMs, kind, text }) =>
-      kind === 'act' || kind === 'fault' || kind === 'broken' || kind === 'process'
+      kind === 'action' || kind === 'fault' || kind === 'broken' || kind === 'process'
         ? [{ atMs, text, kind: kind === 'process' ? 'fault' : kind }]
         : [],
     );

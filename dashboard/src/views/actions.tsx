@@ -1,10 +1,14 @@
 /** Actions on the keys and on the selected node. */
 import type { MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { describeFailure, type Act, type CallStatus } from '../../../simulator/playground/index.js';
-import { useRef, useState } from 'preact/hooks';
-import type { ActAnswer } from '../sources/source.js';
 import {
-  act,
+  describeFailure,
+  type Action,
+  type CallStatus,
+} from '../../../simulator/playground/index.js';
+import { useRef, useState } from 'preact/hooks';
+import type { ActionAnswer } from '../sources/source.js';
+import {
+  applyAction,
   calls,
   frame,
   isPresenting,
@@ -55,11 +59,11 @@ function KeyForm({ via }: { via: 'proxy' | number }) {
   const newest = useRef(0);
   // Without a session: opening one would be the first entry, and an isolated leader cannot commit it.
   const once = via !== 'proxy';
-  const run = async (what: Act): Promise<void> => {
+  const run = async (what: Action): Promise<void> => {
     newest.current += 1;
     const asked = newest.current;
     setAnswer(t('waiting …'));
-    const text = answerText(what, await act(what));
+    const text = answerText(what, await applyAction(what));
     if (asked === newest.current) setAnswer(text);
   };
   return (
@@ -110,8 +114,8 @@ type Result = Pick<CallStatus, 'value' | 'revision' | 'succeeded'>;
 
 /** In the playground, the answer has no revision: the result appears in the list of requests. */
 function answerText(
-  { type }: Act,
-  { ok, reason = 'not done', revision, servedBy = '', ...rest }: ActAnswer,
+  { type }: Action,
+  { ok, reason = 'not done', revision, servedBy = '', ...rest }: ActionAnswer,
 ): string {
   if (!ok) return reason;
   if (revision === undefined) return '';
@@ -121,13 +125,13 @@ function answerText(
   });
 }
 
-function resultText(type: Act['type'], { value, revision, succeeded }: Result): string {
+function resultText(type: Action['type'], { value, revision, succeeded }: Result): string {
   if (type === 'get') return value ?? t('no such key');
   if (succeeded !== false) return t('revision {revision}', { revision: String(revision) });
   return type === 'delete' ? t('no such key') : t('not written: the key has another value');
 }
 
-type Button = readonly [label: Text, act: Act, title?: Text];
+type Button = readonly [label: Text, action: Action, title?: Text];
 
 function NodeActions({ member }: { member: MemberStatus }) {
   const { node } = member;
@@ -217,7 +221,7 @@ function Buttons({ buttons }: { buttons: readonly Button[] }) {
   );
 }
 
-const ENDS: ReadonlySet<Act['type']> = new Set([
+const ENDS: ReadonlySet<Action['type']> = new Set([
   'kill',
   'stop',
   'lose-power',
@@ -227,7 +231,7 @@ const ENDS: ReadonlySet<Act['type']> = new Set([
 ]);
 
 /** Asks the user first if the action makes a running cluster lose its quorum. */
-export async function confirmed(what: Act): Promise<void> {
+export async function confirmed(what: Action): Promise<void> {
   const changesLive = kind.value === 'live' && source.value?.readOnly === null;
   if (changesLive && ENDS.has(what.type) && 'node' in what && losesQuorum(what.node)) {
     const question = t('Without {name} there is no majority, so writes stop. Continue?', {
@@ -238,7 +242,7 @@ export async function confirmed(what: Act): Promise<void> {
       return;
     }
   }
-  await act(what);
+  await applyAction(what);
 }
 
 function losesQuorum(node: number): boolean {
@@ -258,7 +262,7 @@ function Calls() {
     <ul class="calls" aria-label={t('requests')}>
       {all.map((call) => (
         <li key={call.call} class={call.outcome}>
-          <code>{`${t(call.act.type === 'cas' ? 'set' : call.act.type)} ${call.act.key}${'value' in call.act ? ` ${call.act.value}` : ''}`}</code>
+          <code>{`${t(call.action.type === 'cas' ? 'set' : call.action.type)} ${call.action.key}${'value' in call.action ? ` ${call.action.value}` : ''}`}</code>
           <span>{outcomeText(call)}</span>
         </li>
       ))}
@@ -271,7 +275,7 @@ function outcomeText(call: CallStatus): string {
   const failure = describeFailure(call);
   if (failure !== null) return translate(failure);
   return t('{result} by {node}', {
-    result: resultText(call.act.type, call),
+    result: resultText(call.action.type, call),
     node: nameOf(call.servedBy),
   });
 }

@@ -2,7 +2,7 @@
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { describeCuts, named } from '../../../simulator/playground/index.js';
 import {
-  act,
+  applyAction,
   cursor,
   frame,
   isLost,
@@ -42,7 +42,7 @@ export function Banner() {
           <b>{t('faults are active')}</b>
           <span>{faults.map((fault) => named(translate(fault), names.value)).join(' · ')}</span>
           {source.value?.readOnly === null && (
-            <button type="button" onClick={() => void act({ type: 'heal' })}>
+            <button type="button" onClick={() => void applyAction({ type: 'heal' })}>
               {t('remove all faults')}
             </button>
           )}

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { SimulatedConditions } from '../../../proto/generated/relevo/v1/status.js';
 import { warningOf } from '../state/conditions.js';
-import { act, frame, restartWith } from '../state/store.js';
+import { applyAction, frame, restartWith } from '../state/store.js';
 import { msText } from './labels.js';
 import { t, translate, type Text } from './translations.js';
 
@@ -39,7 +39,7 @@ export function Conditions() {
     if (warning?.isRefused === true) return;
     const { linkMs, jitter, loss } = wanted;
     if (isTimer) await restartWith(wanted);
-    else await act({ type: 'network', linkMs, jitter, loss });
+    else await applyAction({ type: 'network', linkMs, jitter, loss });
     setMoved({});
   };
   const dialOf = (isTimer: boolean) => (dial: Dial) => (

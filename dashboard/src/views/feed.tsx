@@ -22,7 +22,7 @@ const FILTERS = {
   important: (line: FeedLine) => !isHousekeeping(line),
   elections: isElectionLine,
   requests: isOneOf('call', 'answer', 'request'),
-  faults: isOneOf('act', 'fault', 'process', 'failed', 'broken'),
+  faults: isOneOf('action', 'fault', 'process', 'failed', 'broken'),
   everything: () => true,
 } as const;
 

@@ -122,7 +122,7 @@ async function share(shared: LessonSource): Promise<void> {
 
 /** Whether the picture shows what was observed at `done`. */
 const isReached = (shown: Place, done: Place): boolean =>
-  shown.atMs > done.atMs || (shown.atMs === done.atMs && shown.acts >= done.acts);
+  shown.atMs > done.atMs || (shown.atMs === done.atMs && shown.actions >= done.actions);
 
 /** A dot for each thing that the step does or checks. It is filled when the picture shows it. */
 function Progress({ step: { statements }, isOwn }: { step: LessonStep; isOwn: boolean }) {

@@ -1,7 +1,7 @@
 /** A table of all links, from the row's node to the column's node. A click on a cell cuts or restores the link. */
 import { computed } from '@preact/signals';
 import type { LinkStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { act, frame, frames, source } from '../state/store.js';
+import { applyAction, frame, frames, source } from '../state/store.js';
 import { t } from './translations.js';
 
 /** A link counts as used if it had traffic in this many frames. Heartbeats are less frequent than frames. */
@@ -91,7 +91,7 @@ function Direction({
       disabled={isFixed}
       aria-label={label}
       title={label}
-      onClick={() => void act({ type: change, from: link.from, to: link.to })}
+      onClick={() => void applyAction({ type: change, from: link.from, to: link.to })}
     >
       {sign}
     </button>

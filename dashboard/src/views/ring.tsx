@@ -9,7 +9,16 @@ import { drawnMs } from '../state/clock.js';
 import { answersAt } from '../state/elections.js';
 import { cellsIn, columnsOf, placeOf } from '../state/log-columns.js';
 import { labeller } from '../state/log-labels.js';
-import { act, cursor, frame, kind, nameOf, names, selected, shownLines } from '../state/store.js';
+import {
+  applyAction,
+  cursor,
+  frame,
+  kind,
+  nameOf,
+  names,
+  selected,
+  shownLines,
+} from '../state/store.js';
 import { named } from '../../../simulator/playground/index.js';
 import { isOpen } from './links.js';
 import { isSteady, leftMs } from './timers.js';
@@ -174,7 +183,7 @@ function LinkReach({ ends, places }: { ends: readonly [number, number]; places: 
   const isCut = cuts.length > 0;
   const change = async (): Promise<void> => {
     for (const link of isCut ? cuts : directions) {
-      await act({ type: isCut ? 'mend' : 'cut', from: link.from, to: link.to });
+      await applyAction({ type: isCut ? 'mend' : 'cut', from: link.from, to: link.to });
     }
   };
   const between = t('the link between {one} and {other}', {
@@ -442,7 +451,7 @@ function Flights({ flights, places }: { flights: readonly FlightStatus[]; places
             class={`flight ${flightClass(flight.kind)} ${isGone ? 'burst' : ''}`}
             transform={`translate(${x.toFixed(1)} ${y.toFixed(1)}) rotate(${angle.toFixed(1)})`}
             onClick={() => {
-              if (isOurs) void act({ type: 'drop', flight: flight.flight });
+              if (isOurs) void applyAction({ type: 'drop', flight: flight.flight });
             }}
           >
             <title>{flightText(flight, isOurs)}</title>

@@ -1,9 +1,9 @@
 /** Helpers for the playground's tests. */
-import { Playground, type Act, type Resolve, type Start } from '../index.js';
+import { Playground, type Action, type ResolveRules, type Start } from '../index.js';
 import { toEnglish } from '../../../core/events/phrase.js';
 
 /** Creates a playground with three nodes and a leader. */
-export function elected(start: Partial<Start> = {}, resolve?: Resolve): Playground {
+export function elected(start: Partial<Start> = {}, resolve?: ResolveRules): Playground {
   const playground = new Playground({ seed: 7, nodes: 3, ...start }, resolve);
   until(playground, () => leaderOf(playground) !== 0);
   playground.advance(300);
@@ -11,15 +11,15 @@ export function elected(start: Partial<Start> = {}, resolve?: Resolve): Playgrou
 }
 
 /** Throws if the action is refused. */
-export function done(playground: Playground, act: Act): void {
-  const result = playground.act(act);
-  if (!result.ok) throw new Error(`${JSON.stringify(act)}: ${toEnglish(result.reason)}`);
+export function done(playground: Playground, action: Action): void {
+  const result = playground.applyAction(action);
+  if (!result.ok) throw new Error(`${JSON.stringify(action)}: ${toEnglish(result.reason)}`);
 }
 
 /** Returns the reason for the refusal. Throws if the action is accepted. */
-export function refusalOf(playground: Playground, act: Act): string {
-  const result = playground.act(act);
-  if (result.ok) throw new Error(`${JSON.stringify(act)} was not refused`);
+export function refusalOf(playground: Playground, action: Action): string {
+  const result = playground.applyAction(action);
+  if (result.ok) throw new Error(`${JSON.stringify(action)} was not refused`);
   return toEnglish(result.reason);
 }
 

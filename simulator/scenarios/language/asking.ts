@@ -1,12 +1,16 @@
-/** Requests to a stage, as parts of a performance. */
+/**
+ * Typed requests to a stage (stage.ts), for the code that runs a scenario. Each function yields one request and returns
+ * its answer, so `yield*` reads like `await`. Unlike promises, generators work both with the synchronous simulator and
+ * with real processes.
+ */
 import type {
   Answer,
   AnswerTo,
   StageRequest,
   CallView,
   LogView,
-  Remark,
-  StageAct,
+  NodeEvent,
+  StageAction,
   StageResult,
   StateFile,
   View,
@@ -14,54 +18,57 @@ import type {
 } from './stage.js';
 
 /** A generator that sends requests to a stage, and returns a result. */
-export type Asking<Result> = Generator<StageRequest, Result, Answer>;
+export type StageTask<Result> = Generator<StageRequest, Result, Answer>;
 
-function* asked<Type extends StageRequest['type']>(
-  ask: Extract<StageRequest, { readonly type: Type }>,
-): Asking<AnswerTo<Type>> {
-  const answer = yield ask;
-  if (answer.type !== ask.type) {
-    throw new Error(`the stage was asked "${ask.type}" and answered "${answer.type}"`);
+function* send<Type extends StageRequest['type']>(
+  request: Extract<StageRequest, { readonly type: Type }>,
+): StageTask<AnswerTo<Type>> {
+  const answer = yield request;
+  if (answer.type !== request.type) {
+    throw new Error(`the stage was asked "${request.type}" and answered "${answer.type}"`);
   }
   return answer as AnswerTo<Type>;
 }
 
-export function* begin(world: WorldSpec): Asking<void> {
-  yield* asked<'begin'>({ type: 'begin', world });
+export function* begin(world: WorldSpec): StageTask<void> {
+  yield* send<'begin'>({ type: 'begin', world });
 }
 
-export function* announceStep(id: string): Asking<void> {
-  yield* asked<'step'>({ type: 'step', id });
+export function* announceStep(id: string): StageTask<void> {
+  yield* send<'step'>({ type: 'step', id });
 }
 
-export function* act(what: StageAct, timeoutMs: number): Asking<StageResult> {
-  return (yield* asked<'act'>({ type: 'act', act: what, timeoutMs })).result;
+/** Applies an action. `timeoutMs` matters only for the request of a client. */
+export function* applyAction(what: StageAction, timeoutMs: number): StageTask<StageResult> {
+  return (yield* send<'action'>({ type: 'action', action: what, timeoutMs })).result;
 }
 
-export function* pass(ms: number): Asking<void> {
-  yield* asked<'pass'>({ type: 'pass', ms });
+export function* passTime(ms: number): StageTask<void> {
+  yield* send<'pass'>({ type: 'pass', ms });
 }
 
-export function* look(): Asking<View> {
-  return (yield* asked<'look'>({ type: 'look' })).view;
+export function* readView(): StageTask<View> {
+  return (yield* send<'view'>({ type: 'view' })).view;
 }
 
-export function* lookAtCall(call: number): Asking<CallView> {
-  return (yield* asked<'call'>({ type: 'call', call })).call;
+export function* readCall(call: number): StageTask<CallView> {
+  return (yield* send<'call'>({ type: 'call', call })).call;
 }
 
-export function* logOf(node: number): Asking<LogView> {
-  return (yield* asked<'log'>({ type: 'log', node })).log;
+export function* readLog(node: number): StageTask<LogView> {
+  return (yield* send<'log'>({ type: 'log', node })).log;
 }
 
-export function* versionAt(node: number, key: string): Asking<number | null> {
-  return (yield* asked<'version'>({ type: 'version', node, key })).version;
+/** Returns the version of a key at one node: 0 if it does not exist, and null if the node does not answer. */
+export function* readVersion(node: number, key: string): StageTask<number | null> {
+  return (yield* send<'version'>({ type: 'version', node, key })).version;
 }
 
-export function* stateFiles(): Asking<readonly StateFile[]> {
-  return (yield* asked<'files'>({ type: 'files' })).files;
+export function* readSnapshots(): StageTask<readonly StateFile[]> {
+  return (yield* send<'files'>({ type: 'files' })).files;
 }
 
-export function* remarks(from: number): Asking<readonly Remark[]> {
-  return (yield* asked<'remarks'>({ type: 'remarks', from })).remarks;
+/** Returns the events of the run, without the first `from`. */
+export function* nodeEvents(from: number): StageTask<readonly NodeEvent[]> {
+  return (yield* send<'events'>({ type: 'events', from })).nodeEvents;
 }

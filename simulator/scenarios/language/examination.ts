@@ -1,76 +1,86 @@
-/** Checks whether a condition is true now. Some conditions need further requests to the stage. */
-import { logOf, lookAtCall, remarks, stateFiles, versionAt, type Asking } from './asking.js';
-import { named, nameOf, type NameResolver } from './name-resolver.js';
-import { outcomeVerdict } from './outcome-verdict.js';
+/**
+ * Checks whether a condition of a scenario is true now, for the interpreter. This file handles the conditions that need
+ * more data from the stage, such as logs and snapshots. It passes all others to ./verdicts.ts.
+ */
+import {
+  readLog,
+  readCall,
+  nodeEvents,
+  readSnapshots,
+  readVersion,
+  type StageTask,
+} from './asking.js';
+import { insertNames, nodeName, type NameResolver } from './name-resolver.js';
+import { checkOutcome } from './outcome-verdict.js';
 import type { LogView, View } from './stage.js';
 import type { Condition, NodeName } from './syntax.js';
-import { verdict, verdictOn, type Verdict } from './verdicts.js';
+import { verdict, checkView, type Verdict } from './verdicts.js';
 
-export function* examine(
+export function* checkCondition(
   condition: Condition,
   view: View,
   resolver: NameResolver,
-): Asking<Verdict> {
+): StageTask<Verdict> {
   switch (condition.type) {
     case 'call':
-      return outcomeVerdict(
-        condition.outcome,
-        yield* lookAtCall(resolver.call(condition.call)),
-        view,
-      );
+      return checkOutcome(condition.outcome, yield* readCall(resolver.call(condition.call)), view);
     case 'version': {
       const node = resolver.find(condition.node, view);
-      const version = node === null ? null : yield* versionAt(node.id, condition.key);
+      const version = node === null ? null : yield* readVersion(node.id, condition.key);
       const description = `${condition.key} was changed ${version ?? '?'} times at ${condition.node}`;
       return verdict(version === condition.version, description);
     }
     case 'files-equal':
-      return yield* filesVerdict(view);
-    case 'told':
-      return yield* toldVerdict(condition, view, resolver);
+      return yield* compareSnapshots(view);
+    case 'reported':
+      return yield* checkReported(condition, view, resolver);
     case 'logs':
-      return yield* logsVerdict(condition, view, resolver);
+      return yield* compareLogs(condition, view, resolver);
     case 'log': {
-      const log = yield* logOfNamed(condition.node, view, resolver);
-      const wanted = condition.terms.join(' ');
-      return verdict(log?.terms.join(' ') === wanted, describeLog(condition.node, log));
+      const log = yield* readLogByName(condition.node, view, resolver);
+      const expected = condition.terms.join(' ');
+      return verdict(log?.terms.join(' ') === expected, describeLog(condition.node, log));
     }
     case 'begins-behind': {
-      const log = yield* logOfNamed(condition.node, view, resolver);
+      const log = yield* readLogByName(condition.node, view, resolver);
       return verdict((log?.firstIndex ?? 0) > condition.index, describeLog(condition.node, log));
     }
     default:
-      return verdictOn(condition, view, resolver);
+      return checkView(condition, view, resolver);
   }
 }
 
-function* logOfNamed(name: NodeName, view: View, resolver: NameResolver): Asking<LogView | null> {
+function* readLogByName(
+  name: NodeName,
+  view: View,
+  resolver: NameResolver,
+): StageTask<LogView | null> {
   const node = resolver.find(name, view);
-  return node === null ? null : yield* logOf(node.id);
+  return node === null ? null : yield* readLog(node.id);
 }
 
-function* logsVerdict(
+function* compareLogs(
   { nodes, equal }: Extract<Condition, { readonly type: 'logs' }>,
   view: View,
   resolver: NameResolver,
-): Asking<Verdict> {
-  const one = yield* logOfNamed(nodes[0], view, resolver);
-  const other = yield* logOfNamed(nodes[1], view, resolver);
-  const description = `${describeLog(nodes[0], one)}; ${describeLog(nodes[1], other)}`;
-  if (one === null || other === null) return verdict(false, description);
-  return verdict(agree(one, other) === equal, description);
+): StageTask<Verdict> {
+  const left = yield* readLogByName(nodes[0], view, resolver);
+  const right = yield* readLogByName(nodes[1], view, resolver);
+  const description = `${describeLog(nodes[0], left)}; ${describeLog(nodes[1], right)}`;
+  if (left === null || right === null) return verdict(false, description);
+  return verdict(logsMatch(left, right) === equal, description);
 }
 
 /** Compares the part that both logs still have. If the terms are equal, the entries are too (paper, 5.3). */
-function agree(one: LogView, other: LogView): boolean {
-  const first = Math.max(one.firstIndex, other.firstIndex);
+function logsMatch(left: LogView, right: LogView): boolean {
+  const first = Math.max(left.firstIndex, right.firstIndex);
   const from = ({ firstIndex, terms }: LogView): string =>
     terms.slice(first - firstIndex).join(' ');
-  return from(one) === from(other);
+  return from(left) === from(right);
 }
 
-function* filesVerdict(view: View): Asking<Verdict> {
-  const files = yield* stateFiles();
+function* compareSnapshots(view: View): StageTask<Verdict> {
+  const files = yield* readSnapshots();
   const [first] = files;
   const same = files.every(({ path, sha256 }) => path === first?.path && sha256 === first.sha256);
   if (first !== undefined && first.path !== '' && same) {
@@ -79,26 +89,26 @@ function* filesVerdict(view: View): Asking<Verdict> {
       `${first.path} on ${files.length} nodes, sha256 ${first.sha256.slice(0, 16)}…`,
     );
   }
-  const each = files.map(({ node, path, sha256 }) =>
+  const descriptions = files.map(({ node, path, sha256 }) =>
     path === ''
-      ? `${nameOf(view, node)} none`
-      : `${nameOf(view, node)} ${path} ${sha256.slice(0, 8)}…`,
+      ? `${nodeName(view, node)} none`
+      : `${nodeName(view, node)} ${path} ${sha256.slice(0, 8)}…`,
   );
-  return verdict(false, each.join(', '));
+  return verdict(false, descriptions.join(', '));
 }
 
-function* toldVerdict(
-  { node: name, description }: Extract<Condition, { readonly type: 'told' }>,
+function* checkReported(
+  { node: name, description }: Extract<Condition, { readonly type: 'reported' }>,
   view: View,
   resolver: NameResolver,
-): Asking<Verdict> {
+): StageTask<Verdict> {
   const node = resolver.find(name, view);
   if (node === null) return verdict(false, `${name} is not known`);
-  const own = (yield* remarks(0)).filter((remark) => remark.node === node.id);
-  const said = own.map(({ text }) => named(text, view));
-  const found = said.findLast((text) => text.includes(description));
+  const events = (yield* nodeEvents(0)).filter((event) => event.node === node.id);
+  const texts = events.map(({ text }) => insertNames(text, view));
+  const found = texts.findLast((text) => text.includes(description));
   if (found !== undefined) return verdict(true, `${node.name} ${found}`);
-  return verdict(false, `last message of ${node.name}: ${said.at(-1) ?? 'none'}`);
+  return verdict(false, `last message of ${node.name}: ${texts.at(-1) ?? 'none'}`);
 }
 
 function describeLog(name: NodeName, log: LogView | null): string {

@@ -1,9 +1,15 @@
-/** The part before the first step: the cluster and its settings. */
-import type { Line } from './line.js';
+/**
+ * Parses the header of a scenario: the lines before its first step, which describe the cluster and its settings.
+ * parser.ts passes them in one at a time. ../README.md has the grammar.
+ */
+import { INTEGER_MAX, type Line } from './line.js';
 import type { ClusterSpec, RuleSpec, Settings } from './syntax.js';
 
 /** The names of the nodes, in this order. `npm start` and the simulator use the same ones. */
-export const NODE_NAMES = ['ada', 'bob', 'cy', 'dan', 'eve', 'fay', 'gus'];
+const NODE_NAMES = ['ada', 'bob', 'cy', 'dan', 'eve', 'fay', 'gus'];
+
+const FAST_DIVISOR_MAX = 100;
+const SNAPSHOT_ENTRIES_MAX = 1_000_000;
 
 const DEFAULTS: Settings = {
   seed: 1,
@@ -31,38 +37,36 @@ export class Header {
   cluster: ClusterSpec | null = null;
   rule: RuleSpec | null = null;
   settings: Settings = DEFAULTS;
+  readonly #seen = new Set<string>();
 
   /** Parses a line. Throws a ScenarioProblem if it is invalid. */
   read(line: Line): void {
     const problem = line.problem('each setting once');
-    const before = line.next;
     const keyword = line.oneOf(KEYWORDS, 'a setting, or "step"');
-    if (before !== null && this.#seen.has(before)) throw problem;
+    if (this.#seen.has(keyword)) throw problem;
     this.#seen.add(keyword);
-    this.#setting(keyword, line);
-    line.mustEnd();
+    this.#parseSetting(keyword, line);
+    line.expectEnd();
   }
 
-  readonly #seen = new Set<string>();
-
-  #setting(keyword: (typeof KEYWORDS)[number], line: Line): void {
+  #parseSetting(keyword: (typeof KEYWORDS)[number], line: Line): void {
     switch (keyword) {
       case 'cluster':
-        this.cluster = clusterOn(line);
+        this.cluster = parseCluster(line);
         return;
       case 'rule':
-        this.rule = ruleOn(line);
+        this.rule = parseRule(line);
         return;
       case 'seed':
-        this.settings = { ...this.settings, seed: line.integer('a seed', 0, 999_999_999) };
+        this.settings = { ...this.settings, seed: line.integer('a seed', 0, INTEGER_MAX) };
         return;
       case 'fast':
-        this.settings = { ...this.settings, fast: line.integer('a divisor', 2, 100) };
+        this.settings = { ...this.settings, fast: line.integer('a divisor', 2, FAST_DIVISOR_MAX) };
         return;
       case 'snapshot': {
-        line.must('every');
-        const snapshotEntries = line.integer('a number of entries', 1, 1_000_000);
-        line.must('entries');
+        line.expect('every');
+        const snapshotEntries = line.integer('a number of entries', 1, SNAPSHOT_ENTRIES_MAX);
+        line.expect('entries');
         this.settings = { ...this.settings, snapshotEntries };
         return;
       }
@@ -70,7 +74,7 @@ export class Header {
         this.settings = { ...this.settings, heartbeatMs: line.durationMs() };
         return;
       case 'timeout':
-        line.must('auto');
+        line.expect('auto');
         this.settings = { ...this.settings, adaptive: true };
         return;
       case 'links':
@@ -82,28 +86,28 @@ export class Header {
   }
 }
 
-/** `cluster ada 10s, bob 30s, cy 40s`: fixed timeouts; `cluster ada, bob, cy`: random ones. */
-function clusterOn(line: Line): ClusterSpec {
+/** Parses `cluster ada, bob, cy`. A duration after a name, as in `ada 10s`, is that node's fixed election timeout. */
+function parseCluster(line: Line): ClusterSpec {
   const names: string[] = [];
   const electionMs: (number | null)[] = [];
   do {
     const expected = NODE_NAMES[names.length];
     if (expected === undefined) throw line.problem(`at most ${NODE_NAMES.length} nodes`);
-    if (!line.takes(expected)) {
+    if (!line.accept(expected)) {
       throw line.problem(`"${expected}": nodes are named ${NODE_NAMES.join(', ')}, in this order`);
     }
     names.push(expected);
     electionMs.push(line.isAtEnd || line.next === ',' ? null : line.durationMs());
-  } while (line.takes(','));
+  } while (line.accept(','));
   return { names, electionMs };
 }
 
-/** `rule NAME off`, or `rule NAME off then on`. */
-function ruleOn(line: Line): RuleSpec {
+/** Parses `rule NAME off` or `rule NAME off then on`. */
+function parseRule(line: Line): RuleSpec {
   const name = line.name("a rule's name");
-  line.must('off');
+  line.expect('off');
   if (line.isAtEnd) return { name, thenOn: false };
-  line.must('then');
-  line.must('on');
+  line.expect('then');
+  line.expect('on');
   return { name, thenOn: true };
 }

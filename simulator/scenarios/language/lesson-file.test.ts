@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { lessonParts, parseScenario, parseTexts } from './index.js';
+import { splitLesson, parseScenario, parseTexts } from '../index.js';
 
 const FILE = `# The leader fails
 Another node takes over.
@@ -15,7 +15,7 @@ Its process ends.
 `;
 
 test('a lesson in one file has its scenario and its texts', () => {
-  const { scenario, texts } = lessonParts(FILE);
+  const { scenario, texts } = splitLesson(FILE);
   const [step] = parseScenario('mine', scenario).steps;
   expect(step).toMatchObject({ id: 'killed', line: 6 });
   expect(step?.statements.map(({ text }) => text)).toEqual(['until leader', 'kill leader']);
@@ -27,12 +27,12 @@ test('a lesson in one file has its scenario and its texts', () => {
 });
 
 test('an error names the line of the file', () => {
-  const { scenario } = lessonParts(FILE.replace('kill leader', 'kil leader'));
+  const { scenario } = splitLesson(FILE.replace('kill leader', 'kil leader'));
   expect(() => parseScenario('mine', scenario)).toThrow(/^mine\.scenario:11:/);
 });
 
 test('a scenario without texts is a lesson too', () => {
   const path = new URL('../leader-off.scenario', import.meta.url);
   const text = readFileSync(path, 'utf8');
-  expect(lessonParts(text)).toEqual({ scenario: text, texts: null });
+  expect(splitLesson(text)).toEqual({ scenario: text, texts: null });
 });

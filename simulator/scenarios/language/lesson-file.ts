@@ -16,15 +16,18 @@
  */
 export interface LessonFile {
   readonly scenario: string;
-  /** Null: the file is only a scenario, without texts. */
+  /** This is null if the file is a plain scenario without texts. */
   readonly texts: string | null;
 }
 
 const STATEMENT = /^(?: {4}|\t)(.*)$/;
 const STEP = /^## ([a-z][a-z0-9-]*):/;
 
-/** Both parts have the lines of the file, so that an error in one of them names the right line. */
-export function lessonParts(file: string): LessonFile {
+/**
+ * Splits a lesson that a user has opened in the dashboard into its scenario and its texts. Both parts keep the line
+ * numbers of the file, so that an error names the right line.
+ */
+export function splitLesson(file: string): LessonFile {
   if (!file.startsWith('# ') || !/^(?: {4}|\t)\s*cluster\b/m.test(file)) {
     return { scenario: file, texts: null };
   }

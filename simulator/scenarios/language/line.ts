@@ -1,9 +1,14 @@
-/** Reads one line from left to right. Throws a ScenarioProblem with the position of an error. */
-import { ScenarioProblem } from './problem.js';
+/**
+ * A cursor over the words of one line of a scenario. The parsers read with it from left to right. A method that finds a
+ * wrong word throws a `ScenarioError` with its position; the parameter `description` says what was expected there.
+ */
+import { ScenarioError } from './problem.js';
 import type { Word } from './words.js';
 
 const DURATION = /^(\d+(?:\.\d+)?)(ms|s|min)?$/;
-const FACTORS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000 };
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000 };
+/** A number in a scenario has at most nine digits. */
+export const INTEGER_MAX = 999_999_999;
 const A_DURATION = 'a duration, such as 10 s or 300 ms';
 
 /** The names that a line may use. */
@@ -15,7 +20,7 @@ export interface Names {
 }
 
 export class Line {
-  #at = 0;
+  #position = 0;
 
   constructor(
     readonly file: string,
@@ -26,74 +31,74 @@ export class Line {
   ) {}
 
   get isAtEnd(): boolean {
-    return this.#at >= this.words.length;
+    return this.#position >= this.words.length;
   }
 
-  /** The next word; null if there is none or it is in quotes. */
+  /** The next word, or null if there is none. A quoted word is never a keyword, so it also gives null. */
   get next(): string | null {
-    const word = this.words[this.#at];
+    const word = this.words[this.#position];
     return word === undefined || word.quoted ? null : word.text;
   }
 
   get nextColumn(): number {
-    return this.words[this.#at]?.column ?? this.endColumn;
+    return this.words[this.#position]?.column ?? this.endColumn;
   }
 
   /** Reads this word if it is the next one. */
-  takes(text: string): boolean {
+  accept(text: string): boolean {
     if (this.next !== text) return false;
-    this.#at += 1;
+    this.#position += 1;
     return true;
   }
 
   /** Reads these words if they are the next ones. */
-  takesAll(...texts: readonly string[]): boolean {
-    const fit = texts.every((text, i) => {
-      const word = this.words[this.#at + i];
+  acceptAll(...texts: readonly string[]): boolean {
+    const matches = texts.every((text, i) => {
+      const word = this.words[this.#position + i];
       return word?.text === text && !word.quoted;
     });
-    if (fit) this.#at += texts.length;
-    return fit;
+    if (matches) this.#position += texts.length;
+    return matches;
   }
 
-  must(text: string): void {
-    if (!this.takes(text)) throw this.problem(`"${text}"`);
+  expect(text: string): void {
+    if (!this.accept(text)) throw this.problem(`"${text}"`);
   }
 
   /** Reads one of these words. */
-  oneOf<Choice extends string>(choices: readonly Choice[], what: string): Choice {
+  oneOf<Choice extends string>(choices: readonly Choice[], description: string): Choice {
     const found = choices.find((choice) => choice === this.next);
-    if (found === undefined) throw this.problem(`${what} (${choices.join(', ')})`);
-    this.#at += 1;
+    if (found === undefined) throw this.problem(`${description} (${choices.join(', ')})`);
+    this.#position += 1;
     return found;
   }
 
   /** Reads a key, a value or a text: any word, with or without quotes. */
-  text(what: string): string {
-    const word = this.words[this.#at];
-    if (word === undefined) throw this.problem(what);
-    this.#at += 1;
+  text(description: string): string {
+    const word = this.words[this.#position];
+    if (word === undefined) throw this.problem(description);
+    this.#position += 1;
     return word.text;
   }
 
   /** Reads a name that the scenario defines. */
-  name(what: string): string {
-    if (!/^[A-Za-z][\w-]*$/.test(this.next ?? '')) throw this.problem(what);
-    return this.text(what);
+  name(description: string): string {
+    if (!/^[A-Za-z][\w-]*$/.test(this.next ?? '')) throw this.problem(description);
+    return this.text(description);
   }
 
   node(names: Names): string {
     const { next } = this;
     const known = [...names.nodes, 'leader', ...names.leaders];
     if (next === null || !known.includes(next)) throw this.problem(`a node (${known.join(', ')})`);
-    this.#at += 1;
+    this.#position += 1;
     return next;
   }
 
-  integer(what: string, min: number, max: number): number {
+  integer(description: string, min: number, max: number): number {
     const value = /^\d{1,9}$/.test(this.next ?? '') ? Number(this.next) : NaN;
-    if (!(value >= min && value <= max)) throw this.problem(`${what} (${min} to ${max})`);
-    this.#at += 1;
+    if (!(value >= min && value <= max)) throw this.problem(`${description} (${min} to ${max})`);
+    this.#position += 1;
     return value;
   }
 
@@ -102,30 +107,31 @@ export class Line {
     const found: number[] = [];
     while (/^\d{1,9}$/.test(this.next ?? '')) {
       found.push(Number(this.next));
-      this.#at += 1;
+      this.#position += 1;
     }
     return found;
   }
 
-  /** `10s`, `10 s`, `300 ms`, `2 min`. */
+  /** Reads a duration, such as `10s`, `300 ms` or `2 min`. */
   durationMs(): number {
-    const [, digits, glued] = DURATION.exec(this.next ?? '') ?? [];
+    const [, digits, attachedUnit] = DURATION.exec(this.next ?? '') ?? [];
     if (digits === undefined) throw this.problem(A_DURATION);
-    this.#at += 1;
-    const unit = glued ?? this.next;
-    const factor = unit === null ? undefined : FACTORS[unit];
-    if (factor === undefined) throw this.problem(`a unit (${Object.keys(FACTORS).join(', ')})`);
-    if (glued === undefined) this.#at += 1;
+    this.#position += 1;
+    const unit = attachedUnit ?? this.next;
+    const factor = unit === null ? undefined : UNIT_MS[unit];
+    if (factor === undefined) throw this.problem(`a unit (${Object.keys(UNIT_MS).join(', ')})`);
+    if (attachedUnit === undefined) this.#position += 1;
     return Number(digits) * factor;
   }
 
-  mustEnd(): void {
+  expectEnd(): void {
     if (!this.isAtEnd) throw this.problem('the end of the line');
   }
 
-  problem(expected: string): ScenarioProblem {
-    const word = this.words[this.#at];
+  /** Creates an error at the current position, without throwing it. */
+  problem(expected: string): ScenarioError {
+    const word = this.words[this.#position];
     const found = word === undefined ? 'the end of the line' : JSON.stringify(word.text);
-    return new ScenarioProblem(this.file, this.number, this.nextColumn, expected, found);
+    return new ScenarioError(this.file, this.number, this.nextColumn, expected, found);
   }
 }

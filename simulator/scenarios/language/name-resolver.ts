@@ -1,4 +1,7 @@
-/** Resolves the names in a scenario to nodes and calls. */
+/**
+ * Resolves the names in a running scenario to nodes and calls. A scenario cannot know who wins an election, so it may
+ * say `leader`, or name the winner for later statements (`until leader as L1`).
+ */
 import type { NodeName } from './syntax.js';
 import type { NodeView, View } from './stage.js';
 
@@ -9,8 +12,8 @@ export class NameResolver {
   readonly #calls = new Map<string, number>();
 
   /** A statement has referred to the leader of `view`, so it no longer counts as a new one. */
-  knowsLeader(view: View): void {
-    this.highestTerm = Math.max(this.highestTerm, leaderIn(view)?.term ?? 0);
+  rememberLeader(view: View): void {
+    this.highestTerm = Math.max(this.highestTerm, findLeader(view)?.term ?? 0);
   }
 
   nameLeader(name: string, node: number): void {
@@ -27,16 +30,16 @@ export class NameResolver {
     return call;
   }
 
-  /** Null: the node was not found, or `leader` was requested and there is none. */
+  /** Returns null if no node has this name, or if the name is `leader` and there is no leader. */
   find(name: NodeName, view: View): NodeView | null {
-    if (name === 'leader') return leaderIn(view);
+    if (name === 'leader') return findLeader(view);
     const id = this.#leaders.get(name);
     return view.nodes.find((node) => node.name === name || node.id === id) ?? null;
   }
 }
 
-/** The running leader in the highest term; null: none. */
-export function leaderIn(view: View): NodeView | null {
+/** Returns the running leader of the highest term, or null. */
+export function findLeader(view: View): NodeView | null {
   let leader: NodeView | null = null;
   for (const node of view.nodes) {
     if (node.state !== 'up' || node.role !== 'leader') continue;
@@ -45,12 +48,12 @@ export function leaderIn(view: View): NodeView | null {
   return leader;
 }
 
-export function nameOf(view: View, id: number): string {
+export function nodeName(view: View, id: number): string {
   return view.nodes.find((node) => node.id === id)?.name ?? `#${id}`;
 }
 
 /** Replaces node ids such as `#6789` or `6789` by names such as `cy`. */
-export function named(text: string, view: View): string {
+export function insertNames(text: string, view: View): string {
   return text.replace(/#?\b(\d+)\b/g, (mark, id: string) => {
     return view.nodes.find((node) => node.id === Number(id))?.name ?? mark;
   });

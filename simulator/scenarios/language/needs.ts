@@ -1,41 +1,23 @@
-/** Determines on which stages a scenario can run. */
+/**
+ * Decides whether a scenario needs the simulator. Real processes cannot use a wrong rule or lose unsynced writes, for
+ * example. `npm run scenario` uses this to choose where a scenario runs.
+ */
 import type { Scenario, Statement } from './syntax.js';
 
-/**
- * `playground`: the scenario needs something that real processes can't do, such as a wrong rule or the loss of unsynced
- * writes. `processes`: it can also run on real nodes. Their entry point with fault injection can break links and
- * timers.
- */
-export type Stages = 'playground' | 'processes';
-
-export interface Needs {
-  readonly stages: Stages;
-  /** Why the scenario needs the playground; empty for `processes`. */
-  readonly because: string;
-}
-
-export function needsOf({ rule, settings, steps }: Scenario): Needs {
-  if (rule !== null) return playground(`only the simulator can switch off the rule "${rule.name}"`);
+/** Returns why the scenario cannot run on real processes, or null if it can. */
+export function whySimulatorOnly({ rule, settings, steps }: Scenario): string | null {
+  if (rule !== null) return `only the simulator can switch off the rule "${rule.name}"`;
   if (settings.linkMs !== null || settings.diskMs !== null) {
-    return playground(
-      'the scenario sets the speed of links and disks, which only the simulator can do',
-    );
+    return 'the scenario sets the speed of links and disks, which only the simulator can do';
   }
-  const statements = steps.flatMap((step) => step.statements);
-  const impossible = statements.find(isForPlayground);
-  if (impossible !== undefined) {
-    return playground(`only the simulator can do "${impossible.text}"`);
-  }
-  return { stages: 'processes', because: '' };
+  const statement = steps.flatMap((step) => step.statements).find(needsSimulator);
+  return statement === undefined ? null : `only the simulator can do "${statement.text}"`;
 }
 
-function playground(because: string): Needs {
-  return { stages: 'playground', because };
-}
-
-function isForPlayground({ action }: Statement): boolean {
-  if (action.type === 'node') return action.deed === 'lose-power';
-  const condition = action.type === 'until' || action.type === 'expect' ? action.condition : null;
+function needsSimulator({ command }: Statement): boolean {
+  if (command.type === 'node') return command.verb === 'lose-power';
+  const condition =
+    command.type === 'until' || command.type === 'expect' ? command.condition : null;
   // The invariants of real processes are not checked, so these two conditions would be meaningless.
   return condition?.type === 'broken' || condition?.type === 'sound';
 }

@@ -1,14 +1,17 @@
-/** Checks whether a call had the expected outcome. */
-import { nameOf } from './name-resolver.js';
+/**
+ * Compares the result of a client's call with the outcome that a scenario expects, as in `get x expect value 1`. It
+ * also describes both, for the record of the run.
+ */
+import { nodeName } from './name-resolver.js';
 import type { CallView, View } from './stage.js';
 import type { Outcome } from './syntax.js';
 import { verdict, type Verdict } from './verdicts.js';
 
-export function outcomeVerdict(expected: Outcome, call: CallView, view: View): Verdict {
-  return verdict(fits(expected, call), describeCall(call, view));
+export function checkOutcome(expected: Outcome, call: CallView, view: View): Verdict {
+  return verdict(matches(expected, call), describeCall(call, view));
 }
 
-function fits(expected: Outcome, call: CallView): boolean {
+function matches(expected: Outcome, call: CallView): boolean {
   switch (expected.type) {
     case 'pending':
       return call.state === 'pending';
@@ -39,7 +42,7 @@ function describeCall(call: CallView, view: View): string {
     case 'failed':
       return `${call.outcome} (${call.code})`;
     case 'answered': {
-      const by = call.servedBy === 0 ? '' : `, by ${nameOf(view, call.servedBy)}`;
+      const by = call.servedBy === 0 ? '' : `, by ${nodeName(view, call.servedBy)}`;
       return `${describeValue(call.value)}, revision ${call.revision}${by}`;
     }
   }
@@ -48,4 +51,24 @@ function describeCall(call: CallView, view: View): string {
 function describeValue(value: string | null | undefined): string {
   if (value === undefined) return 'done';
   return value === null ? 'no such key' : `value ${JSON.stringify(value)}`;
+}
+
+/** Describes an expected outcome, for the message of a failed statement. */
+export function describeOutcome(outcome: Outcome): string {
+  switch (outcome.type) {
+    case 'value':
+      return `the value ${JSON.stringify(outcome.value)}`;
+    case 'refused':
+      return outcome.code === null ? 'refused' : `refused (${outcome.code})`;
+    case 'unavailable':
+      return 'unavailable (not done, or unknown)';
+    case 'missing':
+      return 'no such key';
+    case 'pending':
+      return 'no answer yet';
+    case 'done':
+    case 'not-done':
+    case 'unknown':
+      return outcome.type;
+  }
 }

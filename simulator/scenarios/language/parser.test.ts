@@ -1,17 +1,17 @@
 import { parseScenario } from './parser.js';
-import { ScenarioProblem } from './problem.js';
+import { ScenarioError } from './problem.js';
 
 const HEAD = 'cluster ada, bob, cy\nstep one\n';
 
 function actionOf(statement: string): unknown {
-  return parseScenario('t', `${HEAD}  ${statement}`).steps[0]?.statements[0]?.action;
+  return parseScenario('t', `${HEAD}  ${statement}`).steps[0]?.statements[0]?.command;
 }
 
-function problemOf(text: string): ScenarioProblem {
+function problemOf(text: string): ScenarioError {
   try {
     parseScenario('t', text);
   } catch (error) {
-    if (error instanceof ScenarioProblem) return error;
+    if (error instanceof ScenarioError) return error;
     throw error;
   }
   throw new Error('it was taken');
@@ -69,9 +69,9 @@ describe('valid scenarios', () => {
   test.each([
     ['cut ada -> bob', { type: 'link', cut: true, from: 'ada', to: 'bob', both: false }],
     ['mend ada<->bob', { type: 'link', cut: false, from: 'ada', to: 'bob', both: true }],
-    ['expire timer cy', { type: 'node', deed: 'expire', node: 'cy' }],
+    ['expire timer cy', { type: 'node', verb: 'expire', node: 'cy' }],
     ['fill 20 keys', { type: 'fill', count: 20 }],
-    ['kill leader', { type: 'node', deed: 'kill', node: 'leader' }],
+    ['kill leader', { type: 'node', verb: 'kill', node: 'leader' }],
     ['wait 1.5 s', { type: 'wait', ms: 1_500 }],
     ['disk ada fails', { type: 'disk', node: 'ada', how: 'fails' }],
     ['expect no leader for 2 s', { condition: { type: 'no-leader' }, forMs: 2_000 }],
@@ -86,7 +86,7 @@ describe('valid scenarios', () => {
   test('a name that is defined with "as" can be used as a node afterwards', () => {
     const text = `${HEAD} until leader as L1\n kill L1`;
     const statements = parseScenario('t', text).steps[0]?.statements;
-    expect(statements?.[1]?.action).toEqual({ type: 'node', deed: 'kill', node: 'L1' });
+    expect(statements?.[1]?.command).toEqual({ type: 'node', verb: 'kill', node: 'L1' });
   });
 
   test('a statement keeps its line and its text, without guard and comment', () => {

@@ -1,14 +1,14 @@
 /**
- * Performs a scenario. It is a generator that sends requests to a stage (stage.ts) and returns a record of the results.
- * It uses no clock and no promises: the caller lets time pass.
+ * Runs a scenario step by step, and returns a record of the results. The run is a generator that yields requests to a
+ * stage (stage.ts). It uses no clock and no promises, so the same code drives the simulator and real processes.
  */
-import { announceStep, begin, look, remarks, stateFiles, type Asking } from './asking.js';
-import { named, nameOf } from './name-resolver.js';
+import { announceStep, begin, nodeEvents, readSnapshots, type StageTask } from './asking.js';
+import { insertNames, nodeName } from './name-resolver.js';
 import { Interpreter } from './interpreter.js';
 import type { ScenarioRunOptions } from './run-options.js';
 import type {
   ScenarioRunRecord,
-  RemarkRecord,
+  EventRecord,
   StatementRecord,
   StatementVerdict,
   StepRecord,
@@ -16,49 +16,52 @@ import type {
 import type { View, WorldSpec } from './stage.js';
 import type { Scenario, Statement, Step } from './syntax.js';
 
-const REMARKS_MAX = 40;
+/** The record of a step keeps only this many of its newest events. */
+const STEP_EVENTS_MAX = 40;
 
-/** The runs of a scenario, in order. A scenario with a wrong rule may run with it first, then without it. */
-export function runsOf({ rule }: Scenario): readonly { readonly ruleOff: boolean }[] {
+/**
+ * Lists the runs of a scenario. With `rule NAME off then on` it runs twice: first with the wrong rule, then without.
+ */
+export function listRuns({ rule }: Scenario): readonly { readonly ruleOff: boolean }[] {
   if (rule === null) return [{ ruleOff: false }];
   return rule.thenOn ? [{ ruleOff: true }, { ruleOff: false }] : [{ ruleOff: true }];
 }
 
-export function worldOf(scenario: Scenario, { ruleOff, fast }: ScenarioRunOptions): WorldSpec {
+function describeCluster(scenario: Scenario, { ruleOff, fast }: ScenarioRunOptions): WorldSpec {
   const { cluster, settings, rule } = scenario;
-  const pace = fast ? settings.fast : 1;
+  const speedUp = fast ? settings.fast : 1;
   return {
     ...settings,
     names: cluster.names,
-    electionMs: cluster.electionMs.map((ms) => (ms === null ? null : ms / pace)),
-    heartbeatMs: settings.heartbeatMs === null ? null : settings.heartbeatMs / pace,
+    electionMs: cluster.electionMs.map((ms) => (ms === null ? null : ms / speedUp)),
+    heartbeatMs: settings.heartbeatMs === null ? null : settings.heartbeatMs / speedUp,
     rulesOff: ruleOff && rule !== null ? [rule.name] : [],
   };
 }
 
-export function* perform(
+/** After a statement has failed, the remaining ones are recorded as `unreached`. */
+export function* runScenario(
   scenario: Scenario,
   options: ScenarioRunOptions,
-): Asking<ScenarioRunRecord> {
-  yield* begin(worldOf(scenario, options));
+): StageTask<ScenarioRunRecord> {
+  yield* begin(describeCluster(scenario, options));
   const interpreter = new Interpreter(scenario, options);
   const steps: StepRecord[] = [];
-  let said = 0;
+  let eventCount = 0;
   for (const step of scenario.steps) {
-    const record = yield* performStep(step, interpreter, options, steps.every(isPassed));
-    const fresh = yield* remarks(said);
-    said += fresh.length;
-    const view = yield* interpreter.look();
-    const kept = fresh.slice(-REMARKS_MAX).map(({ atMs, node, text }): RemarkRecord => {
-      return { atMs, name: node === 0 ? '' : nameOf(view, node), text: named(text, view) };
+    const record = yield* runStep(step, interpreter, options, steps.every(isPassed));
+    const newEvents = yield* nodeEvents(eventCount);
+    eventCount += newEvents.length;
+    const view = yield* interpreter.readView();
+    const events = newEvents.slice(-STEP_EVENTS_MAX).map(({ atMs, node, text }): EventRecord => {
+      return { atMs, name: node === 0 ? '' : nodeName(view, node), text: insertNames(text, view) };
     });
-    const whole = { ...record, remarks: kept };
-    options.observer?.stepDone?.(whole);
-    steps.push(whole);
+    const stepRecord = { ...record, nodeEvents: events };
+    options.observer?.stepDone?.(stepRecord);
+    steps.push(stepRecord);
   }
-  const view = yield* look();
-  interpreter.recorder.saw(view);
-  const files = yield* stateFiles();
+  const view = yield* interpreter.readView();
+  const files = yield* readSnapshots();
   return {
     scenario: scenario.name,
     ruleOff: options.ruleOff ? (scenario.rule?.name ?? null) : null,
@@ -69,7 +72,7 @@ export function* perform(
     steps,
     spans: interpreter.recorder.spans,
     moments: interpreter.recorder.moments,
-    files: files.map((file) => ({ ...file, name: nameOf(view, file.node) })),
+    files: files.map((file) => ({ ...file, name: nodeName(view, file.node) })),
   };
 }
 
@@ -77,44 +80,51 @@ function isPassed({ passed }: StepRecord): boolean {
   return passed;
 }
 
-function* performStep(
+function* runStep(
   step: Step,
   interpreter: Interpreter,
   { ruleOff, observer }: ScenarioRunOptions,
   reached: boolean,
-): Asking<StepRecord> {
+): StageTask<StepRecord> {
   observer?.stepBegins?.(step);
   if (reached) yield* announceStep(step.id);
-  const began = yield* interpreter.look();
+  const firstView = yield* interpreter.readView();
   const statements: StatementRecord[] = [];
   let passed = reached;
   for (const statement of step.statements) {
-    const other = statement.when !== null && (statement.when === 'off') !== ruleOff;
-    const record = other
-      ? left(statement, 'skipped', began)
-      : passed
-        ? yield* performStatement(statement, interpreter)
-        : left(statement, 'unreached', began);
+    const belongsToRun = statement.when === null || (statement.when === 'off') === ruleOff;
+    const record: StatementRecord =
+      belongsToRun && passed
+        ? yield* runStatement(statement, interpreter)
+        : recordUnexecuted(statement, belongsToRun ? 'unreached' : 'skipped', firstView);
     passed &&= record.verdict !== 'failed';
     observer?.statementDone?.(record);
     statements.push(record);
   }
-  const { atMs } = yield* interpreter.look();
-  return { id: step.id, passed, beganMs: began.atMs, endedMs: atMs, statements, remarks: [] };
+  const { atMs } = yield* interpreter.readView();
+  return {
+    id: step.id,
+    passed,
+    beganMs: firstView.atMs,
+    endedMs: atMs,
+    statements,
+    nodeEvents: [],
+  };
 }
 
-function* performStatement(
-  statement: Statement,
-  interpreter: Interpreter,
-): Asking<StatementRecord> {
+function* runStatement(statement: Statement, interpreter: Interpreter): StageTask<StatementRecord> {
   const { line, text } = statement;
-  const { atMs } = yield* interpreter.look();
-  const { holds, description } = yield* interpreter.do(statement);
-  const after = yield* interpreter.look();
+  const { atMs } = yield* interpreter.readView();
+  const { holds, description } = yield* interpreter.execute(statement);
+  const after = yield* interpreter.readView();
   const verdict = holds ? 'held' : 'failed';
   return { line, text, verdict, description, atMs, tookMs: after.atMs - atMs };
 }
 
-function left({ line, text }: Statement, verdict: StatementVerdict, view: View): StatementRecord {
+function recordUnexecuted(
+  { line, text }: Statement,
+  verdict: StatementVerdict,
+  view: View,
+): StatementRecord {
   return { line, text, verdict, description: '', atMs: view.atMs, tookMs: 0 };
 }

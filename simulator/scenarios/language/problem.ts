@@ -1,12 +1,15 @@
-/** An error in the text of a scenario, and its position. Lines and columns count from 1. */
-export class ScenarioProblem extends Error {
+/**
+ * The error that the parsers throw for a mistake in a scenario or its texts. Its message has the form
+ * `FILE:LINE:COLUMN: expected ..., found ...`, which editors can follow. Lines and columns count from 1.
+ */
+export class ScenarioError extends Error {
   override readonly name = 'ScenarioProblem';
 
   constructor(
     readonly file: string,
     readonly line: number,
     readonly column: number,
-    /** A description, such as `a duration, such as 10 s`. */
+    /** What the parser has expected, such as `a key`. */
     readonly expected: string,
     /** The text at this position, or `the end of the line`. */
     readonly found: string,

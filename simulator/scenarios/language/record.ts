@@ -1,7 +1,12 @@
-/** The record of a performance, as serializable data for reports. Times are in ms since its start. */
-import type { NodeStanding, StateFile } from './stage.js';
+/**
+ * The record that a run of a scenario returns. Reports, the dashboard's lessons and the tests read it. It is plain
+ * data, and its times are in ms since the start of the run.
+ */
+import type { ProcessState, StateFile } from './stage.js';
 
-/** `skipped`: the statement belongs to the other run. `unreached`: an earlier statement failed. */
+/**
+ * A statement is `skipped` if its guard (`off:` or `on:`) excludes this run, and `unreached` after an earlier failure.
+ */
 export type StatementVerdict = 'held' | 'failed' | 'skipped' | 'unreached';
 
 export interface StatementRecord {
@@ -21,12 +26,12 @@ export interface StepRecord {
   readonly endedMs: number;
   readonly statements: readonly StatementRecord[];
   /** What the nodes reported during the step. Their number is limited. */
-  readonly remarks: readonly RemarkRecord[];
+  readonly nodeEvents: readonly EventRecord[];
 }
 
-export interface RemarkRecord {
+export interface EventRecord {
   readonly atMs: number;
-  /** The name of the node; empty: none. */
+  /** The name of the node. It is empty if the event belongs to no node. */
   readonly name: string;
   readonly text: string;
 }
@@ -34,7 +39,7 @@ export interface RemarkRecord {
 /** A period in which a node had the same state, role and term. */
 export interface Span {
   readonly name: string;
-  readonly state: NodeStanding;
+  readonly state: ProcessState;
   readonly role: string;
   readonly term: number;
   readonly fromMs: number;
@@ -43,10 +48,10 @@ export interface Span {
 
 export type MomentKind = 'kill' | 'start' | 'pause' | 'fault' | 'write' | 'read';
 
-/** An action or a request. */
+/** A fault or a request, as a mark on the timeline of a report. */
 export interface Moment {
   readonly atMs: number;
-  /** The name of the node; empty: through the proxy, or for all nodes. */
+  /** The name of the node. It is empty for a request through the proxy, and for an action on all nodes. */
   readonly name: string;
   readonly kind: MomentKind;
   readonly text: string;
@@ -55,7 +60,7 @@ export interface Moment {
 
 export interface ScenarioRunRecord {
   readonly scenario: string;
-  /** The name of the wrong rule; null: none. */
+  /** The name of the deliberately wrong rule that this run has used, or null. */
   readonly ruleOff: string | null;
   readonly fast: boolean;
   readonly passed: boolean;

@@ -1,7 +1,8 @@
-/** The options of a performance, and the observer of its progress. */
+/** The options with which the command line, the dashboard and the tests run a scenario. */
 import type { StatementRecord, StepRecord } from './record.js';
 import type { Step } from './syntax.js';
 
+/** Receives the progress of a run while it happens, for example to print it. */
 export interface RunObserver {
   stepBegins?(step: Step): void;
   statementDone?(record: StatementRecord): void;
@@ -11,9 +12,9 @@ export interface RunObserver {
 export interface ScenarioRunOptions {
   /** Whether to use the wrong rule that the scenario names. */
   readonly ruleOff: boolean;
-  /** Divide durations and fixed timeouts by the scenario's factor. */
+  /** Whether to divide durations and fixed timeouts by the scenario's setting `fast`. */
   readonly fast: boolean;
-  /** Multiplies the time limits, for stages on busy hosts. Default 1. */
-  readonly patience?: number;
+  /** Multiplies the default timeout of statements, because real hosts may be busy. The default is 1. */
+  readonly timeoutFactor?: number;
   readonly observer?: RunObserver;
 }

@@ -1,20 +1,28 @@
-/** Converts a statement about nodes, links or disks to actions of a stage. */
+/**
+ * Converts a statement about nodes, links or disks to actions of a stage (stage.ts), for the interpreter. A statement
+ * names nodes and may cover both directions of a link. An action has node ids, and does one thing.
+ */
 import type { NameResolver } from './name-resolver.js';
 import type { MomentKind } from './record.js';
-import type { StageAct, View } from './stage.js';
-import type { Action, NodeAction } from './syntax.js';
+import type { StageAction, View } from './stage.js';
+import type { Command, NodeAction } from './syntax.js';
 
-type Deed = Exclude<Action, { readonly type: 'call' | 'fill' | 'wait' | 'until' | 'expect' }>;
+/** A statement that changes nodes, links or disks. */
+export type FaultCommand = Exclude<
+  Command,
+  { readonly type: 'call' | 'fill' | 'wait' | 'until' | 'expect' }
+>;
 
+/** The actions of a statement, and how the record of the run shows them. */
 export interface StageActions {
-  readonly acts: readonly StageAct[];
+  readonly actions: readonly StageAction[];
   /** The name of the node, or empty. */
   readonly name: string;
   readonly kind: MomentKind;
   readonly description: string;
 }
 
-const KINDS: Readonly<Record<NodeAction, MomentKind>> = {
+const MOMENT_KINDS: Readonly<Record<NodeAction, MomentKind>> = {
   kill: 'kill',
   stop: 'kill',
   'lose-power': 'kill',
@@ -27,64 +35,69 @@ const KINDS: Readonly<Record<NodeAction, MomentKind>> = {
   transfer: 'fault',
 };
 
-/** Returns a text if the action is not possible: the reason. */
-export function stageActionsOf(
-  action: Deed,
+/** Returns the actions, or the reason as a string if a node cannot be found. */
+export function toStageActions(
+  command: FaultCommand,
   view: View,
   resolver: NameResolver,
 ): StageActions | string {
-  switch (action.type) {
+  switch (command.type) {
     case 'heal':
       return {
-        acts: [{ type: 'heal' }],
+        actions: [{ type: 'heal' }],
         name: '',
         kind: 'fault',
         description: 'all faults are removed',
       };
     case 'link': {
-      const { cut, both } = action;
-      const [from, to] = [resolver.find(action.from, view), resolver.find(action.to, view)];
+      const { cut, both } = command;
+      const [from, to] = [resolver.find(command.from, view), resolver.find(command.to, view)];
       if (from === null || to === null) return 'one of the two nodes is not known';
       const type = cut ? 'cut' : 'mend';
-      const there: StageAct = { type, from: from.id, to: to.id };
-      const back: StageAct = { type, from: to.id, to: from.id };
+      const forward: StageAction = { type, from: from.id, to: to.id };
+      const backward: StageAction = { type, from: to.id, to: from.id };
       const description = `${from.name} ${both ? 'and' : 'to'} ${to.name}: ${cut ? 'cut' : 'restored'}`;
-      return { acts: both ? [there, back] : [there], name: from.name, kind: 'fault', description };
+      return {
+        actions: both ? [forward, backward] : [forward],
+        name: from.name,
+        kind: 'fault',
+        description,
+      };
     }
     case 'disk': {
-      const node = resolver.find(action.node, view);
-      if (node === null) return `${action.node} is not known`;
-      const { how } = action;
+      const node = resolver.find(command.node, view);
+      if (node === null) return `${command.node} is not known`;
+      const { how } = command;
       const description = `${node.name}'s disk ${how}`;
       return {
-        acts: [{ type: 'disk', node: node.id, how }],
+        actions: [{ type: 'disk', node: node.id, how }],
         name: node.name,
         kind: 'fault',
         description,
       };
     }
     case 'node': {
-      const { deed } = action;
-      const node = resolver.find(action.node, view);
+      const { verb } = command;
+      const node = resolver.find(command.node, view);
       if (node === null)
-        return action.node === 'leader' ? 'nobody leads' : `${action.node} is not known`;
+        return command.node === 'leader' ? 'nobody leads' : `${command.node} is not known`;
       return {
-        acts: [actOf(deed, node.id)],
+        actions: [toNodeAction(verb, node.id)],
         name: node.name,
-        kind: KINDS[deed],
+        kind: MOMENT_KINDS[verb],
         description: node.name,
       };
     }
   }
 }
 
-function actOf(deed: NodeAction, node: number): StageAct {
-  switch (deed) {
+function toNodeAction(verb: NodeAction, node: number): StageAction {
+  switch (verb) {
     case 'expire':
       return { type: 'expire', node, timer: 'election' };
     case 'transfer':
       return { type: 'transfer', to: node };
     default:
-      return { type: deed, node };
+      return { type: verb, node };
   }
 }

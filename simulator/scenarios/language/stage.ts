@@ -1,12 +1,13 @@
 /**
- * The interface between a performance (performance.ts) and its stage: the playground, or real processes. The
- * performance sends requests, and the stage answers them at once or later. Times are in milliseconds.
+ * A stage is where a scenario runs: the playground, or real processes. This file is the interface that both implement.
+ * The runner sends a `StageRequest`, and the stage returns the `Answer` of the same type, at once or later. Times are
+ * in milliseconds.
  */
 
 /** The description of a new cluster. */
 export interface WorldSpec {
   readonly names: readonly string[];
-  /** The fixed election timeout of each node; null: random. */
+  /** The fixed election timeout of each node, or null for a random one. */
   readonly electionMs: readonly (number | null)[];
   /** The timeouts adapt to the network. */
   readonly adaptive: boolean;
@@ -15,12 +16,12 @@ export interface WorldSpec {
   readonly heartbeatMs: number | null;
   readonly linkMs: number | null;
   readonly diskMs: number | null;
-  /** The names of wrong rules. */
+  /** The names of mutants: deliberately wrong rules that replace those of the protocol. */
   readonly rulesOff: readonly string[];
 }
 
 /** The possible actions. Nodes are identified by their ids. */
-export type StageAct =
+export type StageAction =
   | { readonly type: 'set'; readonly key: string; readonly value: string; readonly via: StageVia }
   | {
       readonly type: 'get';
@@ -49,32 +50,33 @@ export type StageVia = 'proxy' | number;
 export type StageResult =
   { readonly ok: true; readonly call?: number } | { readonly ok: false; readonly reason: string };
 
-/** `starting`: the process runs, but has not reported its state yet. */
-export type NodeStanding = 'up' | 'starting' | 'down' | 'paused';
+/** A node is `starting` while its process runs but has not reported its state yet. */
+export type ProcessState = 'up' | 'starting' | 'down' | 'paused';
 
 export interface NodeView {
   readonly id: number;
   readonly name: string;
-  readonly state: NodeStanding;
+  readonly state: ProcessState;
   /** This and the following fields are the last known values. */
   readonly role: string;
   readonly term: number;
-  /** 0: the node knows no leader. */
+  /** The id of the leader that the node knows, or 0. */
   readonly leader: number;
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** 0: none. */
+  /** The index of the newest snapshot, or 0. */
   readonly snapshotIndex: number;
-  /** How long the node waits for a silent leader; 0: unknown. */
+  /** How long the node waits for a silent leader, or 0 if that is unknown. */
   readonly timeoutMs: number;
 }
 
+/** The state of the cluster at one moment. */
 export interface View {
-  /** Since the start of the world. */
+  /** The time since the start of the cluster. */
   readonly atMs: number;
   readonly nodes: readonly NodeView[];
-  /** The violated invariant with its reason; empty: none, or the stage does not check them. */
+  /** Describes the violated invariants. It is empty if all hold, or if the stage does not check them. */
   readonly broken: string;
 }
 
@@ -82,7 +84,7 @@ export type CallView =
   | { readonly state: 'pending' }
   | {
       readonly state: 'answered';
-      /** For `get`: the value; null: the key does not exist. Undefined for a write. */
+      /** The value that a `get` has found, or null if the key does not exist. A write has none. */
       readonly value?: string | null;
       readonly revision: number;
       /** The node's id. */
@@ -108,9 +110,9 @@ export interface LogView {
 }
 
 /** An event as text: a report of a node, or an action. */
-export interface Remark {
+export interface NodeEvent {
   readonly atMs: number;
-  /** 0: none. */
+  /** The id of the node, or 0 if the event belongs to no node. */
   readonly node: number;
   readonly text: string;
 }
@@ -118,28 +120,28 @@ export interface Remark {
 export type StageRequest =
   | { readonly type: 'begin'; readonly world: WorldSpec }
   | { readonly type: 'step'; readonly id: string }
-  | { readonly type: 'act'; readonly act: StageAct; readonly timeoutMs: number }
+  | { readonly type: 'action'; readonly action: StageAction; readonly timeoutMs: number }
   | { readonly type: 'pass'; readonly ms: number }
-  | { readonly type: 'look' }
+  | { readonly type: 'view' }
   | { readonly type: 'call'; readonly call: number }
   | { readonly type: 'log'; readonly node: number }
   | { readonly type: 'version'; readonly node: number; readonly key: string }
   | { readonly type: 'files' }
-  | { readonly type: 'remarks'; readonly from: number };
+  | { readonly type: 'events'; readonly from: number };
 
 /** Each answer has the type of its request. */
 export type Answer =
   | { readonly type: 'begin' }
   | { readonly type: 'step' }
-  | { readonly type: 'act'; readonly result: StageResult }
+  | { readonly type: 'action'; readonly result: StageResult }
   | { readonly type: 'pass' }
-  | { readonly type: 'look'; readonly view: View }
+  | { readonly type: 'view'; readonly view: View }
   | { readonly type: 'call'; readonly call: CallView }
   | { readonly type: 'log'; readonly log: LogView }
-  /** The key's version in this node's state; 0: the key does not exist. Null: the node does not answer. */
+  /** The version is 0 if the key does not exist at this node, and null if the node does not answer. */
   | { readonly type: 'version'; readonly version: number | null }
   | { readonly type: 'files'; readonly files: readonly StateFile[] }
-  /** The remarks from position `from` on. */
-  | { readonly type: 'remarks'; readonly remarks: readonly Remark[] };
+  /** The events of the run, without the first `from`. */
+  | { readonly type: 'events'; readonly nodeEvents: readonly NodeEvent[] };
 
 export type AnswerTo<Type extends StageRequest['type']> = Extract<Answer, { readonly type: Type }>;

@@ -1,21 +1,31 @@
-/** Parses the statements of a step, one line at a time. */
-import { conditionOn } from './conditions.js';
+/**
+ * Parses one statement of a scenario's step, such as `kill ada` or `set x 1 via bob`, for parser.ts. ../README.md has
+ * the grammar. A wrong word throws a `ScenarioError`.
+ */
+import { parseCondition, parseOutcome } from './conditions.js';
 import type { Line, Names } from './line.js';
-import { outcomeOn } from './outcomes.js';
 import {
   DISK_STATES,
-  type Action,
+  type Command,
   type CallSpec,
   type NodeAction,
   type Outcome,
 } from './syntax.js';
 
-const CALLS = ['set', 'get', 'delete'] as const;
-const DEEDS: readonly NodeAction[] = [
-  ...(['kill', 'stop', 'start', 'pause', 'resume', 'lose-power', 'wipe'] as const),
-  ...(['isolate', 'transfer'] as const),
+const FILL_KEYS_MAX = 10_000;
+const CALL_KEYWORDS = ['set', 'get', 'delete'] as const;
+const NODE_KEYWORDS: readonly NodeAction[] = [
+  'kill',
+  'stop',
+  'start',
+  'pause',
+  'resume',
+  'lose-power',
+  'wipe',
+  'isolate',
+  'transfer',
 ];
-const OTHERS = [
+const OTHER_KEYWORDS = [
   'expire',
   'cut',
   'mend',
@@ -28,65 +38,72 @@ const OTHERS = [
 ] as const;
 
 /** Parses the whole line. Adds the names that it defines to `names`. */
-export function actionOn(line: Line, names: Names): Action {
-  const action = readAction(line, names);
-  line.mustEnd();
-  return action;
+export function parseCommand(line: Line, names: Names): Command {
+  const command = readCommand(line, names);
+  line.expectEnd();
+  return command;
 }
 
-function readAction(line: Line, names: Names): Action {
-  const keyword = line.oneOf([...CALLS, ...DEEDS, ...OTHERS], 'a statement');
+function readCommand(line: Line, names: Names): Command {
+  const keyword = line.oneOf(
+    [...CALL_KEYWORDS, ...NODE_KEYWORDS, ...OTHER_KEYWORDS],
+    'a statement',
+  );
   switch (keyword) {
     case 'set':
     case 'get':
     case 'delete':
-      return { type: 'call', call: callOn(line, names, keyword) };
+      return { type: 'call', call: parseCall(line, names, keyword) };
     case 'expire':
-      line.must('timer');
-      return { type: 'node', deed: 'expire', node: line.node(names) };
+      line.expect('timer');
+      return { type: 'node', verb: 'expire', node: line.node(names) };
     case 'cut':
     case 'mend':
-      return linkOn(line, names, keyword === 'cut');
+      return parseLink(line, names, keyword === 'cut');
     case 'disk':
-      return { type: 'disk', node: line.node(names), how: line.oneOf(DISK_STATES, 'what it does') };
+      return {
+        type: 'disk',
+        node: line.node(names),
+        how: line.oneOf(DISK_STATES, 'a state of the disk'),
+      };
     case 'heal':
       return { type: 'heal' };
     case 'fill': {
-      const count = line.integer('how many', 1, 10_000);
-      line.must('keys');
+      const count = line.integer('a number of keys', 1, FILL_KEYS_MAX);
+      line.expect('keys');
       return { type: 'fill', count };
     }
     case 'wait':
       return { type: 'wait', ms: line.durationMs() };
     case 'until':
-      return untilOn(line, names);
+      return parseUntil(line, names);
     case 'expect': {
-      const condition = conditionOn(line, names);
-      return { type: 'expect', condition, forMs: line.takes('for') ? line.durationMs() : null };
+      const condition = parseCondition(line, names);
+      return { type: 'expect', condition, forMs: line.accept('for') ? line.durationMs() : null };
     }
     default:
-      return { type: 'node', deed: keyword, node: line.node(names) };
+      return { type: 'node', verb: keyword, node: line.node(names) };
   }
 }
 
-/** `cut ada -> bob`: only messages from ada to bob; `cut ada <-> bob`: both directions. */
-function linkOn(line: Line, names: Names, cut: boolean): Action {
+/** `cut ada -> bob` cuts only the messages from ada to bob. `cut ada <-> bob` cuts both directions. */
+function parseLink(line: Line, names: Names, cut: boolean): Command {
   const from = line.node(names);
   const both = line.oneOf(['->', '<->'], 'a direction') === '<->';
   return { type: 'link', cut, from, to: line.node(names), both };
 }
 
-function untilOn(line: Line, names: Names): Action {
-  const condition = conditionOn(line, names);
-  const withinMs = line.takes('within') ? line.durationMs() : null;
-  const isOfLeader = condition.type === 'leader' || condition.type === 'new-leader';
-  const as = isOfLeader && line.takes('as') ? newName(line, names) : null;
+function parseUntil(line: Line, names: Names): Command {
+  const condition = parseCondition(line, names);
+  const withinMs = line.accept('within') ? line.durationMs() : null;
+  const findsLeader = condition.type === 'leader' || condition.type === 'new-leader';
+  const as = findsLeader && line.accept('as') ? parseNewName(line, names) : null;
   if (as !== null) names.leaders.add(as);
   return { type: 'until', condition, withinMs, as };
 }
 
-/** `set KEY VALUE`, `get KEY`, `delete KEY`, with the options `via`, `stale`, `as`, `within`, `expect`. */
-function callOn(line: Line, names: Names, kind: CallSpec['kind']): CallSpec {
+/** Parses the rest of `set KEY VALUE`, `get KEY` or `delete KEY`, with its options in any order. */
+function parseCall(line: Line, names: Names, kind: CallSpec['kind']): CallSpec {
   const key = line.text('a key');
   const value = kind === 'set' ? line.text('a value') : null;
   let via = 'proxy';
@@ -95,11 +112,11 @@ function callOn(line: Line, names: Names, kind: CallSpec['kind']): CallSpec {
   let withinMs: number | null = null;
   let outcome: Outcome | null = null;
   for (;;) {
-    if (line.takes('via')) via = line.takes('proxy') ? 'proxy' : line.node(names);
-    else if (kind === 'get' && line.takes('stale')) stale = true;
-    else if (line.takes('as')) as = newName(line, names);
-    else if (line.takes('within')) withinMs = line.durationMs();
-    else if (line.takes('expect')) outcome = outcomeOn(line);
+    if (line.accept('via')) via = line.accept('proxy') ? 'proxy' : line.node(names);
+    else if (kind === 'get' && line.accept('stale')) stale = true;
+    else if (line.accept('as')) as = parseNewName(line, names);
+    else if (line.accept('within')) withinMs = line.durationMs();
+    else if (line.accept('expect')) outcome = parseOutcome(line);
     else break;
   }
   if (kind === 'get' && outcome === null && as === null) {
@@ -122,7 +139,7 @@ function callOn(line: Line, names: Names, kind: CallSpec['kind']): CallSpec {
 const DONE: Outcome = { type: 'done' };
 
 /** Parses a new name for a leader or a call. Names can't be reused. */
-function newName(line: Line, names: Names): string {
+function parseNewName(line: Line, names: Names): string {
   const taken = ['leader', 'proxy', ...names.nodes, ...names.leaders, ...names.calls];
   if (taken.includes(line.next ?? '')) throw line.problem('a name that is not given yet');
   return line.name('a name, such as L1');

@@ -1,4 +1,7 @@
-/** The types of a parsed scenario. Durations are in milliseconds; lines count from 1. */
+/**
+ * The syntax tree of a scenario, which the parser builds and the runner executes. ../README.md has the grammar.
+ * Durations are in milliseconds, and lines count from 1. A setting that is null has its default.
+ */
 
 /** A node: its name, a name that was defined with `as`, or `leader` for the current leader. */
 export type NodeName = string;
@@ -6,7 +9,7 @@ export type NodeName = string;
 export interface ClusterSpec {
   /** The names of the nodes, in order: `ada`, `bob`, `cy`, ... */
   readonly names: readonly string[];
-  /** The fixed election timeout of each node; null: random, the default. */
+  /** The fixed election timeout of each node, or null for a random one. */
   readonly electionMs: readonly (number | null)[];
 }
 
@@ -19,9 +22,9 @@ export interface RuleSpec {
 
 export interface Settings {
   readonly seed: number;
-  /** The factor by which the fast form divides durations and timeouts; 1: there is no fast form. */
+  /** A fast run divides durations and timeouts by this number. */
   readonly fast: number;
-  /** The number of entries between two snapshots; null: the default. */
+  /** The number of entries between two snapshots. */
   readonly snapshotEntries: number | null;
   readonly heartbeatMs: number | null;
   /** `timeout auto`: the timeouts adapt to the network. */
@@ -52,15 +55,17 @@ export type Outcome =
 export interface CallSpec {
   readonly kind: 'set' | 'get' | 'delete';
   readonly key: string;
-  /** Only for `set`. */
+  /** The value that a `set` writes. It is null for other calls. */
   readonly value: string | null;
   readonly via: Via;
   readonly stale: boolean;
   /** A name for later statements. */
   readonly as: string | null;
-  /** How long the client waits for the answer; null: the default. */
+  /** How long the client waits for the answer, or null for the default. */
   readonly withinMs: number | null;
-  /** Null: do not wait for the outcome. A later statement checks it by the call's name. */
+  /**
+   * The expected outcome. If it is null, the run continues at once, and a later statement checks the call by its name.
+   */
   readonly outcome: Outcome | null;
 }
 
@@ -118,7 +123,7 @@ export type Condition =
   | { readonly type: 'quorum-lost' }
   | { readonly type: 'state'; readonly node: NodeName; readonly state: 'up' | 'down' | 'paused' }
   /** The node has reported this text since the scenario began. */
-  | { readonly type: 'told'; readonly node: NodeName; readonly description: string }
+  | { readonly type: 'reported'; readonly node: NodeName; readonly description: string }
   /** The version of a key in this node's state: how often it was changed since it was created. */
   | {
       readonly type: 'version';
@@ -127,13 +132,14 @@ export type Condition =
       readonly version: number;
     }
   | { readonly type: 'call'; readonly call: string; readonly outcome: Outcome }
-  /** An invariant is violated; null: any. Only in the playground. */
+  /** The named invariant is violated, or any if `property` is null. Only the playground checks invariants. */
   | { readonly type: 'broken'; readonly property: string | null }
+  /** All invariants hold. */
   | { readonly type: 'sound' };
 
-export type Action =
+export type Command =
   | { readonly type: 'call'; readonly call: CallSpec }
-  | { readonly type: 'node'; readonly deed: NodeAction; readonly node: NodeName }
+  | { readonly type: 'node'; readonly verb: NodeAction; readonly node: NodeName }
   | {
       readonly type: 'link';
       readonly cut: boolean;
@@ -153,16 +159,16 @@ export type Action =
       /** A name for the leader that was found. */
       readonly as: string | null;
     }
-  /** `forMs`: the condition must stay true for this time; null: only now. */
+  /** The condition must be true now, and stay true for `forMs` if that is given. */
   | { readonly type: 'expect'; readonly condition: Condition; readonly forMs: number | null };
 
 export interface Statement {
   readonly line: number;
   /** The text in the file, without the guard and the comment. */
   readonly text: string;
-  /** The run to which the statement belongs, if the scenario has a wrong rule; null: both runs. */
+  /** Limits the statement to the run with the rule off or on. If it is null, the statement belongs to both. */
   readonly when: 'off' | 'on' | null;
-  readonly action: Action;
+  readonly command: Command;
 }
 
 export interface Step {

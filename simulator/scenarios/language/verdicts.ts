@@ -1,5 +1,8 @@
-/** Checks conditions against a single view, and describes what was observed. */
-import { leaderIn, nameOf, type NameResolver } from './name-resolver.js';
+/**
+ * Checks the conditions of a scenario that need only one view of the cluster, such as `leader is ada` or `converged`.
+ * Each verdict also describes the actual state, so that a report explains a failure.
+ */
+import { findLeader, nodeName, type NameResolver } from './name-resolver.js';
 import type { NodeView, View } from './stage.js';
 import type { Condition, NodeName } from './syntax.js';
 
@@ -10,23 +13,26 @@ export interface Verdict {
 }
 
 /** The conditions that need only a view. */
-export type SeenCondition = Exclude<
+export type ViewCondition = Exclude<
   Condition,
-  { readonly type: 'log' | 'logs' | 'begins-behind' | 'files-equal' | 'told' | 'call' | 'version' }
+  {
+    readonly type:
+      'log' | 'logs' | 'begins-behind' | 'files-equal' | 'reported' | 'call' | 'version';
+  }
 >;
 
-export function verdictOn(condition: SeenCondition, view: View, resolver: NameResolver): Verdict {
+export function checkView(condition: ViewCondition, view: View, resolver: NameResolver): Verdict {
   switch (condition.type) {
     case 'leader':
-      return leaderVerdict(condition, view, resolver);
+      return checkLeader(condition, view, resolver);
     case 'new-leader': {
-      const leader = leaderIn(view);
+      const leader = findLeader(view);
       return verdict((leader?.term ?? 0) > resolver.highestTerm, describeLeader(leader));
     }
     case 'no-leader':
-      return verdict(leaderIn(view) === null, describeLeader(leaderIn(view)));
+      return verdict(findLeader(view) === null, describeLeader(findLeader(view)));
     case 'converged':
-      return convergence(view);
+      return checkConvergence(view);
     case 'quorum-lost': {
       const up = view.nodes.filter(({ state }) => state === 'up').length;
       const needed = Math.floor(view.nodes.length / 2) + 1;
@@ -37,27 +43,27 @@ export function verdictOn(condition: SeenCondition, view: View, resolver: NameRe
     }
     case 'broken': {
       const { broken } = view;
-      const fits = broken !== '' && broken.includes(condition.property ?? '');
-      return verdict(fits, soundness(broken));
+      const matches = broken !== '' && broken.includes(condition.property ?? '');
+      return verdict(matches, describeInvariants(broken));
     }
     case 'sound':
-      return verdict(view.broken === '', soundness(view.broken));
+      return verdict(view.broken === '', describeInvariants(view.broken));
     case 'same-term':
     case 'longer':
-      return pairVerdict(condition, view, resolver);
+      return checkPair(condition, view, resolver);
     default:
-      return nodeVerdict(condition, view, resolver);
+      return checkNode(condition, view, resolver);
   }
 }
 
 type NodeCondition = Extract<
-  SeenCondition,
+  ViewCondition,
   { readonly type: 'role' | 'term' | 'timeout' | 'state' | 'snapshot' | 'uncommitted' }
 >;
 
-function nodeVerdict(condition: NodeCondition, view: View, resolver: NameResolver): Verdict {
+function checkNode(condition: NodeCondition, view: View, resolver: NameResolver): Verdict {
   const node = resolver.find(condition.node, view);
-  if (node === null) return missing(condition.node);
+  if (node === null) return reportMissing(condition.node);
   const { name, role, term, state, lastIndex, commitIndex, snapshotIndex } = node;
   const up = state === 'up';
   switch (condition.type) {
@@ -90,45 +96,45 @@ function nodeVerdict(condition: NodeCondition, view: View, resolver: NameResolve
   }
 }
 
-function pairVerdict(
-  { type, nodes }: Extract<SeenCondition, { readonly type: 'same-term' | 'longer' }>,
+function checkPair(
+  { type, nodes }: Extract<ViewCondition, { readonly type: 'same-term' | 'longer' }>,
   view: View,
   resolver: NameResolver,
 ): Verdict {
-  const [one, other] = nodes.map((name) => resolver.find(name, view));
-  if (!one || !other) return missing(one ? nodes[1] : nodes[0]);
+  const [first, second] = nodes.map((name) => resolver.find(name, view));
+  if (!first || !second) return reportMissing(first ? nodes[1] : nodes[0]);
   if (type === 'same-term') {
-    const description = `${one.name} is in term ${one.term}, ${other.name} in term ${other.term}`;
-    return verdict(one.term === other.term, description);
+    const description = `${first.name} is in term ${first.term}, ${second.name} in term ${second.term}`;
+    return verdict(first.term === second.term, description);
   }
-  const description = `${one.name}'s log ends at ${one.lastIndex}, ${other.name}'s at ${other.lastIndex}`;
-  return verdict(one.lastIndex > other.lastIndex, description);
+  const description = `${first.name}'s log ends at ${first.lastIndex}, ${second.name}'s at ${second.lastIndex}`;
+  return verdict(first.lastIndex > second.lastIndex, description);
 }
 
-function leaderVerdict(
-  { is, not }: Extract<SeenCondition, { readonly type: 'leader' }>,
+function checkLeader(
+  { is, not }: Extract<ViewCondition, { readonly type: 'leader' }>,
   view: View,
   resolver: NameResolver,
 ): Verdict {
-  const leader = leaderIn(view);
+  const leader = findLeader(view);
   if (leader === null || is === null) return verdict(leader !== null, describeLeader(leader));
-  const meant = resolver.find(is, view);
-  return verdict((leader.id === meant?.id) !== not, describeLeader(leader));
+  const expected = resolver.find(is, view);
+  return verdict((leader.id === expected?.id) !== not, describeLeader(leader));
 }
 
-function convergence(view: View): Verdict {
+function checkConvergence(view: View): Verdict {
   const running = view.nodes.filter(({ state }) => state === 'up');
-  const leader = leaderIn(view);
+  const leader = findLeader(view);
   if (leader === null) return verdict(false, 'nobody leads');
   const starting = view.nodes.find(({ state }) => state === 'starting');
   if (starting !== undefined) return verdict(false, `${starting.name} is starting`);
-  const stray = running.find((node) => node.leader !== leader.id || node.term !== leader.term);
-  if (stray !== undefined) {
-    const follows = stray.leader === 0 ? 'nobody' : nameOf(view, stray.leader);
-    return verdict(false, `${stray.name} follows ${follows} in term ${stray.term}`);
+  const dissenter = running.find((node) => node.leader !== leader.id || node.term !== leader.term);
+  if (dissenter !== undefined) {
+    const follows = dissenter.leader === 0 ? 'nobody' : nodeName(view, dissenter.leader);
+    return verdict(false, `${dissenter.name} follows ${follows} in term ${dissenter.term}`);
   }
   const end = leader.lastIndex;
-  const behind = running.find((node) => !isWhole(node, end));
+  const behind = running.find((node) => !hasAppliedAll(node, end));
   if (behind === undefined) {
     const names = running.map(({ name }) => name).join(', ');
     return verdict(true, `${names} follow ${leader.name} and have applied all up to ${end}`);
@@ -140,7 +146,7 @@ function convergence(view: View): Verdict {
   );
 }
 
-function isWhole({ lastIndex, commitIndex, appliedIndex }: NodeView, end: number): boolean {
+function hasAppliedAll({ lastIndex, commitIndex, appliedIndex }: NodeView, end: number): boolean {
   return lastIndex === end && commitIndex === end && appliedIndex === end;
 }
 
@@ -148,11 +154,11 @@ function describeLeader(leader: NodeView | null): string {
   return leader === null ? 'nobody leads' : `${leader.name} is the leader in term ${leader.term}`;
 }
 
-function soundness(broken: string): string {
+function describeInvariants(broken: string): string {
   return broken === '' ? 'all invariants hold' : `broken: ${broken}`;
 }
 
-function missing(name: NodeName): Verdict {
+function reportMissing(name: NodeName): Verdict {
   return verdict(false, name === 'leader' ? 'nobody leads' : `${name} is not known`);
 }
 

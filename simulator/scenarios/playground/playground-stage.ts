@@ -1,9 +1,11 @@
-/** Runs scenarios in the playground: production state machines in simulated time. It answers at once. */
+/**
+ * The stage (stage.ts) that runs scenarios in the playground, in simulated time. It answers each request at once, so a
+ * whole scenario takes only a moment. The dashboard's lessons and the tests use it.
+ */
 import {
   Playground,
-  type Act,
   type CallStatus,
-  type Resolve,
+  type ResolveRules,
   type Start,
 } from '../../playground/index.js';
 import type { FeedLine, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
@@ -12,37 +14,41 @@ import type {
   StageRequest,
   CallView,
   LogView,
-  NodeStanding,
+  ProcessState,
   NodeView,
-  StageAct,
+  StageAction,
   StageResult,
   StateFile,
   View,
   WorldSpec,
-} from '../language/index.js';
-import { leaderIn } from '../language/name-resolver.js';
+} from '../language/stage.js';
+import type { Scenario } from '../language/syntax.js';
+import type { ScenarioRunOptions } from '../language/run-options.js';
+import type { ScenarioRunRecord } from '../language/record.js';
+import { findLeader } from '../language/name-resolver.js';
 import { toEnglish } from '../../../core/events/phrase.js';
+import { runScenario } from '../language/performance.js';
 
-/** More entries than the log of any scenario has. */
-const CELLS = 1_000;
+/** This is more entries than the log of any scenario has. */
+const LOG_CELLS = 1_000;
 const STATE_FILE = /^data\/\d+\.jsonl$/;
 
 export interface PlaygroundStageOptions {
-  /** Finds wrong rules by name. */
-  readonly resolve: Resolve;
+  /** Finds mutants (deliberately wrong rules) by name. */
+  readonly resolve: ResolveRules;
   /** Returns the hexadecimal SHA-256 of a text's UTF-8 bytes. */
   readonly sha256: (text: string) => string;
 }
 
-interface Seen {
+interface CachedView {
   readonly events: number;
-  readonly acts: number;
+  readonly actions: number;
   readonly view: View;
 }
 
 export class PlaygroundStage {
   #playground: Playground | null = null;
-  #seen: Seen | null = null;
+  #cache: CachedView | null = null;
 
   constructor(private readonly options: PlaygroundStageOptions) {}
 
@@ -52,60 +58,68 @@ export class PlaygroundStage {
     return this.#playground;
   }
 
-  answer(ask: StageRequest): Answer {
-    switch (ask.type) {
+  /** Runs a whole scenario in a new playground. */
+  run(scenario: Scenario, options: ScenarioRunOptions): ScenarioRunRecord {
+    const run = runScenario(scenario, options);
+    let turn = run.next();
+    while (turn.done !== true) turn = run.next(this.#answer(turn.value));
+    return turn.value;
+  }
+
+  #answer(request: StageRequest): Answer {
+    switch (request.type) {
       case 'begin':
-        this.#seen = null;
-        this.#playground = new Playground(startOf(ask.world), this.options.resolve);
+        this.#cache = null;
+        this.#playground = new Playground(toStart(request.world), this.options.resolve);
         return { type: 'begin' };
       case 'step':
         return { type: 'step' };
-      case 'act':
-        return { type: 'act', result: this.#act(ask.act, ask.timeoutMs) };
+      case 'action':
+        return { type: 'action', result: this.#applyAction(request.action, request.timeoutMs) };
       case 'pass':
-        this.playground.advance(ask.ms);
+        this.playground.advance(request.ms);
         return { type: 'pass' };
-      case 'look':
-        return { type: 'look', view: this.#look() };
+      case 'view':
+        return { type: 'view', view: this.#readView() };
       case 'call':
-        return { type: 'call', call: callOf(this.playground.calls(), ask.call) };
+        return { type: 'call', call: findCall(this.playground.calls(), request.call) };
       case 'log':
-        return { type: 'log', log: logOf(this.playground, ask.node) };
+        return { type: 'log', log: readLog(this.playground, request.node) };
       case 'version': {
-        const keys = this.playground.keys(ask.node);
-        const version = keys.find(({ key }) => key === ask.key)?.version ?? 0;
+        const keys = this.playground.keys(request.node);
+        const version = keys.find(({ key }) => key === request.key)?.version ?? 0;
         return { type: 'version', version };
       }
       case 'files':
-        return { type: 'files', files: this.#files() };
-      case 'remarks': {
-        const lines = this.playground.feed().filter(isRemark).slice(ask.from);
+        return { type: 'files', files: this.#readSnapshots() };
+      case 'events': {
+        const lines = this.playground.feed().filter(isReported).slice(request.from);
         return {
-          type: 'remarks',
-          remarks: lines.map(({ atMs, node, text }) => ({ atMs, node, text })),
+          type: 'events',
+          nodeEvents: lines.map(({ atMs, node, text }) => ({ atMs, node, text })),
         };
       }
     }
   }
 
   /** As on real processes, a transfer to the leader succeeds. */
-  #act(act: StageAct, timeoutMs: number): StageResult {
-    if (act.type === 'transfer' && leaderIn(this.#look())?.id === act.to) return { ok: true };
-    const result = this.playground.act(actOf(act, timeoutMs));
+  #applyAction(action: StageAction, timeoutMs: number): StageResult {
+    if (action.type === 'transfer' && findLeader(this.#readView())?.id === action.to)
+      return { ok: true };
+    const result = this.playground.applyAction('via' in action ? { ...action, timeoutMs } : action);
     return result.ok ? result : { ok: false, reason: toEnglish(result.reason) };
   }
 
   /** Reuses the last view if there was no event, because then only the time has changed. */
-  #look(): View {
-    const { events, atMs } = this.playground;
-    const acts = this.playground.script.acts.length;
-    if (this.#seen?.events !== events || this.#seen.acts !== acts) {
-      this.#seen = { events, acts, view: viewOf(this.playground) };
+  #readView(): View {
+    const { events, atMs, actions } = this.playground.moment;
+    if (this.#cache?.events !== events || this.#cache.actions !== actions) {
+      this.#cache = { events, actions, view: toView(this.playground) };
     }
-    return { ...this.#seen.view, atMs };
+    return { ...this.#cache.view, atMs };
   }
 
-  #files(): readonly StateFile[] {
+  #readSnapshots(): readonly StateFile[] {
     const { playground } = this;
     const running = playground.status(0).members.filter(({ state }) => state === 'up');
     return running.map(({ node }) => {
@@ -121,17 +135,8 @@ export class PlaygroundStage {
   }
 }
 
-function startOf({
-  names,
-  electionMs,
-  adaptive,
-  seed,
-  snapshotEntries,
-  heartbeatMs,
-  linkMs,
-  diskMs,
-  rulesOff,
-}: WorldSpec): Start {
+function toStart(world: WorldSpec): Start {
+  const { names, electionMs, adaptive, seed, snapshotEntries, heartbeatMs, linkMs, diskMs } = world;
   return {
     seed,
     nodes: names.length,
@@ -141,31 +146,20 @@ function startOf({
     ...(heartbeatMs !== null && { heartbeatMs }),
     ...(linkMs !== null && { linkMs }),
     ...(diskMs !== null && { diskMs }),
-    rulesOff,
+    rulesOff: world.rulesOff,
   };
 }
 
-function actOf(act: StageAct, timeoutMs: number): Act {
-  switch (act.type) {
-    case 'set':
-    case 'get':
-    case 'delete':
-      return { ...act, timeoutMs };
-    default:
-      return act;
-  }
-}
-
-function viewOf(playground: Playground): View {
+function toView(playground: Playground): View {
   const { atMs, members } = playground.status(0);
-  return { atMs, nodes: members.map(nodeOf), broken: playground.broken().join('; ') };
+  return { atMs, nodes: members.map(toNodeView), broken: playground.broken().join('; ') };
 }
 
-function nodeOf({ node, name, state, status, seenMsAgo }: MemberStatus): NodeView {
+function toNodeView({ node, name, state, status, seenMsAgo }: MemberStatus): NodeView {
   return {
     id: node,
     name,
-    state: standingOf(state, status !== undefined && seenMsAgo === 0),
+    state: toProcessState(state, status !== undefined && seenMsAgo === 0),
     role: status?.role ?? 'follower',
     term: status?.term ?? 0,
     leader: status?.leader ?? 0,
@@ -177,26 +171,26 @@ function nodeOf({ node, name, state, status, seenMsAgo }: MemberStatus): NodeVie
   };
 }
 
-function standingOf(state: string, seen: boolean): NodeStanding {
-  if (state === 'up') return seen ? 'up' : 'starting';
+function toProcessState(state: string, hasStatus: boolean): ProcessState {
+  if (state === 'up') return hasStatus ? 'up' : 'starting';
   return state === 'paused' ? 'paused' : 'down';
 }
 
-function callOf(calls: readonly CallStatus[], number: number): CallView {
-  const call = calls.find((one) => one.call === number);
+function findCall(calls: readonly CallStatus[], number: number): CallView {
+  const call = calls.find((each) => each.call === number);
   if (call === undefined) throw new RangeError(`there is no call ${number}`);
-  const { outcome, code, revision, servedBy, value, act } = call;
+  const { outcome, code, revision, servedBy, value, action } = call;
   if (outcome === 'pending') return { state: 'pending' };
   if (outcome !== 'ok') return { state: 'failed', code, outcome };
-  return { state: 'answered', revision, servedBy, ...(act.type === 'get' && { value }) };
+  return { state: 'answered', revision, servedBy, ...(action.type === 'get' && { value }) };
 }
 
-function logOf(playground: Playground, id: number): LogView {
-  const status = playground.status(CELLS).members.find(({ node }) => node === id)?.status;
+function readLog(playground: Playground, id: number): LogView {
+  const status = playground.status(LOG_CELLS).members.find(({ node }) => node === id)?.status;
   return { firstIndex: status?.firstIndex ?? 1, terms: status?.log.map(({ term }) => term) ?? [] };
 }
 
 /** Excludes the results of calls, because the statements contain them. */
-function isRemark({ kind, node }: FeedLine): boolean {
-  return kind !== 'answer' && kind !== 'call' && (node !== 0 || kind !== 'act');
+function isReported({ kind, node }: FeedLine): boolean {
+  return kind !== 'answer' && kind !== 'call' && (node !== 0 || kind !== 'action');
 }

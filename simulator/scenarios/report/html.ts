@@ -1,17 +1,26 @@
-/** Creates the report as a single HTML file without scripts and external resources. */
-import type { ScenarioRunRecord, StepRecord } from '../language/index.js';
-import { hasPassed, shownMs, type Evidence } from './evidence.js';
-import { escaped } from './markup.js';
-import { PHRASES, type Phrases } from './phrases.js';
+/**
+ * Renders the report of `npm run scenario -- --report` as HTML, with a timeline of each run. The file has no scripts
+ * and loads nothing, so it can be mailed or archived alone.
+ */
+import type { ScenarioRunRecord, StepRecord } from '../language/record.js';
+import {
+  hasPassed,
+  escapeHtml,
+  formatEvents,
+  formatRunTitle,
+  formatVerdict,
+  formatDuration,
+  type Report,
+} from './evidence.js';
+import { LABELS, type Labels } from './phrases.js';
 import { STYLE } from './style.js';
-import { timelineSvg } from './timeline.js';
-import { runTitle, verdictText } from './labels.js';
+import { drawTimeline } from './timeline.js';
 
-export function htmlReport(evidence: Evidence): string {
-  const { texts, language, stage, surroundings, runs, scenario } = evidence;
-  const phrases = PHRASES[language];
-  const passed = hasPassed(evidence);
-  const where = stage === 'simulator' ? phrases.inSimulator : phrases.onProcesses;
+export function renderHtml(report: Report): string {
+  const { texts, language, stage, environment, runs, scenario } = report;
+  const labels = LABELS[language];
+  const passed = hasPassed(report);
+  const where = stage === 'simulator' ? labels.inSimulator : labels.onProcesses;
   return [
     '<!doctype html>',
     `<html lang="${language}">`,
@@ -19,79 +28,77 @@ export function htmlReport(evidence: Evidence): string {
     '<meta charset="utf-8">',
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     '<meta http-equiv="Content-Security-Policy" content="default-src \'none\'; style-src \'unsafe-inline\'">',
-    `<title>${escaped(texts.title)}</title>`,
+    `<title>${escapeHtml(texts.title)}</title>`,
     `<style>${STYLE}</style>`,
     '</head>',
     '<body>',
-    `<h1>${escaped(texts.title)}</h1>`,
-    `<p>${escaped(texts.about)}</p>`,
-    `<p>${escaped(phrases.report)}, <code>${escaped(scenario)}</code>, ${escaped(where)}: ` +
-      `<strong class="${passed ? 'good' : 'bad'}">${passed ? phrases.passed : phrases.failed}</strong></p>`,
-    ...runs.map((run) => runSection(run, evidence, phrases)),
-    `<h2>${escaped(phrases.surroundings)}</h2>`,
-    `<ul>${surroundings.map((line) => `<li>${escaped(line)}</li>`).join('')}</ul>`,
+    `<h1>${escapeHtml(texts.title)}</h1>`,
+    `<p>${escapeHtml(texts.about)}</p>`,
+    `<p>${escapeHtml(labels.report)}, <code>${escapeHtml(scenario)}</code>, ${escapeHtml(where)}: ` +
+      `<strong class="${passed ? 'good' : 'bad'}">${passed ? labels.passed : labels.failed}</strong></p>`,
+    ...runs.map((run) => renderRun(run, report, labels)),
+    `<h2>${escapeHtml(labels.environment)}</h2>`,
+    `<ul>${environment.map((line) => `<li>${escapeHtml(line)}</li>`).join('')}</ul>`,
     '</body>',
     '</html>',
     '',
   ].join('\n');
 }
 
-function runSection(run: ScenarioRunRecord, { texts, runs }: Evidence, phrases: Phrases): string {
+function renderRun(run: ScenarioRunRecord, { texts, runs }: Report, labels: Labels): string {
   return [
     '<section>',
-    `<h2>${escaped(runTitle(run, phrases, runs.length === 1).replaceAll('`', ''))}</h2>`,
-    `<figure>${timelineSvg(run, phrases)}<figcaption>${escaped(phrases.legend)}</figcaption></figure>`,
+    `<h2>${escapeHtml(formatRunTitle(run, labels, runs.length === 1).replaceAll('`', ''))}</h2>`,
+    `<figure>${drawTimeline(run, labels)}<figcaption>${escapeHtml(labels.legend)}</figcaption></figure>`,
     ...run.steps.map((step, i) => {
-      const prose = texts.steps.get(step.id);
+      const stepTexts = texts.steps.get(step.id);
       return [
-        `<h3>${i + 1}. ${escaped(prose?.title ?? step.id)} ` +
-          `<span class="${step.passed ? 'good' : 'bad'}">${step.passed ? phrases.passed : phrases.failed}</span></h3>`,
-        `<p>${escaped(prose?.happens ?? '')}</p>`,
-        `<blockquote>${escaped(phrases.proves)}: ${escaped(prose?.proves ?? '')}</blockquote>`,
-        tableOf(step, phrases),
-        saidIn(step, phrases),
+        `<h3>${i + 1}. ${escapeHtml(stepTexts?.title ?? step.id)} ` +
+          `<span class="${step.passed ? 'good' : 'bad'}">${step.passed ? labels.passed : labels.failed}</span></h3>`,
+        `<p>${escapeHtml(stepTexts?.happens ?? '')}</p>`,
+        `<blockquote>${escapeHtml(labels.proves)}: ${escapeHtml(stepTexts?.proves ?? '')}</blockquote>`,
+        renderTable(step, labels),
+        renderEvents(step, labels),
       ].join('\n');
     }),
-    `<h3>${escaped(phrases.files)}</h3>`,
-    `<ul>${run.files.map((file) => fileItem(file, phrases)).join('')}</ul>`,
+    `<h3>${escapeHtml(labels.files)}</h3>`,
+    `<ul>${run.files.map((file) => renderFile(file, labels)).join('')}</ul>`,
     '</section>',
   ].join('\n');
 }
 
-function tableOf({ statements }: StepRecord, phrases: Phrases): string {
-  const heads = [phrases.statement, phrases.verdict, phrases.seen, phrases.at, phrases.took];
+function renderTable({ statements }: StepRecord, labels: Labels): string {
+  const headings = [labels.statement, labels.verdict, labels.observation, labels.at, labels.took];
   const rows = statements.map((record) => {
     const { text, verdict, description, atMs, tookMs } = record;
     const cells = [
-      `<td><code>${escaped(text)}</code></td>`,
-      `<td>${escaped(verdictText(record, phrases))}</td>`,
-      `<td>${escaped(description)}</td>`,
-      `<td class="number">${shownMs(atMs)}</td>`,
-      `<td class="number">${shownMs(tookMs)}</td>`,
+      `<td><code>${escapeHtml(text)}</code></td>`,
+      `<td>${escapeHtml(formatVerdict(record, labels))}</td>`,
+      `<td>${escapeHtml(description)}</td>`,
+      `<td class="number">${formatDuration(atMs)}</td>`,
+      `<td class="number">${formatDuration(tookMs)}</td>`,
     ];
     return `<tr class="${verdict}">${cells.join('')}</tr>`;
   });
-  const head = heads
-    .map((text, i) => `<th scope="col"${i > 2 ? ' class="number"' : ''}>${escaped(text)}</th>`)
+  const head = headings
+    .map((text, i) => `<th scope="col"${i > 2 ? ' class="number"' : ''}>${escapeHtml(text)}</th>`)
     .join('');
   return `<table><thead><tr>${head}</tr></thead><tbody>${rows.join('\n')}</tbody></table>`;
 }
 
-function saidIn({ remarks }: StepRecord, { said }: Phrases): string {
-  if (remarks.length === 0) return '';
-  const lines = remarks.map(
-    ({ atMs, name, text }) => `${shownMs(atMs).padStart(9)}  ${name}  ${text}`,
-  );
-  return `<details><summary>${escaped(said)}</summary><pre>${escaped(lines.join('\n'))}</pre></details>`;
+function renderEvents(step: StepRecord, { eventsTitle }: Labels): string {
+  const lines = formatEvents(step);
+  if (lines.length === 0) return '';
+  return `<details><summary>${escapeHtml(eventsTitle)}</summary><pre>${escapeHtml(lines.join('\n'))}</pre></details>`;
 }
 
-function fileItem(
+function renderFile(
   { name, path, sha256 }: ScenarioRunRecord['files'][number],
-  { noFile }: Phrases,
+  { noFile }: Labels,
 ): string {
-  const what =
+  const description =
     path === ''
-      ? escaped(noFile)
-      : `<code>${escaped(path)}</code> <code class="sum">${escaped(sha256)}</code>`;
-  return `<li>${escaped(name)}: ${what}</li>`;
+      ? escapeHtml(noFile)
+      : `<code>${escapeHtml(path)}</code> <code class="sum">${escapeHtml(sha256)}</code>`;
+  return `<li>${escapeHtml(name)}: ${description}</li>`;
 }

@@ -1,78 +1,93 @@
-/** Creates the report as Markdown. */
-import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../language/index.js';
-import { hasPassed, shownMs, type Evidence } from './evidence.js';
-import { cell } from './markup.js';
-import { PHRASES, type Phrases } from './phrases.js';
-import { runTitle, verdictText } from './labels.js';
+/**
+ * Renders the report of `npm run scenario -- --report` as Markdown. It has the same content as the HTML form, except
+ * the timeline: for each step a table of its statements, and the events of the nodes.
+ */
+import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../language/record.js';
+import {
+  hasPassed,
+  formatEvents,
+  formatRunTitle,
+  formatVerdict,
+  formatDuration,
+  type Report,
+} from './evidence.js';
+import { LABELS, type Labels } from './phrases.js';
 
-export function markdownReport(evidence: Evidence): string {
-  const { texts, language, stage, surroundings, runs, scenario } = evidence;
-  const phrases = PHRASES[language];
-  const where = stage === 'simulator' ? phrases.inSimulator : phrases.onProcesses;
+export function renderMarkdown(report: Report): string {
+  const { texts, language, stage, environment, runs, scenario } = report;
+  const labels = LABELS[language];
+  const where = stage === 'simulator' ? labels.inSimulator : labels.onProcesses;
   return [
     `# ${texts.title}`,
     '',
     texts.about,
     '',
-    `**${phrases.report}**, \`${scenario}\`, ${where}: **${hasPassed(evidence) ? phrases.passed : phrases.failed}**`,
+    `**${labels.report}**, \`${scenario}\`, ${where}: **${hasPassed(report) ? labels.passed : labels.failed}**`,
     '',
-    `## ${phrases.surroundings}`,
+    `## ${labels.environment}`,
     '',
-    ...surroundings.map((line) => `- ${line}`),
-    ...runs.flatMap((run) => ['', ...runLines(run, evidence, phrases)]),
+    ...environment.map((line) => `- ${line}`),
+    ...runs.flatMap((run) => ['', ...renderRun(run, report, labels)]),
     '',
   ].join('\n');
 }
 
-function runLines(
+function renderRun(
   run: ScenarioRunRecord,
-  { texts, runs }: Evidence,
-  phrases: Phrases,
+  { texts, runs }: Report,
+  labels: Labels,
 ): readonly string[] {
   return [
-    `## ${runTitle(run, phrases, runs.length === 1)}`,
+    `## ${formatRunTitle(run, labels, runs.length === 1)}`,
     ...run.steps.flatMap((step, i) => {
-      const prose = texts.steps.get(step.id);
+      const stepTexts = texts.steps.get(step.id);
       return [
         '',
-        `### ${i + 1}. ${prose?.title ?? step.id} — ${step.passed ? phrases.passed : phrases.failed}`,
+        `### ${i + 1}. ${stepTexts?.title ?? step.id} — ${step.passed ? labels.passed : labels.failed}`,
         '',
-        prose?.happens ?? '',
+        stepTexts?.happens ?? '',
         '',
-        `> ${phrases.proves}: ${prose?.proves ?? ''}`,
+        `> ${labels.proves}: ${stepTexts?.proves ?? ''}`,
         '',
-        ...tableOf(step, phrases),
-        ...saidIn(step, phrases),
+        ...renderTable(step, labels),
+        ...renderEvents(step, labels),
       ];
     }),
     '',
-    `### ${phrases.files}`,
+    `### ${labels.files}`,
     '',
     ...run.files.map(({ name, path, sha256 }) =>
-      path === '' ? `- ${name}: ${phrases.noFile}` : `- ${name}: \`${path}\` \`${sha256}\``,
+      path === '' ? `- ${name}: ${labels.noFile}` : `- ${name}: \`${path}\` \`${sha256}\``,
     ),
   ];
 }
 
-function tableOf({ statements }: StepRecord, phrases: Phrases): readonly string[] {
-  const { statement, verdict, seen, at, took } = phrases;
+function renderTable({ statements }: StepRecord, labels: Labels): readonly string[] {
+  const { statement, verdict, observation, at, took } = labels;
   return [
-    `| ${statement} | ${verdict} | ${seen} | ${at} | ${took} |`,
+    `| ${statement} | ${verdict} | ${observation} | ${at} | ${took} |`,
     '| --- | --- | --- | ---: | ---: |',
-    ...statements.map((one) => rowOf(one, phrases)),
+    ...statements.map((record) => renderRow(record, labels)),
   ];
 }
 
-function rowOf(record: StatementRecord, phrases: Phrases): string {
+function renderRow(record: StatementRecord, labels: Labels): string {
   const { text, description, atMs, tookMs } = record;
-  const columns = [`\`${cell(text)}\``, verdictText(record, phrases), cell(description)];
-  return `| ${[...columns, shownMs(atMs), shownMs(tookMs)].join(' | ')} |`;
+  const columns = [
+    `\`${escapeCell(text)}\``,
+    formatVerdict(record, labels),
+    escapeCell(description),
+  ];
+  return `| ${[...columns, formatDuration(atMs), formatDuration(tookMs)].join(' | ')} |`;
 }
 
-function saidIn({ remarks }: StepRecord, { said }: Phrases): readonly string[] {
-  if (remarks.length === 0) return [];
-  const lines = remarks.map(
-    ({ atMs, name, text }) => `${shownMs(atMs).padStart(9)}  ${name}  ${text}`,
-  );
-  return ['', `${said}:`, '', '```', ...lines, '```'];
+function renderEvents(step: StepRecord, { eventsTitle }: Labels): readonly string[] {
+  const lines = formatEvents(step);
+  if (lines.length === 0) return [];
+  return ['', `${eventsTitle}:`, '', '```', ...lines, '```'];
+}
+
+/** Escapes text for a cell of a Markdown table. */
+function escapeCell(text: string): string {
+  return text.replaceAll('\\', '\\\\').replaceAll('|', '\\|').replaceAll('\n', ' ');
 }

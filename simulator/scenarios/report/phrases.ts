@@ -1,65 +1,43 @@
-/** The texts of reports and of `npm run scenario`, in each language. */
-import type { Language } from '../language/index.js';
+/**
+ * The fixed labels of reports and of `npm run scenario`, in each language. The texts of the scenarios themselves are in
+ * ../texts.
+ */
+import type { Language } from '../language/texts.js';
 
-export interface Phrases {
-  readonly passed: string;
-  readonly failed: string;
-  readonly report: string;
-  readonly proves: string;
-  readonly step: string;
-  readonly statement: string;
-  readonly verdict: string;
-  readonly seen: string;
-  readonly at: string;
-  readonly took: string;
-  readonly timeline: string;
-  readonly files: string;
-  readonly noFile: string;
-  readonly surroundings: string;
-  readonly said: string;
-  readonly inSimulator: string;
-  readonly onProcesses: string;
-  readonly run: string;
-  readonly withWrongRule: string;
-  readonly withRightRule: string;
-  readonly clients: string;
-  readonly term: string;
-  readonly down: string;
-  readonly notReached: string;
-  readonly otherRun: string;
-  readonly legend: string;
-}
+const ENGLISH = {
+  passed: 'passed',
+  failed: 'FAILED',
+  report: 'Report',
+  proves: 'What it proves',
+  step: 'Step',
+  statement: 'Statement',
+  verdict: 'Verdict',
+  observation: 'Observation',
+  at: 'Time',
+  took: 'Duration',
+  timeline: 'Timeline',
+  files: 'Snapshots at the end',
+  noFile: 'no snapshot yet',
+  environment: 'Environment',
+  eventsTitle: 'Messages of the nodes',
+  inSimulator: 'in the simulator, in simulated time',
+  onProcesses: 'with real processes',
+  run: 'The run',
+  withWrongRule: 'Rule off',
+  withRightRule: 'Rule on',
+  clients: 'clients',
+  term: 'term',
+  down: 'down',
+  notReached: 'not reached',
+  otherRun: 'belongs to the other run',
+  legend:
+    'Each term has a colour. Full bar: leader. Thin bar: follower. Half bar: candidate. Dots: not running.',
+};
 
-export const PHRASES: Readonly<Record<Language, Phrases>> = {
-  en: {
-    passed: 'passed',
-    failed: 'FAILED',
-    report: 'Report',
-    proves: 'What it proves',
-    step: 'Step',
-    statement: 'Statement',
-    verdict: 'Verdict',
-    seen: 'Observation',
-    at: 'Time',
-    took: 'Duration',
-    timeline: 'Timeline',
-    files: 'Snapshots at the end',
-    noFile: 'no snapshot yet',
-    surroundings: 'Environment',
-    said: 'Messages of the nodes',
-    inSimulator: 'in the simulator, in simulated time',
-    onProcesses: 'with real processes',
-    run: 'The run',
-    withWrongRule: 'Rule off',
-    withRightRule: 'Rule on',
-    clients: 'clients',
-    term: 'term',
-    down: 'down',
-    notReached: 'not reached',
-    otherRun: 'belongs to the other run',
-    legend:
-      'Each term has a colour. Full bar: leader. Thin bar: follower. Half bar: candidate. Dots: not running.',
-  },
+export type Labels = Readonly<typeof ENGLISH>;
+
+export const LABELS: Readonly<Record<Language, Labels>> = {
+  en: ENGLISH,
   es: {
     passed: 'superado',
     failed: 'FALLIDO',
@@ -68,14 +46,14 @@ export const PHRASES: Readonly<Record<Language, Phrases>> = {
     step: 'Paso',
     statement: 'Instrucción',
     verdict: 'Resultado',
-    seen: 'Observación',
+    observation: 'Observación',
     at: 'Momento',
     took: 'Duración',
     timeline: 'Cronología',
     files: 'Instantáneas al final',
     noFile: 'todavía sin instantánea',
-    surroundings: 'Entorno',
-    said: 'Mensajes de los nodos',
+    environment: 'Entorno',
+    eventsTitle: 'Mensajes de los nodos',
     inSimulator: 'en el simulador, en tiempo simulado',
     onProcesses: 'con procesos reales',
     run: 'La ejecución',
@@ -97,14 +75,14 @@ export const PHRASES: Readonly<Record<Language, Phrases>> = {
     step: 'Étape',
     statement: 'Instruction',
     verdict: 'Verdict',
-    seen: 'Observation',
+    observation: 'Observation',
     at: 'Moment',
     took: 'Durée',
     timeline: 'Chronologie',
     files: 'Instantanés à la fin',
     noFile: 'pas encore d’instantané',
-    surroundings: 'Environnement',
-    said: 'Messages des nœuds',
+    environment: 'Environnement',
+    eventsTitle: 'Messages des nœuds',
     inSimulator: 'dans le simulateur, en temps simulé',
     onProcesses: 'avec de vrais processus',
     run: "L'exécution",

@@ -1,38 +1,38 @@
 import { createHash } from 'node:crypto';
 import { rulesOf } from '../../mutants/rules.js';
-import { lessonOf, scenarioSource } from '../../../tools/scenarios/files.js';
-import { runInPlayground, runsOf, type ScenarioRunRecord } from '../index.js';
-import { hasPassed, type Evidence } from './evidence.js';
-import { htmlReport } from './html.js';
-import { markdownReport } from './markdown.js';
+import { parseLesson, readScenario } from '../../../tools/scenarios/files.js';
+import { PlaygroundStage, listRuns, type ScenarioRunRecord } from '../index.js';
+import { hasPassed, type Report } from './evidence.js';
+import { renderHtml } from './html.js';
+import { renderMarkdown } from './markdown.js';
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-function evidenceOf(name: string, language: 'en' | 'fr' = 'en'): Evidence {
-  const { scenario, texts } = lessonOf(scenarioSource(name));
-  const runs = runsOf(scenario).map(({ ruleOff }) =>
-    runInPlayground(scenario, { ruleOff, fast: true }, { resolve: rulesOf, sha256 }),
+function evidenceOf(name: string, language: 'en' | 'fr' = 'en'): Report {
+  const { scenario, texts } = parseLesson(readScenario(name));
+  const runs = listRuns(scenario).map(({ ruleOff }) =>
+    new PlaygroundStage({ resolve: rulesOf, sha256 }).run(scenario, { ruleOff, fast: true }),
   );
-  const surroundings = ['Node <v20>'];
+  const environment = ['Node <v20>'];
   return {
     scenario: name,
     texts: texts[language],
     language,
     stage: 'simulator',
-    surroundings,
+    environment,
     runs,
   };
 }
 
 describe('R67 the report of a run', () => {
-  const evidence = evidenceOf('log-too-long');
-  const [run] = evidence.runs;
-  const html = htmlReport(evidence);
-  const markdown = markdownReport(evidence);
+  const report = evidenceOf('log-too-long');
+  const [run] = report.runs;
+  const html = renderHtml(report);
+  const markdown = renderMarkdown(report);
 
   test('has every step, every statement with what was seen, and its times', () => {
     for (const { statements, id } of run?.steps ?? []) {
-      expect(markdown).toContain(evidence.texts.steps.get(id)?.proves);
+      expect(markdown).toContain(report.texts.steps.get(id)?.proves);
       for (const { text } of statements) expect(markdown).toContain(`\`${text}\``);
     }
     expect(markdown).toMatch(
@@ -57,7 +57,7 @@ describe('R67 the report of a run', () => {
   });
 
   test('is in the requested language, and escapes its input', () => {
-    const french = htmlReport(evidenceOf('one-node', 'fr'));
+    const french = renderHtml(evidenceOf('one-node', 'fr'));
     expect(french).toContain('<html lang="fr">');
     expect(french).toContain('Rapport');
     expect(french).toContain('Node &lt;v20&gt;');
@@ -65,16 +65,16 @@ describe('R67 the report of a run', () => {
 
   test('names what failed, and then does not report success', () => {
     const broken = withFailure(run);
-    const failed = { ...evidence, runs: [broken] };
+    const failed = { ...report, runs: [broken] };
     expect(hasPassed(failed)).toBe(false);
-    expect(hasPassed(evidence)).toBe(true);
-    expect(hasPassed({ ...evidence, runs: [] })).toBe(false);
-    expect(markdownReport(failed)).toContain('**FAILED**');
-    expect(htmlReport(failed)).toContain('<tr class="failed">');
+    expect(hasPassed(report)).toBe(true);
+    expect(hasPassed({ ...report, runs: [] })).toBe(false);
+    expect(renderMarkdown(failed)).toContain('**FAILED**');
+    expect(renderHtml(failed)).toContain('<tr class="failed">');
   });
 
   test('has both runs of a scenario with a wrong rule', () => {
-    const both = markdownReport(evidenceOf('two-votes'));
+    const both = renderMarkdown(evidenceOf('two-votes'));
     expect(both).toContain('## Rule off `two-votes-in-a-term`: passed');
     expect(both).toContain('## Rule on: passed');
   });

@@ -80,7 +80,7 @@ describe('a dashboard that may act', () => {
         if (first === undefined || second === undefined) throw new Error('there are two nodes');
         const act = async (what: unknown, named: Readonly<Record<string, string>> = {}) => {
           const headers = { ...JSON_TYPE, authorization: `Bearer ${control.token}`, ...named };
-          const { text } = await ask(cluster, '/api/act', headers, JSON.stringify(what));
+          const { text } = await ask(cluster, '/api/action', headers, JSON.stringify(what));
           return JSON.parse(text) as {
             readonly ok: boolean;
             readonly reason?: string;
@@ -200,7 +200,7 @@ describe('a dashboard of a deployment', () => {
       expect(await refused({ origin: 'http://evil.example' })).toBe(403);
       expect(await refused({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'cors' })).toBe(403);
       const write = '{"type":"set","key":"x","value":"1"}';
-      const { status, text } = await ask(cluster, '/api/act', JSON_TYPE, write);
+      const { status, text } = await ask(cluster, '/api/action', JSON_TYPE, write);
       expect(status).toBe(403);
       expect(text).toContain('CONTROL=true');
 

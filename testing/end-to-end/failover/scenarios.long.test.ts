@@ -3,8 +3,11 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { parseScenario, type ScenarioRunRecord } from '../../../simulator/scenarios/index.js';
-import { perform as performance } from '../../../simulator/scenarios/language/index.js';
+import {
+  parseScenario,
+  runScenario,
+  type ScenarioRunRecord,
+} from '../../../simulator/scenarios/index.js';
 import { ProcessStage } from '../../../tools/scenarios/processes/process-stage.js';
 import { runOnProcesses } from '../../../tools/scenarios/processes/run-on-processes.js';
 
@@ -21,7 +24,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-async function perform(text: string): Promise<ScenarioRunRecord> {
+async function runScenario(text: string): Promise<ScenarioRunRecord> {
   return runOnProcesses(parseScenario('t', text), {
     dataDirectory: join(folder, 'data'),
     saveDirectory: join(folder, 'saved'),
@@ -52,7 +55,7 @@ step after
 
 describe('a scenario on real processes', () => {
   test('R39 R65 R67 keeps every file and log before and after a restart', async () => {
-    const record = await perform(RESTART);
+    const record = await runScenario(RESTART);
 
     expect(record.steps.flatMap(({ statements }) => statements).map((s) => s.verdict)).toEqual(
       Array<string>(7).fill('held'),
@@ -73,7 +76,7 @@ describe('a scenario on real processes', () => {
       readFileSync(join(saved, occasion, 'ada', 'log', `${'1'.padStart(20, '0')}.jsonl`), 'utf8');
     expect(logOf('01-before-kill-ada')).toContain('"put":{"key":"1","value":"one"}');
     expect(logOf('03-after-start-ada').startsWith(logOf('02-before-start-ada'))).toBe(true);
-    const said = record.steps.flatMap(({ remarks }) => remarks.map(({ text }) => text));
+    const said = record.steps.flatMap(({ nodeEvents }) => nodeEvents.map(({ text }) => text));
     expect(said.filter((text) => text.startsWith('recovered'))).toHaveLength(2);
     const standings = record.spans.map(({ state, role }) => (state === 'up' ? role : state));
     expect(standings.indexOf('leader')).toBeLessThan(standings.lastIndexOf('down'));
@@ -85,7 +88,7 @@ describe('a scenario on real processes', () => {
       'cluster ada, bob, cy\nstep one\n until leader\n until converged\n transfer bob\n' +
       ' until leader is bob\n until leader as L1\n isolate L1\n' +
       ' until new leader as L2\n heal\n pause L2\n resume L2\n expect role L1 learner';
-    const record = await perform(text);
+    const record = await runScenario(text);
 
     expect(record.steps[0]?.statements).toHaveLength(11);
     expect(notHeld(record)).toEqual([
@@ -104,19 +107,23 @@ describe('a scenario on real processes', () => {
       fast: true,
     });
     const scenario = parseScenario('t', text);
-    const run = performance(scenario, { ruleOff: false, fast: true, patience: 3 });
+    const run = runScenario(scenario, { ruleOff: false, fast: true, timeoutFactor: 3 });
     let works: Promise<unknown> = Promise.resolve();
     try {
       let turn = run.next();
       while (turn.done !== true) {
-        const ask = turn.value;
-        if (ask.type === 'act' && ask.act.type === 'transfer') {
-          const node = ask.act.to;
+        const request = turn.value;
+        if (request.type === 'action' && request.action.type === 'transfer') {
+          const node = request.action.to;
           works = setTimeout(TWO_ELECTION_TIMEOUTS_MS).then(() =>
-            stage.answer({ type: 'act', act: { type: 'disk', node, how: 'works' }, timeoutMs: 0 }),
+            stage.answer({
+              type: 'action',
+              action: { type: 'disk', node, how: 'works' },
+              timeoutMs: 0,
+            }),
           );
         }
-        turn = run.next(await stage.answer(ask));
+        turn = run.next(await stage.answer(request));
       }
       expect(notHeld(turn.value)).toEqual([]);
       expect(turn.value.passed).toBe(true);

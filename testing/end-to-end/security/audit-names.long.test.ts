@@ -43,7 +43,7 @@ test('an action of the dashboard is that of its viewer, and not of the last one 
     async () => (await statusFor({ ...root, authorization: 'wrong' })) === 401,
   );
 
-  const action = request(`${api}/act`, {
+  const action = request(`${api}/action`, {
     method: 'POST',
     headers: { ...ada, expect: '100-continue' },
   });

@@ -43,7 +43,7 @@ describe('the data API of the dashboard', () => {
     expect(await statusOf(path, {}, withToken)).toBe(404);
   });
 
-  test.each(['act', 'act/', 'act/x', 'act//', 'state/../act'])(
+  test.each(['action', 'action/', 'action/x', 'action//', 'state/../action'])(
     '/api/%s does nothing without the token',
     async (path) => {
       const body = '{"type":"set","key":"b","value":"1"}';

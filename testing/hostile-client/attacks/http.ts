@@ -24,7 +24,7 @@ const PAGES = [
   '/api/events',
   '/api/state',
   '/api/past',
-  '/api/act',
+  '/api/action',
   '/api/keys?prefix=secret/',
   '/api/keys?prefix=secret/&node=6787',
   '/api/v3/kv/range',
@@ -97,7 +97,7 @@ function gatewayCall(
 
 function visit(attacker: Attacker, { random }: Arsenal): HttpRequest {
   const target = random.pick(PAGES);
-  const [method, body] = target === '/api/act' ? ['POST', ACT] : ['GET', ''];
+  const [method, body] = target === '/api/action' ? ['POST', ACT] : ['GET', ''];
   return { method, target, headers: headersOf(attacker), body };
 }
 

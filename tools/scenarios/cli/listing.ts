@@ -1,13 +1,13 @@
-/** The output of `--list`: all scenarios, where they can run, and what they prove. */
+/** Formats the output of `npm run scenario -- --list`: each scenario, where it can run, and what its steps prove. */
 import type { Lesson } from '../files.js';
-import { needsOf, type Language } from '../../../simulator/scenarios/language/index.js';
+import { whySimulatorOnly, type Language } from '../../../simulator/scenarios/index.js';
 
-export function listing(lessons: readonly Lesson[], language: Language): readonly string[] {
+export function formatList(lessons: readonly Lesson[], language: Language): readonly string[] {
   return lessons.flatMap(({ scenario, texts }) => {
     const { title, steps } = texts[language];
-    const where = needsOf(scenario).stages === 'processes' ? 'processes, simulator' : 'simulator';
+    const stages = whySimulatorOnly(scenario) === null ? 'processes, simulator' : 'simulator';
     return [
-      `${scenario.name}  (${where}): ${title}`,
+      `${scenario.name}  (${stages}): ${title}`,
       ...scenario.steps.map(({ id }) => `    ${id}: ${steps.get(id)?.proves ?? ''}`),
       '',
     ];

@@ -1,46 +1,51 @@
-/** Prints the progress of a scenario: for each step what happens, what was observed, and what it proves. */
-import type {
-  RunObserver,
-  ScenarioTexts,
-  StatementRecord,
-  StepRecord,
-} from '../../../simulator/scenarios/language/index.js';
-import { shownMs } from '../../../simulator/scenarios/report/evidence.js';
-import type { Phrases } from '../../../simulator/scenarios/report/phrases.js';
-import { verdictText } from '../../../simulator/scenarios/report/labels.js';
+/**
+ * Prints the progress of `npm run scenario` while a scenario runs. For each step it prints what happens, what each
+ * statement has observed, the events of the nodes, and what the step proves.
+ */
+import {
+  formatDuration,
+  formatVerdict,
+  type Labels,
+  type RunObserver,
+  type ScenarioTexts,
+  type StatementRecord,
+  type StepRecord,
+} from '../../../simulator/scenarios/index.js';
 
-export type Say = (line: string) => void;
+export type Print = (line: string) => void;
 
 export class Narrator implements RunObserver {
-  #number = 0;
+  #stepNumber = 0;
 
   constructor(
     private readonly texts: ScenarioTexts,
-    private readonly phrases: Phrases,
+    private readonly labels: Labels,
     private readonly steps: number,
-    private readonly say: Say,
+    private readonly print: Print,
   ) {}
 
   stepBegins({ id }: { readonly id: string }): void {
-    this.#number += 1;
-    const prose = this.texts.steps.get(id);
-    this.say('');
-    this.say(`${this.#number}/${this.steps}  ${prose?.title ?? id}`);
-    this.say(`     ${prose?.happens ?? ''}`);
+    this.#stepNumber += 1;
+    const stepTexts = this.texts.steps.get(id);
+    this.print('');
+    this.print(`${this.#stepNumber}/${this.steps}  ${stepTexts?.title ?? id}`);
+    this.print(`     ${stepTexts?.happens ?? ''}`);
   }
 
   statementDone(record: StatementRecord): void {
     if (record.verdict === 'skipped') return;
-    const took = shownMs(record.tookMs).padStart(8);
-    const seen = record.description === '' ? '' : `  ${record.description}`;
-    this.say(`     ${took}  ${verdictText(record, this.phrases)} ${record.text}${seen}`);
+    const duration = formatDuration(record.tookMs).padStart(8);
+    const observation = record.description === '' ? '' : `  ${record.description}`;
+    this.print(
+      `     ${duration}  ${formatVerdict(record, this.labels)} ${record.text}${observation}`,
+    );
   }
 
-  stepDone({ id, remarks, passed }: StepRecord): void {
-    for (const { atMs, name, text } of remarks) {
-      this.say(`     ${shownMs(atMs).padStart(8)}  ${name.padEnd(4)} | ${text}`);
+  stepDone({ id, nodeEvents, passed }: StepRecord): void {
+    for (const { atMs, name, text } of nodeEvents) {
+      this.print(`     ${formatDuration(atMs).padStart(8)}  ${name.padEnd(4)} | ${text}`);
     }
     if (passed)
-      this.say(`     = ${this.phrases.proves}: ${this.texts.steps.get(id)?.proves ?? ''}`);
+      this.print(`     = ${this.labels.proves}: ${this.texts.steps.get(id)?.proves ?? ''}`);
   }
 }

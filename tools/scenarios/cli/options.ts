@@ -1,8 +1,9 @@
-/** The options of `npm run scenario`. */
+/** Parses the command line of `npm run scenario`, and defines its help text. */
 import { Command, Option } from 'commander';
-import { LANGUAGES, type Language } from '../../../simulator/scenarios/language/index.js';
+import { LANGUAGES, type Language } from '../../../simulator/scenarios/index.js';
 
-export type Where = 'processes' | 'simulator';
+/** A stage is where a scenario runs. */
+export type StageName = 'processes' | 'simulator';
 
 export interface ScenarioOptions {
   readonly names: readonly string[];
@@ -10,20 +11,21 @@ export interface ScenarioOptions {
   readonly all: boolean;
   readonly fast: boolean;
   readonly language: Language;
-  /** Null: use real processes if the scenario supports them, otherwise the simulator. */
-  readonly where: Where | null;
+  /** If this is null, a scenario runs on real processes where it can, and otherwise in the simulator. */
+  readonly where: StageName | null;
   readonly saveDirectory: string | null;
   readonly reportDirectory: string | null;
   /** Print one line for each scenario, and details only if it fails. */
   readonly brief: boolean;
 }
 
+/** The options as commander returns them. */
 interface Flags {
   readonly list?: boolean;
   readonly all?: boolean;
   readonly fast?: boolean;
   readonly lang: Language;
-  readonly in?: Where;
+  readonly in?: StageName;
   readonly save?: string;
   readonly report?: string;
   readonly brief?: boolean;
@@ -31,7 +33,7 @@ interface Flags {
 
 /** Throws commander's CommanderError after it has printed the problem. */
 export function parseScenarioOptions(
-  words: readonly string[],
+  args: readonly string[],
   write: (text: string) => void,
 ): ScenarioOptions {
   const program = new Command('npm run scenario --')
@@ -51,13 +53,12 @@ export function parseScenarioOptions(
       new Option(
         '--in <stage>',
         'where to run (default: with processes if possible, otherwise in the simulator)',
-      ) //
-        .choices(['processes', 'simulator']),
+      ).choices(['processes', 'simulator']),
     )
     .option('--save <dir>', 'save the files and logs of all nodes, before and after each restart')
     .option('--report <dir>', 'write a report as Markdown and HTML')
     .option('--brief', 'print one line for each scenario');
-  program.parse([...words], { from: 'user' });
+  program.parse([...args], { from: 'user' });
   const flags = program.opts<Flags>();
   if (program.args.length === 0 && flags.all !== true && flags.list !== true) {
     program.error('error: give the name of a scenario, --all or --list');

@@ -1,4 +1,7 @@
-/** Runs one scenario, prints its progress, and saves files and a report if requested. */
+/**
+ * Runs one scenario for `npm run scenario`. It chooses between real processes and the simulator, prints the progress,
+ * and writes a report if the user has asked for one.
+ */
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, tmpdir, release } from 'node:os';
@@ -6,59 +9,66 @@ import { join } from 'node:path';
 import { writeAtomically } from '../../../runtime/lifecycle/atomic-file.js';
 import { rulesOf } from '../../../simulator/mutants/rules.js';
 import type { Lesson } from '../files.js';
+import { runOnProcesses } from '../processes/run-on-processes.js';
+import { Narrator, type Print } from './narrator.js';
+import type { ScenarioOptions, StageName } from './options.js';
 import {
-  needsOf,
-  runsOf,
+  hasPassed,
+  renderHtml,
+  renderMarkdown,
+  LABELS,
+  PlaygroundStage,
+  listRuns,
+  formatRunTitle,
+  formatDuration,
+  whySimulatorOnly,
+  type Report,
   type RunObserver,
   type ScenarioRunRecord,
-} from '../../../simulator/scenarios/language/index.js';
-import { runInPlayground } from '../../../simulator/scenarios/playground/run-in-playground.js';
-import { runOnProcesses } from '../processes/run-on-processes.js';
-import { hasPassed, shownMs, type Evidence } from '../../../simulator/scenarios/report/evidence.js';
-import { htmlReport } from '../../../simulator/scenarios/report/html.js';
-import { markdownReport } from '../../../simulator/scenarios/report/markdown.js';
-import { PHRASES } from '../../../simulator/scenarios/report/phrases.js';
-import { runTitle } from '../../../simulator/scenarios/report/labels.js';
-import { Narrator, type Say } from './narrator.js';
-import type { ScenarioOptions, Where } from './options.js';
+} from '../../../simulator/scenarios/index.js';
 
-/** Returns whether the scenario passed. */
-export async function show(lesson: Lesson, options: ScenarioOptions, say: Say): Promise<boolean> {
+/** Resolves with whether the scenario has passed. With `--brief`, the details are printed only after a failure. */
+export async function runLesson(
+  lesson: Lesson,
+  options: ScenarioOptions,
+  print: Print,
+): Promise<boolean> {
   const { scenario } = lesson;
   const { language, brief } = options;
-  const phrases = PHRASES[language];
+  const labels = LABELS[language];
   const texts = lesson.texts[language];
-  const { stages, because } = needsOf(scenario);
-  const where = stages === 'playground' ? 'simulator' : (options.where ?? 'processes');
-  const told: string[] = [];
-  const tell: Say = brief ? (line) => told.push(line) : say;
-  tell(`${texts.title}: ${where === 'simulator' ? phrases.inSimulator : phrases.onProcesses}`);
-  if (where === 'simulator' && because !== '') tell(`(${because})`);
-  tell(texts.about);
-  const newObserver = (): RunObserver => new Narrator(texts, phrases, scenario.steps.length, tell);
-  const runs = await perform(lesson, where, options, newObserver, tell);
-  const evidence: Evidence = {
+  const restriction = whySimulatorOnly(scenario);
+  const where = restriction !== null ? 'simulator' : (options.where ?? 'processes');
+  const details: string[] = [];
+  const printDetail: Print = brief ? (line) => details.push(line) : print;
+  printDetail(`${texts.title}: ${where === 'simulator' ? labels.inSimulator : labels.onProcesses}`);
+  if (restriction !== null) printDetail(`(${restriction})`);
+  printDetail(texts.about);
+  const newObserver = (): RunObserver =>
+    new Narrator(texts, labels, scenario.steps.length, printDetail);
+  const runs = await runOnStage(lesson, where, options, newObserver, printDetail);
+  const report: Report = {
     scenario: scenario.name,
     texts,
     language,
     stage: where,
     runs,
-    surroundings: surroundings(where, options.fast),
+    environment: environment(where, options.fast),
   };
-  if (options.reportDirectory !== null) writeReport(options.reportDirectory, evidence, tell);
-  const passed = hasPassed(evidence);
-  if (brief && !passed) for (const line of told) say(line);
-  const times = runs.map(({ tookMs }) => shownMs(tookMs)).join(' + ');
-  say(`${passed ? 'ok    ' : 'FAILED'}  ${where.padEnd(9)}  ${scenario.name}  ${times}`);
+  if (options.reportDirectory !== null) writeReport(options.reportDirectory, report, printDetail);
+  const passed = hasPassed(report);
+  if (brief && !passed) for (const line of details) print(line);
+  const times = runs.map(({ tookMs }) => formatDuration(tookMs)).join(' + ');
+  print(`${passed ? 'ok    ' : 'FAILED'}  ${where.padEnd(9)}  ${scenario.name}  ${times}`);
   return passed;
 }
 
-async function perform(
+async function runOnStage(
   { scenario }: Lesson,
-  where: Where,
+  where: StageName,
   options: ScenarioOptions,
   newObserver: () => RunObserver,
-  tell: Say,
+  printDetail: Print,
 ): Promise<readonly ScenarioRunRecord[]> {
   const { fast, language } = options;
   if (where === 'processes') {
@@ -72,32 +82,33 @@ async function perform(
       observer: newObserver(),
     });
     if (record.passed) rmSync(dataDirectory, { recursive: true, force: true });
-    else tell(`data and logs: ${dataDirectory}`);
-    if (saveDirectory !== null) tell(`files and logs: ${saveDirectory}`);
+    else printDetail(`data and logs: ${dataDirectory}`);
+    if (saveDirectory !== null) printDetail(`files and logs: ${saveDirectory}`);
     return [record];
   }
   const runs: ScenarioRunRecord[] = [];
-  for (const { ruleOff } of runsOf(scenario)) {
-    const stage = { resolve: rulesOf, sha256 };
-    tell('');
-    const record = runInPlayground(scenario, { ruleOff, fast, observer: newObserver() }, stage);
-    if (scenario.rule !== null) tell(`--- ${runTitle(record, PHRASES[language], false)}`);
+  for (const { ruleOff } of listRuns(scenario)) {
+    const stage = new PlaygroundStage({ resolve: rulesOf, sha256 });
+    printDetail('');
+    const record = stage.run(scenario, { ruleOff, fast, observer: newObserver() });
+    if (scenario.rule !== null)
+      printDetail(`--- ${formatRunTitle(record, LABELS[language], false)}`);
     runs.push(record);
   }
   return runs;
 }
 
-function writeReport(directory: string, evidence: Evidence, tell: Say): void {
+function writeReport(directory: string, report: Report, printDetail: Print): void {
   mkdirSync(directory, { recursive: true });
-  const file = join(directory, evidence.scenario);
+  const file = join(directory, report.scenario);
   writeAtomically(
-    { path: `${file}.md`, text: markdownReport(evidence), mode: 0o644 },
-    { path: `${file}.html`, text: htmlReport(evidence), mode: 0o644 },
+    { path: `${file}.md`, text: renderMarkdown(report), mode: 0o644 },
+    { path: `${file}.html`, text: renderHtml(report), mode: 0o644 },
   );
-  tell(`report: ${file}.md, ${file}.html`);
+  printDetail(`report: ${file}.md, ${file}.html`);
 }
 
-function surroundings(where: Where, fast: boolean): readonly string[] {
+function environment(where: StageName, fast: boolean): readonly string[] {
   const [cpu] = cpus();
   return [
     new Date().toISOString(),

@@ -1,24 +1,27 @@
-/** Requests of real clients, through the proxy or to one node, with their current results. */
+/**
+ * Sends the requests of a scenario with real clients, through the proxy or to one node. A request runs in the
+ * background and has a number, so that the scenario can continue and check its outcome later.
+ */
 import { RelevoError, type RelevoClient } from '../../../services/client/index.js';
 import type { Cluster } from '../../cluster/index.js';
-import type { CallView, StageAct, StageVia } from '../../../simulator/scenarios/language/index.js';
+import type { CallView, StageAction, StageVia } from '../../../simulator/scenarios/index.js';
 
-export type CallAct = Extract<StageAct, { readonly type: 'set' | 'get' | 'delete' }>;
+export type CallAction = Extract<StageAction, { readonly type: 'set' | 'get' | 'delete' }>;
 
-const CLOSE_MS_MAX = 500;
-const STALE_MS_MAX = 2_000;
+const CLOSE_TIMEOUT_MS = 500;
+const STALE_READ_TIMEOUT_MS = 2_000;
 
 export class ProcessCalls {
   readonly #views: CallView[] = [];
   readonly #clients = new Map<StageVia, Promise<RelevoClient>>();
-  readonly #ending = new AbortController();
+  readonly #abort = new AbortController();
 
   constructor(private readonly cluster: Cluster) {}
 
   /** Starts a request, and returns its number. */
-  begin(act: CallAct, timeoutMs: number): number {
+  begin(action: CallAction, timeoutMs: number): number {
     const call = this.#views.push({ state: 'pending' }) - 1;
-    void this.#run(act, timeoutMs).then(
+    void this.#run(action, timeoutMs).then(
       (view) => {
         this.#views[call] = view;
       },
@@ -37,11 +40,13 @@ export class ProcessCalls {
     return view;
   }
 
-  /** Reads the key's version from the node's own state, which may be stale. Null: the node does not answer. */
+  /**
+   * Reads the key's version from the node's own state, which may be stale. Returns null if the node does not answer.
+   */
   async version(node: number, key: string): Promise<number | null> {
-    const options = { consistency: 'stale', timeoutMs: STALE_MS_MAX } as const;
+    const options = { consistency: 'stale', timeoutMs: STALE_READ_TIMEOUT_MS } as const;
     try {
-      const client = await this.#client(node, STALE_MS_MAX);
+      const client = await this.#client(node, STALE_READ_TIMEOUT_MS);
       return (await client.getWithMeta(key, options)).pair?.version ?? 0;
     } catch (error) {
       if (error instanceof RelevoError) return null;
@@ -50,36 +55,36 @@ export class ProcessCalls {
   }
 
   async close(): Promise<void> {
-    this.#ending.abort();
+    this.#abort.abort();
     const clients = await Promise.allSettled(this.#clients.values());
     await Promise.all(
       clients.map(async (client) => {
-        if (client.status === 'fulfilled') await client.value.close(CLOSE_MS_MAX);
+        if (client.status === 'fulfilled') await client.value.close(CLOSE_TIMEOUT_MS);
       }),
     );
   }
 
-  async #run(act: CallAct, timeoutMs: number): Promise<CallView> {
-    const client = await this.#client(act.via, timeoutMs);
-    const options = { timeoutMs, signal: this.#ending.signal };
-    if (act.type === 'get') {
-      const consistency = act.stale ? 'stale' : 'linearizable';
-      const got = await client.getWithMeta(act.key, { ...options, consistency });
-      const value = got.pair === null ? null : (got.pair.text ?? '');
-      return { state: 'answered', value, revision: got.revision, servedBy: got.servedBy };
+  async #run(action: CallAction, timeoutMs: number): Promise<CallView> {
+    const client = await this.#client(action.via, timeoutMs);
+    const options = { timeoutMs, signal: this.#abort.signal };
+    if (action.type === 'get') {
+      const consistency = action.stale ? 'stale' : 'linearizable';
+      const result = await client.getWithMeta(action.key, { ...options, consistency });
+      const value = result.pair === null ? null : (result.pair.text ?? '');
+      return { state: 'answered', value, revision: result.revision, servedBy: result.servedBy };
     }
     const { revision, servedBy } =
-      act.type === 'set'
-        ? await client.put(act.key, act.value, options)
-        : await client.delete(act.key, options);
+      action.type === 'set'
+        ? await client.put(action.key, action.value, options)
+        : await client.delete(action.key, options);
     return { state: 'answered', revision, servedBy };
   }
 
   /** Returns the client for this target. There is one for each, and it reconnects after restarts. */
   #client(via: StageVia, timeoutMs: number): Promise<RelevoClient> {
-    const known = this.#clients.get(via);
-    if (known !== undefined) return known;
-    const options = { name: 'scenario', timeoutMs, signal: this.#ending.signal };
+    const cached = this.#clients.get(via);
+    if (cached !== undefined) return cached;
+    const options = { name: 'scenario', timeoutMs, signal: this.#abort.signal };
     const connecting =
       via === 'proxy'
         ? this.cluster.connect(options)

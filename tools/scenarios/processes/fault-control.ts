@@ -1,18 +1,21 @@
-/** Injects faults into links, timers and disks of running nodes. They must run the entry point with fault injection. */
+/**
+ * Injects the faults of a scenario into the links, timers and disks of real nodes, through their service `Observer`.
+ * The nodes must run the entry point that allows fault injection (services/node/faults).
+ */
 import type { Cluster } from '../../cluster/index.js';
 import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
 import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
-import type { StageAct, StageResult } from '../../../simulator/scenarios/language/index.js';
+import type { StageAction, StageResult } from '../../../simulator/scenarios/index.js';
 
-export type FaultAct = Extract<
-  StageAct,
+export type FaultAction = Extract<
+  StageAction,
   { readonly type: 'isolate' | 'expire' | 'cut' | 'mend' | 'disk' | 'heal' }
 >;
 
 type Fault = NonNullable<InflictRequest['fault']>;
 
 /** Scenarios end their faults themselves. This limit is for interrupted ones. */
-const LASTS_MS = 600_000;
+const FAULT_DURATION_MS = 600_000;
 
 export class FaultControl {
   readonly #observers: ReadonlyMap<number, NodeObserver>;
@@ -25,10 +28,10 @@ export class FaultControl {
     );
   }
 
-  async inflict(act: FaultAct): Promise<StageResult> {
+  async inflict(action: FaultAction): Promise<StageResult> {
     try {
-      for (const [node, fault] of this.#faultsOf(act)) {
-        await this.#observers.get(node)?.inflict(fault, LASTS_MS);
+      for (const [node, fault] of this.#toRequests(action)) {
+        await this.#observers.get(node)?.inflict(fault, FAULT_DURATION_MS);
       }
       return { ok: true };
     } catch (error) {
@@ -40,33 +43,33 @@ export class FaultControl {
     for (const observer of this.#observers.values()) observer.close();
   }
 
-  #faultsOf(act: FaultAct): readonly (readonly [number, Fault])[] {
-    switch (act.type) {
+  /** Returns the requests that carry out an action, each with the id of the node that receives it. */
+  #toRequests(action: FaultAction): readonly (readonly [number, Fault])[] {
+    switch (action.type) {
       case 'expire':
-        return [[act.node, { $case: 'expireTimer', value: {} }]];
+        return [[action.node, { $case: 'expireTimer', value: {} }]];
       case 'cut':
       case 'mend':
-        return [[act.from, link(act.to, act.type === 'cut')]];
+        return [[action.from, linkFault(action.to, action.type === 'cut')]];
       case 'isolate':
-        return this.#running()
-          .filter((id) => id !== act.node)
+        return this.#runningNodes()
+          .filter((id) => id !== action.node)
           .flatMap((id) => [
-            [act.node, link(id, true)] as const,
-            [id, link(act.node, true)] as const,
+            [action.node, linkFault(id, true)] as const,
+            [id, linkFault(action.node, true)] as const,
           ]);
       case 'disk':
-        if (act.how === 'works') return [[act.node, { $case: 'heal', value: {} }]];
-        return [[act.node, { $case: 'breakDisk', value: { how: act.how } }]];
+        return [[action.node, { $case: 'breakDisk', value: { how: action.how } }]];
       case 'heal':
-        return this.#running().map((id) => [id, { $case: 'heal', value: {} }] as const);
+        return this.#runningNodes().map((id) => [id, { $case: 'heal', value: {} }] as const);
     }
   }
 
-  #running(): readonly number[] {
+  #runningNodes(): readonly number[] {
     return this.#nodes.filter(({ process }) => process.state === 'running').map(({ id }) => id);
   }
 }
 
-function link(to: number, cut: boolean): Fault {
+function linkFault(to: number, cut: boolean): Fault {
   return { $case: 'cutLink', value: { to, cut } };
 }

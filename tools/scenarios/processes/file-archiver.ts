@@ -1,9 +1,12 @@
-/** `--save DIR`: copies the files and logs of all nodes before and after each restart (R39). */
+/**
+ * Implements `npm run scenario -- --save DIR`. It copies the data files and logs of all nodes before and after each
+ * restart, so that a student can compare them.
+ */
 import { copyFile, mkdir, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DIRECTORY_MODE } from '../../../runtime/config/index.js';
 
-interface Kept {
+interface ArchivedNode {
   readonly name: string;
   readonly dataDirectory: string;
 }
@@ -13,10 +16,10 @@ export class FileArchiver {
   /** Nodes that have restarted since the last copy. */
   readonly #restarted: string[] = [];
 
-  /** `directory`: the target; null: copy nothing. */
+  /** The copies go to `directory`. If it is null, nothing is copied. */
   constructor(
     private readonly directory: string | null,
-    private readonly nodes: readonly Kept[],
+    private readonly nodes: readonly ArchivedNode[],
     private readonly logDirectory: string,
   ) {}
 
@@ -29,7 +32,10 @@ export class FileArchiver {
     for (const name of this.#restarted.splice(0)) await this.save(`after-start-${name}`);
   }
 
-  /** Copies everything to a folder such as `01-before-kill-ada/`, with a folder for each node and one for the logs. */
+  /**
+   * Copies everything to a directory such as `01-before-kill-ada/`, with a subdirectory for each node and one for the
+   * logs.
+   */
   async save(occasion: string): Promise<void> {
     if (this.directory === null) return;
     this.#count += 1;
@@ -43,8 +49,8 @@ export class FileArchiver {
 
 /** Copies regular files. Skips files that disappear, because a running node replaces its files. */
 async function copyTree(from: string, to: string): Promise<void> {
-  const found = await readdir(from, { recursive: true, withFileTypes: true }).catch(() => []);
-  for (const file of found.filter((entry) => entry.isFile())) {
+  const entries = await readdir(from, { recursive: true, withFileTypes: true }).catch(() => []);
+  for (const file of entries.filter((entry) => entry.isFile())) {
     const source = join(file.parentPath, file.name);
     const target = join(to, source.slice(from.length));
     await mkdir(dirname(target), { recursive: true, mode: DIRECTORY_MODE });

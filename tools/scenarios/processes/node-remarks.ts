@@ -1,10 +1,13 @@
-/** Explains the nodes' log lines for people who watch a scenario. */
+/**
+ * Collects the events of real nodes from their log files, and turns them into sentences. A scenario prints them after
+ * each step, and searches them for its condition `reported`.
+ */
 import { LogReader, type ClusterNode, type LogLine } from '../../cluster/index.js';
-import type { Remark } from '../../../simulator/scenarios/language/index.js';
+import type { NodeEvent } from '../../../simulator/scenarios/index.js';
 
-export class NodeRemarks {
+export class NodeEvents {
   readonly #logs: readonly { readonly id: number; readonly log: LogReader }[];
-  readonly #remarks: Remark[] = [];
+  readonly #events: NodeEvent[] = [];
   /** The wall-clock time when the scenario began. */
   beganMs = 0;
 
@@ -15,16 +18,16 @@ export class NodeRemarks {
     });
   }
 
-  /** Returns the remarks from position `from` on. Those that are read together are sorted by time. */
-  since(from: number): readonly Remark[] {
-    const fresh = this.#logs.flatMap(({ id, log }) =>
-      log.lines().flatMap((line) => this.#remarkOf(id, line)),
+  /** Returns the events without the first `from`. Those that are read together are sorted by time. */
+  since(from: number): readonly NodeEvent[] {
+    const newEvents = this.#logs.flatMap(({ id, log }) =>
+      log.lines().flatMap((line) => this.#toEvents(id, line)),
     );
-    this.#remarks.push(...fresh.sort((a, b) => a.atMs - b.atMs));
-    return this.#remarks.slice(from);
+    this.#events.push(...newEvents.sort((a, b) => a.atMs - b.atMs));
+    return this.#events.slice(from);
   }
 
-  #remarkOf(node: number, line: LogLine): readonly Remark[] {
+  #toEvents(node: number, line: LogLine): readonly NodeEvent[] {
     const text = describeLine(line);
     return text === null ? [] : [{ atMs: Math.max(0, line.timeMs - this.beganMs), node, text }];
   }
@@ -33,22 +36,22 @@ export class NodeRemarks {
 function describeLine({ event, fields }: LogLine): string | null {
   switch (event) {
     case 'role':
-      return `is ${word(fields['role'])} in term ${word(fields['term'])}, leader ${word(fields['leader'])}`;
+      return `is ${formatField(fields['role'])} in term ${formatField(fields['term'])}, leader ${formatField(fields['leader'])}`;
     case 'decision':
-      return word(fields['text']);
+      return formatField(fields['text']);
     case 'snapshot':
-      return `snapshot of index ${word(fields['index'])} ${word(fields['how'])}`;
+      return `snapshot of index ${formatField(fields['index'])} ${formatField(fields['how'])}`;
     case 'recovered':
-      return `recovered the log up to ${word(fields['last'])}, applied up to ${word(fields['applied'])}`;
+      return `recovered the log up to ${formatField(fields['last'])}, applied up to ${formatField(fields['applied'])}`;
     case 'refused by peer':
     case 'disk failed':
     case 'disk full':
-      return `${event}: ${word(fields['message'])}`;
+      return `${event}: ${formatField(fields['message'])}`;
     default:
       return null;
   }
 }
 
-function word(value: unknown): string {
+function formatField(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : 'none';
 }

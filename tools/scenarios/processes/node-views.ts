@@ -1,10 +1,13 @@
-/** The status of each node, read from its own port. For a silent node, the last known status. */
+/**
+ * Reads the status of each real node from its own port, for the conditions of a scenario. A node that is paused or down
+ * cannot answer, so it keeps its last known status.
+ */
 import { StatusClient, type NodeState } from '../../../services/client/cli/index.js';
 import type { Cluster, ClusterNode } from '../../cluster/index.js';
 import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
-import type { NodeStanding, NodeView } from '../../../simulator/scenarios/language/index.js';
+import type { ProcessState, NodeView } from '../../../simulator/scenarios/index.js';
 
-const ANSWER_MS_MAX = 500;
+const TIMEOUT_MS = 500;
 
 const ROLES: Readonly<Partial<Record<NodeRole, string>>> = {
   [NodeRole.NODE_ROLE_FOLLOWER]: 'follower',
@@ -14,60 +17,60 @@ const ROLES: Readonly<Partial<Record<NodeRole, string>>> = {
   [NodeRole.NODE_ROLE_LEARNER]: 'learner',
 };
 
-interface Watched {
+interface PolledNode {
   readonly node: ClusterNode;
   readonly status: StatusClient;
-  seen: NodeState | null;
+  lastState: NodeState | null;
 }
 
 export class NodeViews {
-  readonly #watched: readonly Watched[];
+  readonly #nodes: readonly PolledNode[];
 
   constructor({ nodes }: Cluster) {
-    this.#watched = nodes.map((node) => ({
+    this.#nodes = nodes.map((node) => ({
       node,
       status: new StatusClient([node.address]),
-      seen: null,
+      lastState: null,
     }));
   }
 
-  look(): Promise<readonly NodeView[]> {
-    return Promise.all(this.#watched.map((watched) => lookAt(watched)));
+  readView(): Promise<readonly NodeView[]> {
+    return Promise.all(this.#nodes.map((polled) => pollNode(polled)));
   }
 
   close(): void {
-    for (const { status } of this.#watched) status.close();
+    for (const { status } of this.#nodes) status.close();
   }
 }
 
-async function lookAt(watched: Watched): Promise<NodeView> {
-  const { node, status } = watched;
+async function pollNode(polled: PolledNode): Promise<NodeView> {
+  const { node, status } = polled;
   if (node.process.state === 'running') {
-    const response = await status.read(ANSWER_MS_MAX).catch(() => null);
-    const own = response?.nodes.find(({ state }) => state?.nodeId === node.id)?.state;
+    const response = await status.read(TIMEOUT_MS).catch(() => null);
+    const reported = response?.nodes.find(({ state }) => state?.nodeId === node.id)?.state;
     // A node that is starting or stopping does not report a state.
-    watched.seen = own ?? null;
+    polled.lastState = reported ?? null;
   }
-  const { seen } = watched;
+  const { lastState } = polled;
   return {
     id: node.id,
     name: node.name,
-    state: standingOf(node, seen),
-    role: ROLES[seen?.role ?? NodeRole.NODE_ROLE_FOLLOWER] ?? 'follower',
-    term: seen?.term ?? 0,
-    leader: seen?.leader ?? 0,
-    lastIndex: seen?.lastIndex ?? 0,
-    commitIndex: seen?.commitIndex ?? 0,
-    appliedIndex: seen?.appliedIndex ?? 0,
-    snapshotIndex: seen?.snapshotIndex ?? 0,
-    timeoutMs: seen?.timeout?.ms ?? 0,
+    state: toProcessState(node, lastState),
+    role: ROLES[lastState?.role ?? NodeRole.NODE_ROLE_FOLLOWER] ?? 'follower',
+    term: lastState?.term ?? 0,
+    leader: lastState?.leader ?? 0,
+    lastIndex: lastState?.lastIndex ?? 0,
+    commitIndex: lastState?.commitIndex ?? 0,
+    appliedIndex: lastState?.appliedIndex ?? 0,
+    snapshotIndex: lastState?.snapshotIndex ?? 0,
+    timeoutMs: lastState?.timeout?.ms ?? 0,
   };
 }
 
-function standingOf({ process }: ClusterNode, seen: NodeState | null): NodeStanding {
+function toProcessState({ process }: ClusterNode, lastState: NodeState | null): ProcessState {
   switch (process.state) {
     case 'running':
-      return seen === null ? 'starting' : 'up';
+      return lastState === null ? 'starting' : 'up';
     case 'paused':
       return 'paused';
     case 'stopped':

@@ -1,4 +1,7 @@
-/** Runs a scenario on real processes, with real signals, disks, clients and time. */
+/**
+ * Runs a scenario on a local cluster of real processes, with real signals, disks, clients and time. It is a stage: it
+ * answers the requests of the scenario's runner (simulator/scenarios/language/stage.ts).
+ */
 import { rmSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,33 +11,33 @@ import { Cluster, ClusterError } from '../../cluster/index.js';
 import type {
   Answer,
   StageRequest,
-  StageAct,
+  StageAction,
   StageResult,
   StateFile,
   View,
   WorldSpec,
-} from '../../../simulator/scenarios/language/index.js';
-import { ProcessCalls, type CallAct } from './calls.js';
-import { FaultControl, type FaultAct } from './fault-control.js';
+} from '../../../simulator/scenarios/index.js';
+import { ProcessCalls, type CallAction } from './calls.js';
+import { FaultControl, type FaultAction } from './fault-control.js';
 import { FileArchiver } from './file-archiver.js';
 import { readLog } from './log-files.js';
-import { NodeRemarks } from './node-remarks.js';
+import { NodeEvents } from './node-remarks.js';
 import { NodeViews } from './node-views.js';
 
 /** The polling interval. More frequent polls would slow down the nodes. */
-const PASS_MS_MIN = 20;
+const POLL_INTERVAL_MS = 20;
 const TRANSFER_MS_MAX = 10_000;
 const TRANSFER_PAUSE_MS = 200;
-/** Time limit for the start of all nodes. If one has ended instead, the scenario shows the reason from its log. */
+/** The timeout for the start of all nodes. If one has ended instead, the scenario shows the reason from its log. */
 const START_MS_MAX = 20_000;
 /** Scenarios have the same timers as in the simulator, unless they ask for `timeout auto`. */
 const ELECTION = '1000-2000ms';
 const FAST_ELECTION = '600-1200ms';
 
 export interface ProcessStageOptions {
-  /** This folder is created. */
+  /** The directory for the cluster's data and logs. It is created. */
   readonly dataDirectory: string;
-  /** Where to save files and logs; null: do not save them. */
+  /** The directory for copies of files and logs, or null to make none. */
   readonly saveDirectory: string | null;
   readonly fast: boolean;
 }
@@ -43,44 +46,50 @@ interface World {
   readonly cluster: Cluster;
   readonly beganMs: number;
   readonly views: NodeViews;
-  readonly remarks: NodeRemarks;
+  readonly nodeEvents: NodeEvents;
   readonly calls: ProcessCalls;
   readonly archiver: FileArchiver;
   readonly faults: FaultControl;
 }
 
-type NodeAct = Exclude<StageAct, CallAct | FaultAct>;
+type NodeAction = Exclude<StageAction, CallAction | FaultAction>;
 
 export class ProcessStage {
   #world: World | null = null;
 
   constructor(private readonly options: ProcessStageOptions) {}
 
-  async answer(ask: StageRequest): Promise<Answer> {
-    switch (ask.type) {
+  async answer(request: StageRequest): Promise<Answer> {
+    switch (request.type) {
       case 'begin':
-        this.#world = await this.#begin(ask.world);
+        this.#world = await this.#begin(request.world);
         return { type: 'begin' };
       case 'step':
         await this.#current.archiver.afterRestarts();
         return { type: 'step' };
-      case 'act':
-        return { type: 'act', result: await this.#act(ask.act, ask.timeoutMs) };
+      case 'action':
+        return {
+          type: 'action',
+          result: await this.#applyAction(request.action, request.timeoutMs),
+        };
       case 'pass':
-        await pause(Math.max(PASS_MS_MIN, ask.ms));
+        await pause(Math.max(POLL_INTERVAL_MS, request.ms));
         return { type: 'pass' };
-      case 'look':
-        return { type: 'look', view: await this.#look() };
+      case 'view':
+        return { type: 'view', view: await this.#readView() };
       case 'call':
-        return { type: 'call', call: this.#current.calls.view(ask.call) };
+        return { type: 'call', call: this.#current.calls.view(request.call) };
       case 'log':
-        return { type: 'log', log: await readLog(this.#node(ask.node).dataDirectory) };
+        return { type: 'log', log: await readLog(this.#node(request.node).dataDirectory) };
       case 'version':
-        return { type: 'version', version: await this.#current.calls.version(ask.node, ask.key) };
+        return {
+          type: 'version',
+          version: await this.#current.calls.version(request.node, request.key),
+        };
       case 'files':
-        return { type: 'files', files: await this.#files() };
-      case 'remarks':
-        return { type: 'remarks', remarks: this.#current.remarks.since(ask.from) };
+        return { type: 'files', files: await this.#readSnapshots() };
+      case 'events':
+        return { type: 'events', nodeEvents: this.#current.nodeEvents.since(request.from) };
     }
   }
 
@@ -108,22 +117,22 @@ export class ProcessStage {
       breakable: true,
       electionTimeout: electionTimeouts(world, this.options.fast),
       environment: {
-        ...environmentOf(world),
+        ...toEnvironment(world),
         // All nodes wait for each other at the start. Otherwise the first process would have an advantage in the
         // election.
         START_LINE: `${world.names.length}:${this.#startLine}`,
       },
     });
-    const remarks = new NodeRemarks(cluster.nodes);
+    const nodeEvents = new NodeEvents(cluster.nodes);
     await cluster.startAll();
-    await allStand(this.#startLine, world.names.length);
-    remarks.beganMs = Date.now();
+    await awaitStartLine(this.#startLine, world.names.length);
+    nodeEvents.beganMs = Date.now();
     const calls = new ProcessCalls(cluster);
     return {
       cluster,
       beganMs: performance.now(),
       views: new NodeViews(cluster),
-      remarks,
+      nodeEvents,
       calls,
       archiver: new FileArchiver(this.options.saveDirectory, cluster.nodes, cluster.logDirectory),
       faults: new FaultControl(cluster),
@@ -143,41 +152,41 @@ export class ProcessStage {
     return this.#current.cluster.node(String(id));
   }
 
-  async #look(): Promise<View> {
-    const nodes = await this.#current.views.look();
+  async #readView(): Promise<View> {
+    const nodes = await this.#current.views.readView();
     return { atMs: performance.now() - this.#current.beganMs, nodes, broken: '' };
   }
 
-  async #act(act: StageAct, timeoutMs: number): Promise<StageResult> {
-    switch (act.type) {
+  async #applyAction(action: StageAction, timeoutMs: number): Promise<StageResult> {
+    switch (action.type) {
       case 'set':
       case 'get':
       case 'delete':
-        return { ok: true, call: this.#current.calls.begin(act, timeoutMs) };
+        return { ok: true, call: this.#current.calls.begin(action, timeoutMs) };
       case 'isolate':
       case 'expire':
       case 'cut':
       case 'mend':
       case 'disk':
       case 'heal':
-        return this.#current.faults.inflict(act);
+        return this.#current.faults.inflict(action);
       default:
-        return this.#nodeAct(act).catch((error: unknown): StageResult => {
+        return this.#applyToNode(action).catch((error: unknown): StageResult => {
           if (error instanceof ClusterError) return { ok: false, reason: error.message };
           throw error;
         });
     }
   }
 
-  async #nodeAct(act: NodeAct): Promise<StageResult> {
+  async #applyToNode(action: NodeAction): Promise<StageResult> {
     const { cluster, archiver } = this.#current;
-    const node = this.#node(act.type === 'transfer' ? act.to : act.node);
+    const node = this.#node(action.type === 'transfer' ? action.to : action.node);
     const { name } = node;
-    switch (act.type) {
+    switch (action.type) {
       case 'kill':
       case 'stop':
-        await archiver.save(`before-${act.type}-${name}`);
-        await (act.type === 'kill' ? cluster.kill(name) : cluster.stop(name));
+        await archiver.save(`before-${action.type}-${name}`);
+        await (action.type === 'kill' ? cluster.kill(name) : cluster.stop(name));
         return { ok: true };
       case 'start':
         await archiver.save(`before-start-${name}`);
@@ -201,7 +210,7 @@ export class ProcessStage {
     }
   }
 
-  async #files(): Promise<readonly StateFile[]> {
+  async #readSnapshots(): Promise<readonly StateFile[]> {
     const running = this.#current.cluster.nodes.filter(
       ({ process }) => process.state === 'running',
     );
@@ -214,13 +223,16 @@ export class ProcessStage {
   }
 }
 
-/** Waits until every node has reached the start line. If one was killed earlier, the others would wait for it. */
-async function allStand(startLine: string, count: number): Promise<void> {
+/**
+ * Waits until every node has reached the start line: a directory in which each node creates a file and waits for the
+ * others. If the scenario killed a node earlier, the others would wait for it.
+ */
+async function awaitStartLine(startLine: string, count: number): Promise<void> {
   const end = performance.now() + START_MS_MAX;
   while (performance.now() < end) {
-    const come = await readdir(startLine).catch(() => []);
-    if (come.length >= count) return;
-    await pause(PASS_MS_MIN);
+    const arrived = await readdir(startLine).catch(() => []);
+    if (arrived.length >= count) return;
+    await pause(POLL_INTERVAL_MS);
   }
 }
 
@@ -230,14 +242,14 @@ async function allStand(startLine: string, count: number): Promise<void> {
  */
 async function transfer(address: string, to: number): Promise<StageResult> {
   const status = new StatusClient([address]);
-  const due = performance.now() + TRANSFER_MS_MAX;
+  const deadline = performance.now() + TRANSFER_MS_MAX;
   try {
     for (;;) {
       try {
-        await status.transfer(to, Math.max(due - performance.now(), TRANSFER_PAUSE_MS));
+        await status.transfer(to, Math.max(deadline - performance.now(), TRANSFER_PAUSE_MS));
         return { ok: true };
       } catch (error) {
-        if (performance.now() + TRANSFER_PAUSE_MS < due) await pause(TRANSFER_PAUSE_MS);
+        if (performance.now() + TRANSFER_PAUSE_MS < deadline) await pause(TRANSFER_PAUSE_MS);
         else return { ok: false, reason: error instanceof Error ? error.message : String(error) };
       }
     }
@@ -246,7 +258,7 @@ async function transfer(address: string, to: number): Promise<StageResult> {
   }
 }
 
-/** The setting ELECTION_TIMEOUT, by node. */
+/** Returns the setting ELECTION_TIMEOUT for each node, by name. */
 function electionTimeouts(
   { names, electionMs, adaptive }: WorldSpec,
   fast: boolean,
@@ -261,7 +273,7 @@ function electionTimeouts(
   );
 }
 
-function environmentOf({ heartbeatMs, snapshotEntries }: WorldSpec): Record<string, string> {
+function toEnvironment({ heartbeatMs, snapshotEntries }: WorldSpec): Record<string, string> {
   return {
     ...(heartbeatMs === null ? {} : { HEARTBEAT: `${heartbeatMs}ms` }),
     ...(snapshotEntries === null ? {} : { SNAPSHOT_ENTRIES: String(snapshotEntries) }),

@@ -1,14 +1,17 @@
-/** Runs one scenario on real processes. */
+/**
+ * Runs one scenario on real processes, for `npm run scenario` and the end-to-end tests. It passes each request of the
+ * runner to a `ProcessStage`, and stops the processes at the end, also after an error.
+ */
 import {
-  perform,
+  runScenario,
   type RunObserver,
   type ScenarioRunRecord,
   type Scenario,
-} from '../../../simulator/scenarios/language/index.js';
+} from '../../../simulator/scenarios/index.js';
 import { ProcessStage, type ProcessStageOptions } from './process-stage.js';
 
 /** Multiplies the time limits of the simulator, because real hosts may be busy. */
-const PATIENCE = 3;
+const TIMEOUT_FACTOR = 3;
 
 export async function runOnProcesses(
   scenario: Scenario,
@@ -16,15 +19,15 @@ export async function runOnProcesses(
 ): Promise<ScenarioRunRecord> {
   const stage = new ProcessStage(options);
   const { fast, observer } = options;
-  const performance = perform(scenario, {
+  const run = runScenario(scenario, {
     ruleOff: false,
     fast,
-    patience: PATIENCE,
+    timeoutFactor: TIMEOUT_FACTOR,
     ...(observer !== undefined && { observer }),
   });
   try {
-    let turn = performance.next();
-    while (turn.done !== true) turn = performance.next(await stage.answer(turn.value));
+    let turn = run.next();
+    while (turn.done !== true) turn = run.next(await stage.answer(turn.value));
     return turn.value;
   } finally {
     await stage.close();

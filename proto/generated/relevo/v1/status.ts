@@ -137,8 +137,8 @@ export interface FeedLine {
   atMs: number;
   node: number;
   /**
-   * role, decision, membership, snapshot, recovered, request or failed. Feeds of a cluster also have act
-   * (an action of a user), call and answer (requests of clients), fault, process (starts and stops) and
+   * role, decision, membership, snapshot, recovered, request or failed. Feeds of a cluster also have action
+   * (of a user), call and answer (requests of clients), fault, process (starts and stops) and
    * broken (a violated property).
    */
   kind: string;

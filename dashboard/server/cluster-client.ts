@@ -1,0 +1,92 @@
+/**
+ * Calls the cluster on behalf of one user of the dashboard. Each call carries that user's login, so the nodes check the
+ * user's rights and name the user in their audit logs. These calls are rare, so each has a connection of its own.
+ */
+import { HAND_OVER_MS_MAX, askNode } from '../../runtime/rpc/admin/admin.js';
+import { NodeObserver } from '../../runtime/rpc/admin/observer.js';
+import { networkTransport, Relevo, type Transport } from '../../services/client/index.js';
+import { withAnswerLimit } from './answer-limit.js';
+import type { ClusterAccess } from './cluster-watch.js';
+
+/** A call must end before the HTTP server closes the browser's connection (server.ts). */
+const CALL_TIMEOUT_MS = 20_000;
+const REPLICA_KEYS_MAX = 100;
+
+/** Where a request goes: through this proxy, or directly to the node with this id. */
+export type Via = 'proxy' | number;
+
+export class ClusterClient {
+  /** `proxyTransport` reaches this proxy. `token` is undefined if the user needs no login. */
+  constructor(
+    readonly access: ClusterAccess,
+    private readonly proxyTransport: Transport,
+    private readonly token: string | undefined,
+  ) {}
+
+  /** Runs `use` with a client of the key-value API, and closes the client afterwards. */
+  async withClient<Result>(via: Via, use: (relevo: Relevo) => Promise<Result>): Promise<Result> {
+    const address = via === 'proxy' ? 'this proxy' : this.#findAddress(via);
+    const network = networkTransport('relevo dashboard', '', this.access.identity);
+    // This leaves out `close`, which would also close the proxy's own TLS identity.
+    const toNode: Transport = { dial: (endpoint, events) => network.dial(endpoint, events) };
+    const transport = withAnswerLimit(via === 'proxy' ? this.proxyTransport : toNode);
+    const options = { timeoutMs: CALL_TIMEOUT_MS, token: this.token };
+    const relevo = await Relevo.over(transport, [address], options);
+    try {
+      return await use(relevo);
+    } finally {
+      void relevo.close(0);
+    }
+  }
+
+  /** Runs `use` with a client of the node's service `Observer`, which reads files and injects faults. */
+  async withObserver<Result>(
+    node: number,
+    use: (observer: NodeObserver) => Promise<Result>,
+  ): Promise<Result> {
+    const observer = new NodeObserver(this.#findAddress(node), this.access.identity, this.token);
+    try {
+      return await use(observer);
+    } finally {
+      observer.close();
+    }
+  }
+
+  /** Rejects if there is no leader, or if the transfer fails. */
+  async transferLeadership(to: number): Promise<void> {
+    const { view, identity } = this.access;
+    const { leader } = view();
+    if (leader === 0) throw new Error('there is no leader at the moment');
+    await askNode((admin, ...others) => admin.transferLeadership({ to }, ...others), {
+      address: this.#findAddress(leader),
+      identity,
+      lastHop: false,
+      caller: { token: this.token },
+      timeoutMs: HAND_OVER_MS_MAX,
+    });
+  }
+
+  /**
+   * Returns the number of keys with a prefix, and the first of them in base64. The read is stale on purpose: the dashboard
+   * compares what each replica has.
+   */
+  async readReplicaKeys(via: Via, prefix: string) {
+    const options = { consistency: 'stale', keysOnly: true, limit: REPLICA_KEYS_MAX } as const;
+    const { count, pairs } = await this.withClient(via, (relevo) =>
+      relevo.range({ prefix }, options),
+    );
+    return {
+      count,
+      pairs: pairs.map(({ key, modRevision }) => ({
+        key: Buffer.from(key).toString('base64'),
+        modRevision,
+      })),
+    };
+  }
+
+  #findAddress(node: number): string {
+    const address = this.access.nodes().find(({ id }) => id === node)?.address;
+    if (address === undefined) throw new Error(`there is no node ${node}`);
+    return address;
+  }
+}

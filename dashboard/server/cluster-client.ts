@@ -6,7 +6,7 @@ import { HAND_OVER_MS_MAX, askNode } from '../../runtime/rpc/admin/admin.js';
 import { NodeObserver } from '../../runtime/rpc/admin/observer.js';
 import { networkTransport, Relevo, type Transport } from '../../services/client/index.js';
 import { withAnswerLimit } from './answer-limit.js';
-import type { ClusterAccess } from './cluster-watch.js';
+import type { ClusterAccess } from './status/cluster-watch.js';
 
 /** A call must end before the HTTP server closes the browser's connection (server.ts). */
 const CALL_TIMEOUT_MS = 20_000;

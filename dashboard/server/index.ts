@@ -5,7 +5,7 @@
 import type { Calls, Transport } from '../../services/client/index.js';
 import type { ProxyConfig } from '../../runtime/config/index.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
-import { ClusterWatch, type ClusterAccess } from './cluster-watch.js';
+import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { DataApi, type ClientPort } from './data-api.js';
 import { DashboardLogin } from './login.js';
 import { DashboardServer } from './server.js';

@@ -9,7 +9,7 @@ import { encode } from '../../core/protobuf/index.js';
 import { DEFAULT_CALL, RelevoError, type Calls } from '../../services/client/index.js';
 import { envelopeOf } from '../../services/proxy/api/upstream.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
-import type { ClusterAccess } from './cluster-watch.js';
+import type { ClusterAccess } from './status/cluster-watch.js';
 
 /** How long a viewer stays admitted while no node answers. */
 const ADMITTED_MS = 60_000;

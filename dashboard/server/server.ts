@@ -25,9 +25,9 @@ import {
   type ActionAnswer,
   type LiveAction,
 } from './actions.js';
-import type { ClusterAccess, ClusterWatch } from './cluster-watch.js';
+import type { ClusterAccess, ClusterWatch } from './status/cluster-watch.js';
 import { DATA_PATH, type DataApi } from './data-api.js';
-import { EventStreams, VIEWERS_MAX } from './event-streams.js';
+import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
 import { Guard, type Denial } from './guard.js';
 import type { DashboardLogin } from './login.js';
 import { IdempotencyCache } from './idempotency-cache.js';

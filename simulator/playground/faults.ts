@@ -3,8 +3,8 @@
  * list them and `heal` can end them all.
  */
 import type { SimulatedNode } from '../cluster/node/node.js';
-import { computeDelays } from './calm-plan.js';
-import type { PlaygroundWorld } from './play-world.js';
+import { computeDelays } from './plan.js';
+import type { PlaygroundWorld } from './world.js';
 import type { DiskState } from './types.js';
 import { phrase, type Phrase } from '../../core/events/phrase.js';
 

@@ -6,7 +6,7 @@ export { named } from '../cluster/state-machines.js';
 export { Playground, type DataFile, type ResolveRules } from './playground.js';
 export { describeFailure } from './calls.js';
 export { describeCuts } from './cut-descriptions.js';
-export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './checks.js';
+export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './validation.js';
 export { decodeScript, encodeScript, scriptUntil } from './script.js';
 export { ScriptPlayer } from './script-player.js';
 export type {

@@ -6,13 +6,13 @@
 import type { RangeResult } from '../../core/kv/index.js';
 import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
 import type { WorldRules } from '../cluster/state-machines.js';
-import { ActionExecutor } from './act-executor.js';
+import { ActionExecutor } from './action-executor.js';
 import { Faults } from './faults.js';
 import { Calls } from './calls.js';
 import { Trace } from '../cluster/trace.js';
 import { findDeletions, listKeys, readRange, type KeyQuery } from './keys.js';
-import { PlaygroundWorld } from './play-world.js';
-import { checkAction, checkStart } from './checks.js';
+import { PlaygroundWorld } from './world.js';
+import { checkAction, checkStart } from './validation.js';
 import { clusterStatus } from './statuses.js';
 import type {
   Action,

@@ -3,7 +3,7 @@
  * prefix, followed by the script's JSON in base64url.
  */
 import { fromBase64, fromBytes, toBase64, toBytes } from '../../core/kv/index.js';
-import { checkScript, SCRIPT_LIMITS } from './checks.js';
+import { checkScript, SCRIPT_LIMITS } from './validation.js';
 import type { Moment, Script } from './types.js';
 
 const VERSION = '1.';

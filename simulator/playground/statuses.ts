@@ -16,7 +16,7 @@ import type { SimulatedNode } from '../cluster/node/node.js';
 import type { WireMessage } from '../cluster/process.js';
 import { failoverStatus } from '../cluster/state-machines.js';
 import type { Faults } from './faults.js';
-import type { PlaygroundWorld } from './play-world.js';
+import type { PlaygroundWorld } from './world.js';
 
 /** Returns the current status, with the newest `cells` entries of each log. */
 export function clusterStatus(

@@ -7,7 +7,7 @@ import { CommanderError } from 'commander';
 import { invocationDirectory } from '../../runtime/config/index.js';
 import { formatList } from './cli/listing.js';
 import { parseScenarioOptions, type ScenarioOptions } from './cli/options.js';
-import { runLesson } from './cli/show.js';
+import { runLesson } from './cli/lesson-run.js';
 import { ScenarioError } from '../../simulator/scenarios/index.js';
 import { parseLesson, listScenarios, readScenario, type Lesson } from './files.js';
 

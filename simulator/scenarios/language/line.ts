@@ -2,8 +2,8 @@
  * A cursor over the words of one line of a scenario. The parsers read with it from left to right. A method that finds a
  * wrong word throws a `ScenarioError` with its position; the parameter `description` says what was expected there.
  */
-import { ScenarioError } from './problem.js';
-import type { Word } from './words.js';
+import { ScenarioError } from './scenario-error.js';
+import type { Word } from './tokenizer.js';
 
 const DURATION = /^(\d+(?:\.\d+)?)(ms|s|min)?$/;
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000 };

@@ -1,5 +1,5 @@
 import { parseScenario } from './parser.js';
-import { ScenarioError } from './problem.js';
+import { ScenarioError } from './scenario-error.js';
 
 const HEAD = 'cluster ada, bob, cy\nstep one\n';
 

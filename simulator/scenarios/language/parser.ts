@@ -4,10 +4,10 @@
  */
 import { Header } from './header.js';
 import { Line, type Names } from './line.js';
-import { ScenarioError } from './problem.js';
+import { ScenarioError } from './scenario-error.js';
 import { parseCommand } from './statements.js';
 import type { Scenario, Statement, Step } from './syntax.js';
-import { splitWords } from './words.js';
+import { splitWords } from './tokenizer.js';
 
 const STEP_ID = /^[a-z][a-z0-9-]*$/;
 

@@ -8,7 +8,7 @@
  *     What happens.
  *     > What it proves.
  */
-import { ScenarioError } from './problem.js';
+import { ScenarioError } from './scenario-error.js';
 
 export const LANGUAGES = ['en', 'es', 'fr'] as const;
 export type Language = (typeof LANGUAGES)[number];

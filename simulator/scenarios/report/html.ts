@@ -2,7 +2,7 @@
  * Renders the report of `npm run scenario -- --report` as HTML, with a timeline of each run. The file has no scripts
  * and loads nothing, so it can be mailed or archived alone.
  */
-import type { ScenarioRunRecord, StepRecord } from '../language/record.js';
+import type { ScenarioRunRecord, StepRecord } from '../runner/record.js';
 import {
   hasPassed,
   escapeHtml,
@@ -11,8 +11,8 @@ import {
   formatVerdict,
   formatDuration,
   type Report,
-} from './evidence.js';
-import { LABELS, type Labels } from './phrases.js';
+} from './report.js';
+import { LABELS, type Labels } from './labels.js';
 import { STYLE } from './style.js';
 import { drawTimeline } from './timeline.js';
 

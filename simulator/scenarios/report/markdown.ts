@@ -2,7 +2,7 @@
  * Renders the report of `npm run scenario -- --report` as Markdown. It has the same content as the HTML form, except
  * the timeline: for each step a table of its statements, and the events of the nodes.
  */
-import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../language/record.js';
+import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../runner/record.js';
 import {
   hasPassed,
   formatEvents,
@@ -10,8 +10,8 @@ import {
   formatVerdict,
   formatDuration,
   type Report,
-} from './evidence.js';
-import { LABELS, type Labels } from './phrases.js';
+} from './report.js';
+import { LABELS, type Labels } from './labels.js';
 
 export function renderMarkdown(report: Report): string {
   const { texts, language, stage, environment, runs, scenario } = report;

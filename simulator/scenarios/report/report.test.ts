@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { rulesOf } from '../../mutants/rules.js';
 import { parseLesson, readScenario } from '../../../tools/scenarios/files.js';
 import { PlaygroundStage, listRuns, type ScenarioRunRecord } from '../index.js';
-import { hasPassed, type Report } from './evidence.js';
+import { hasPassed, type Report } from './report.js';
 import { renderHtml } from './html.js';
 import { renderMarkdown } from './markdown.js';
 

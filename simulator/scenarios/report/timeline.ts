@@ -2,9 +2,9 @@
  * Draws a run of a scenario as an SVG picture for the HTML report. Each node has a horizontal lane, in which bars show
  * its role and term over time. Symbols mark the faults and the requests.
  */
-import type { Moment, MomentKind, ScenarioRunRecord, Span } from '../language/record.js';
-import { escapeHtml, formatDuration } from './evidence.js';
-import type { Labels } from './phrases.js';
+import type { Moment, MomentKind, ScenarioRunRecord, Span } from '../runner/record.js';
+import { escapeHtml, formatDuration } from './report.js';
+import type { Labels } from './labels.js';
 
 // Sizes are in pixels.
 const WIDTH = 960;

@@ -1,6 +1,6 @@
 /**
  * Runs a scenario on a local cluster of real processes, with real signals, disks, clients and time. It is a stage: it
- * answers the requests of the scenario's runner (simulator/scenarios/language/stage.ts).
+ * answers the requests of the scenario's runner (simulator/scenarios/runner/stage.ts).
  */
 import { rmSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -21,7 +21,7 @@ import { ProcessCalls, type CallAction } from './calls.js';
 import { FaultControl, type FaultAction } from './fault-control.js';
 import { FileArchiver } from './file-archiver.js';
 import { readLog } from './log-files.js';
-import { NodeEvents } from './node-remarks.js';
+import { NodeEvents } from './node-events.js';
 import { NodeViews } from './node-views.js';
 
 /** The polling interval. More frequent polls would slow down the nodes. */

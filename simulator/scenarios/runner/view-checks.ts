@@ -4,7 +4,7 @@
  */
 import { findLeader, nodeName, type NameResolver } from './name-resolver.js';
 import type { NodeView, View } from './stage.js';
-import type { Condition, NodeName } from './syntax.js';
+import type { Condition, NodeName } from '../language/syntax.js';
 
 export interface Verdict {
   readonly holds: boolean;

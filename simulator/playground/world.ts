@@ -16,7 +16,7 @@ import { Random } from '../cluster/random.js';
 import { Simulation } from '../cluster/simulation.js';
 import { Trace } from '../cluster/trace.js';
 import { ManualClient } from './manual-client.js';
-import { DEFAULTS, createPlan, JITTER } from './calm-plan.js';
+import { DEFAULTS, createPlan, JITTER } from './plan.js';
 import { fork, type Fork } from './fork.js';
 import type { Start } from './types.js';
 import { PlaygroundWatch, type LastStatus } from './watch.js';

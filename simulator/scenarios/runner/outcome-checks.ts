@@ -4,8 +4,8 @@
  */
 import { nodeName } from './name-resolver.js';
 import type { CallView, View } from './stage.js';
-import type { Outcome } from './syntax.js';
-import { verdict, type Verdict } from './verdicts.js';
+import type { Outcome } from '../language/syntax.js';
+import { verdict, type Verdict } from './view-checks.js';
 
 export function checkOutcome(expected: Outcome, call: CallView, view: View): Verdict {
   return verdict(matches(expected, call), describeCall(call, view));

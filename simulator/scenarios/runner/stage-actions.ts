@@ -5,7 +5,7 @@
 import type { NameResolver } from './name-resolver.js';
 import type { MomentKind } from './record.js';
 import type { StageAction, View } from './stage.js';
-import type { Command, NodeAction } from './syntax.js';
+import type { Command, NodeAction } from '../language/syntax.js';
 
 /** A statement that changes nodes, links or disks. */
 export type FaultCommand = Exclude<

@@ -1,6 +1,6 @@
 /**
  * Checks whether a condition of a scenario is true now, for the interpreter. This file handles the conditions that need
- * more data from the stage, such as logs and snapshots. It passes all others to ./verdicts.ts.
+ * more data from the stage, such as logs and snapshots. It passes all others to ./view-checks.ts.
  */
 import {
   readLog,
@@ -9,12 +9,12 @@ import {
   readSnapshots,
   readVersion,
   type StageTask,
-} from './asking.js';
+} from './stage-requests.js';
 import { insertNames, nodeName, type NameResolver } from './name-resolver.js';
-import { checkOutcome } from './outcome-verdict.js';
+import { checkOutcome } from './outcome-checks.js';
 import type { LogView, View } from './stage.js';
-import type { Condition, NodeName } from './syntax.js';
-import { verdict, checkView, type Verdict } from './verdicts.js';
+import type { Condition, NodeName } from '../language/syntax.js';
+import { verdict, checkView, type Verdict } from './view-checks.js';
 
 export function* checkCondition(
   condition: Condition,

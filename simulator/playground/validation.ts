@@ -3,7 +3,7 @@
  * stranger has made, so every field has a limit. Each function returns a copy with only the known fields, or throws a
  * RangeError that names the invalid one.
  */
-import { DEFAULTS } from './calm-plan.js';
+import { DEFAULTS } from './plan.js';
 import type {
   Action,
   DiskState,

@@ -3,8 +3,8 @@
  * run scenario` share.
  */
 import type { Language, ScenarioTexts } from '../language/texts.js';
-import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../language/record.js';
-import type { Labels } from './phrases.js';
+import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../runner/record.js';
+import type { Labels } from './labels.js';
 
 export interface Report {
   readonly scenario: string;

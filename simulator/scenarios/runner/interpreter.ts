@@ -1,17 +1,17 @@
 /**
- * Executes the statements of a scenario, one at a time, for ./performance.ts. It turns each statement into requests to
+ * Executes the statements of a scenario, one at a time, for ./runner.ts. It turns each statement into requests to
  * the stage (stage.ts), polls until the result is known or a timeout expires, and returns a verdict.
  */
-import { applyAction, readView, readCall, passTime, type StageTask } from './asking.js';
+import { applyAction, readView, readCall, passTime, type StageTask } from './stage-requests.js';
 import { NameResolver, findLeader } from './name-resolver.js';
 import { TimelineRecorder } from './timeline-recorder.js';
 import { toStageActions, type FaultCommand } from './stage-actions.js';
-import { checkCondition } from './examination.js';
-import { describeOutcome, checkOutcome } from './outcome-verdict.js';
+import { checkCondition } from './condition-checks.js';
+import { describeOutcome, checkOutcome } from './outcome-checks.js';
 import type { ScenarioRunOptions } from './run-options.js';
 import type { StageAction, View } from './stage.js';
-import type { Command, CallSpec, Condition, Scenario, Statement } from './syntax.js';
-import { verdict, type Verdict } from './verdicts.js';
+import type { Command, CallSpec, Condition, Scenario, Statement } from '../language/syntax.js';
+import { verdict, type Verdict } from './view-checks.js';
 
 /** The polling interval while a condition or an answer is awaited. */
 const POLL_INTERVAL_MS = 10;

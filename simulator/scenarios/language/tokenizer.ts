@@ -2,7 +2,7 @@
  * The tokenizer of scenarios. It splits a line into words for the parser, and keeps the column of each word for error
  * messages.
  */
-import { ScenarioError } from './problem.js';
+import { ScenarioError } from './scenario-error.js';
 
 export interface Word {
   /** The word without its quotes. */

@@ -2,7 +2,7 @@
  * Resolves the names in a running scenario to nodes and calls. A scenario cannot know who wins an election, so it may
  * say `leader`, or name the winner for later statements (`until leader as L1`).
  */
-import type { NodeName } from './syntax.js';
+import type { NodeName } from '../language/syntax.js';
 import type { NodeView, View } from './stage.js';
 
 export class NameResolver {

@@ -2,7 +2,7 @@
  * Decides whether a scenario needs the simulator. Real processes cannot use a wrong rule or lose unsynced writes, for
  * example. `npm run scenario` uses this to choose where a scenario runs.
  */
-import type { Scenario, Statement } from './syntax.js';
+import type { Scenario, Statement } from '../language/syntax.js';
 
 /** Returns why the scenario cannot run on real processes, or null if it can. */
 export function whySimulatorOnly({ rule, settings, steps }: Scenario): string | null {

@@ -5,7 +5,7 @@
 import type { SimulatedNode } from '../cluster/node/node.js';
 import { describeLoss, type Faults } from './faults.js';
 import { toClientAction, describeRequest, type CallAction, type Calls } from './calls.js';
-import type { PlaygroundWorld } from './play-world.js';
+import type { PlaygroundWorld } from './world.js';
 import type { Action, ActionResult, NetworkAction, NodeActionType } from './types.js';
 import { phrase, type Phrase } from '../../core/events/phrase.js';
 

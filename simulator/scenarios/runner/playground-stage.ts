@@ -21,13 +21,13 @@ import type {
   StateFile,
   View,
   WorldSpec,
-} from '../language/stage.js';
+} from './stage.js';
 import type { Scenario } from '../language/syntax.js';
-import type { ScenarioRunOptions } from '../language/run-options.js';
-import type { ScenarioRunRecord } from '../language/record.js';
-import { findLeader } from '../language/name-resolver.js';
+import type { ScenarioRunOptions } from './run-options.js';
+import type { ScenarioRunRecord } from './record.js';
+import { findLeader } from './name-resolver.js';
 import { toEnglish } from '../../../core/events/phrase.js';
-import { runScenario } from '../language/performance.js';
+import { runScenario } from './runner.js';
 
 /** This is more entries than the log of any scenario has. */
 const LOG_CELLS = 1_000;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import {
   parseScenario,
-  runScenario,
+  runScenario as startRun,
   type ScenarioRunRecord,
 } from '../../../simulator/scenarios/index.js';
 import { ProcessStage } from '../../../tools/scenarios/processes/process-stage.js';
@@ -107,7 +107,7 @@ describe('a scenario on real processes', () => {
       fast: true,
     });
     const scenario = parseScenario('t', text);
-    const run = runScenario(scenario, { ruleOff: false, fast: true, timeoutFactor: 3 });
+    const run = startRun(scenario, { ruleOff: false, fast: true, timeoutFactor: 3 });
     let works: Promise<unknown> = Promise.resolve();
     try {
       let turn = run.next();

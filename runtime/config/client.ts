@@ -1,16 +1,18 @@
-/** A client's configuration. */
-import { join, resolve } from 'node:path';
+/**
+ * Loads the configuration of the command `relevo`: which proxies it calls, and with which certificates. If no endpoints are
+ * set, the command uses the cluster that runs in its working directory.
+ */
+import { join } from 'node:path';
 import { clientProfile, identityFiles, checkPlaintextHosts, type Profile } from '../tls/index.js';
 import {
   DATA_ROOT,
   findDirectoryCluster,
   type DirectoryCluster,
 } from './sources/directory-cluster.js';
-import { deepFreeze } from './freeze.js';
-import { parseEndpoint, SCHEME_AND_SLASH } from './parsers.js';
-import { SettingsReader } from './reader.js';
+import { parseEndpoint, resolvePath, SCHEME_AND_SLASH } from './parsers.js';
+import { deepFreeze, SettingsReader } from './reader.js';
 import { CLIENT_SETTINGS } from './settings/index.js';
-import type { Environment } from './sources/environment.js';
+import type { Environment } from './sources/names.js';
 import type { ValuesOf } from './setting.js';
 import { openSources } from './sources/sources.js';
 
@@ -18,17 +20,20 @@ type ClientValues = ValuesOf<typeof CLIENT_SETTINGS>;
 
 /** The settings (settings/client.ts) with their defaults. `tlsDirectory` is an absolute path. */
 export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certificate' | 'key'> {
-  /** Null: the connections have no TLS. */
+  /** The certificates for the connections, or null if they do not use TLS. */
   readonly tls: Profile | null;
-  /** The id or the name that the cluster must have; null: any cluster. */
+  /** The id or the name that the cluster must have, or null if any cluster is accepted. */
   readonly clusterId: string | null;
-  /** Why no cluster can be asked, and the remedy; null if one can. Not an error, as some commands need no cluster. */
+  /**
+   * Explains why the cluster of the working directory cannot be reached, or is null. Loading does not fail in that case,
+   * because some commands need no cluster.
+   */
   readonly unreachableReason: string | null;
-  /** False: `timeoutMs` is the default, and a command may fail earlier. */
+  /** Whether the user has set `timeoutMs`. With the default, a command fails earlier if the cluster is down. */
   readonly isTimeoutGiven: boolean;
 }
 
-/** The authorities of the system are then trusted. */
+/** With an https:// endpoint and no files, the client trusts the authorities that Node.js knows. */
 const NO_FILES = { authority: null, certificate: null, key: null };
 
 /**
@@ -65,12 +70,12 @@ export function loadClientConfig(
   );
   reader.finish();
   const localTlsDirectory = local.type === 'running' ? local.tlsDirectory : null;
-  const tlsDirectory = absolute(values.tlsDirectory, directory) ?? localTlsDirectory;
+  const tlsDirectory = resolvePath(values.tlsDirectory, directory) ?? localTlsDirectory;
   return deepFreeze({
     ...others,
     clusterId: local.type === 'running' ? local.clusterId : null,
     isTimeoutGiven: sources.given(CLIENT_SETTINGS.timeoutMs.name) !== undefined,
-    unreachableReason: local.type === 'silent' ? local.problem : null,
+    unreachableReason: local.type === 'unreachable' ? local.problem : null,
     tlsDirectory,
     tls:
       buildTlsProfile(values, tlsDirectory, directory) ??
@@ -78,22 +83,18 @@ export function loadClientConfig(
   });
 }
 
-/** The files in `tlsDirectory` are the defaults of the single files. */
+/** Returns null if no certificate is configured. A setting for a single file overrides the file in `tlsDirectory`. */
 function buildTlsProfile(
   values: ClientValues,
   tlsDirectory: string | null,
   directory: string,
 ): Profile | null {
   const defaults = tlsDirectory === null ? null : identityFiles(tlsDirectory, 'client');
-  const authority = absolute(values.authority, directory) ?? defaults?.authority ?? null;
-  const certificate = absolute(values.certificate, directory);
+  const authority = resolvePath(values.authority, directory) ?? defaults?.authority ?? null;
+  const certificate = resolvePath(values.certificate, directory);
   if (certificate !== null) {
-    return clientProfile({ authority, certificate, key: absolute(values.key, directory) });
+    return clientProfile({ authority, certificate, key: resolvePath(values.key, directory) });
   }
   if (authority === null) return null;
   return clientProfile({ certificate: null, key: null, ...defaults, authority });
-}
-
-function absolute(path: string | null, directory: string): string | null {
-  return path === null ? null : resolve(directory, path);
 }

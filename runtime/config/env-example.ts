@@ -1,4 +1,7 @@
-/** Generates .env.example and the text of --help from the tables of settings (R11). */
+/**
+ * Generates the documentation of the settings from their tables: the file .env.example, and the --help texts of nodes and
+ * proxies. So the documentation always agrees with the code. `npm run fix` writes the file.
+ */
 import wrapAnsi from 'wrap-ansi';
 import type { Setting, SettingTable } from './setting.js';
 import {
@@ -34,6 +37,7 @@ const INTRODUCTION = `# Settings of Relevo. On one machine you need none. On sev
 # value. Each line shows the default.
 `;
 
+/** These settings come first in the file, because a cluster on several hosts needs them. */
 const MULTI_HOST_SETTINGS: SettingTable = {
   nodes: CLUSTER_SETTINGS.nodes,
   plaintext: SERVICE_SETTINGS.plaintext,
@@ -49,8 +53,8 @@ const PRECEDENCE = `# --- All other settings have defaults that usually fit ---
 # Use it if another program needs the name without it. Relevo ignores values that Kubernetes and Docker set
 # for services (PROXY_PORT=tcp://...).
 #
-# Relevo reads .env in the current folder. If there is none, npm scripts read the one in the package's folder.
-# Relative paths start in the folder of that .env; without a .env, in the current folder.
+# Relevo reads .env in the current directory. If there is none, npm scripts read the one in the package's directory.
+# Relative paths start in the directory of that .env; without a .env, in the current directory.
 #
 # A process does not start if a setting is wrong, and prints all wrong settings. An unknown name in .env is
 # also an error. Unknown environment variables are ignored.
@@ -59,7 +63,7 @@ const PRECEDENCE = `# --- All other settings have defaults that usually fit ---
 # Write times with a unit (500ms, 2s, 1m), and sizes in bytes or with a unit (4096, 64KiB, 1.5MiB).
 `;
 
-/** The exact content of .env.example. */
+/** Returns the exact content of .env.example. */
 export function envExample(): string {
   const first = Object.values(MULTI_HOST_SETTINGS);
   const shared = Object.values({ ...CLUSTER_SETTINGS, ...SERVICE_SETTINGS });
@@ -80,7 +84,7 @@ export function envExample(): string {
   ].join('\n');
 }
 
-/** The text of --help. `program`: the command, as the user types it. */
+/** Returns the --help text of a node. `program` is the command as the user types it. */
 export function nodeUsage(program: string): string {
   const { nodes, nodeId, name, dataDirectory, electionTimeout, tlsDirectory, plaintext, logLevel } =
     NODE_SETTINGS;
@@ -91,7 +95,7 @@ export function nodeUsage(program: string): string {
     [nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
     [nodeId, 'ID', 'which of them this node is (default: found by its address)'],
     [name, 'NAME', 'its name in logs and tables'],
-    [dataDirectory, 'DIR', 'the folder of its text files (default: data/NAME)'],
+    [dataDirectory, 'DIR', 'the directory of its text files (default: data/NAME)'],
     [electionTimeout, 'TIME', 'auto (default), 10s, or a range such as 300-600ms'],
     [tlsDirectory, 'DIR', 'its certificates, made by relevo certs'],
     [plaintext, 'all', 'allow connections from other hosts without TLS'],
@@ -99,7 +103,7 @@ export function nodeUsage(program: string): string {
   ]);
 }
 
-/** See `nodeUsage`. */
+/** Returns the --help text of a proxy. `program` is the command as the user types it. */
 export function proxyUsage(program: string): string {
   const {
     nodes,
@@ -138,17 +142,16 @@ function formatUsage(program: string, about: string, rows: readonly UsageRow[]):
   const indent = ' '.repeat(27);
   const lines = rows.map(
     ([{ flag }, value, text]) =>
-      `  ${flag} ${value}`.padEnd(indent.length) +
-      wrapped(text, indent, TERMINAL_WIDTH).trimStart(),
+      `  ${flag} ${value}`.padEnd(indent.length) + wrap(text, indent, TERMINAL_WIDTH).trimStart(),
   );
   const rest =
     'The file .env.example explains all settings. Each can be a flag (--log-level), an environment ' +
     'variable (LOG_LEVEL), or a line in the file .env.';
   return [
     `Usage: ${program} [flags]`,
-    wrapped(about, '', TERMINAL_WIDTH),
+    wrap(about, '', TERMINAL_WIDTH),
     lines.join('\n'),
-    wrapped(rest, '', TERMINAL_WIDTH),
+    wrap(rest, '', TERMINAL_WIDTH),
   ].join('\n\n');
 }
 
@@ -158,7 +161,7 @@ function formatSection(title: string, settings: Settings): string {
 
 function formatSetting(setting: Setting<unknown>): string {
   const fallback = setting.default === null ? ` Default: ${setting.defaultText}.` : '';
-  const reason = wrapped(`${setting.description}${fallback} Value: ${setting.unit}.`, '# ');
+  const reason = wrap(`${setting.description}${fallback} Value: ${setting.unit}.`, '# ');
   return `${reason}\n#${setting.name}=${setting.default ?? ''}\n`;
 }
 
@@ -166,6 +169,6 @@ function without(table: SettingTable, others: Settings): Settings {
   return Object.values(table).filter((setting) => !others.includes(setting));
 }
 
-function wrapped(text: string, indent: string, width = WIDTH): string {
+function wrap(text: string, indent: string, width = WIDTH): string {
   return wrapAnsi(text, width - indent.length).replace(/^/gm, indent);
 }

@@ -1,13 +1,13 @@
 /**
- * What takes the place of each flag of etcd 3.4 to 3.7, for people who start Relevo with etcd's flags or `ETCD_*` variables. Relevo never
- * takes their values, because most need a decision. The table in docs/moving.md is this one.
+ * Says what replaces each flag of etcd 3.4 to 3.7. A user who starts Relevo with etcd's flags or `ETCD_*` variables gets this
+ * advice. Relevo never uses their values, because most need a decision by the operator. docs/moving.md shows the same table.
  */
-import type { Environment } from './sources/environment.js';
+import type { Environment } from './sources/names.js';
 
 export interface EtcdFlags {
-  /** Without dashes in front. A `*` at the end stands for any rest. */
+  /** The names of the flags, without leading dashes. A `*` at the end matches any suffix. */
   readonly flags: readonly string[];
-  /** Follows "in Relevo, ". Names of settings are in backticks. */
+  /** The text that follows "in Relevo, " in the message. Names of settings are in backticks. */
   readonly advice: string;
 }
 
@@ -18,7 +18,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
   row('name', 'set `NODE_NAME`'),
   row(
     'data-dir wal-dir',
-    "set `DATA_DIR` to a new folder; `relevo restore` fills it from etcd's snapshot",
+    "set `DATA_DIR` to a new directory; `relevo restore` fills it from etcd's snapshot",
   ),
   row('initial-cluster initial-advertise-peer-urls discovery*', 'list the nodes in `NODES`'),
   row('initial-cluster-token', 'set `CLUSTER_NAME`'),
@@ -94,7 +94,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
 
 const VARIABLE_PREFIX = 'ETCD_';
 
-/** `flag`: such as `--name`. Returns a sentence without a full stop, or null if etcd has no such flag. */
+/** Returns the advice for a flag such as `--name`, without a full stop, or null if etcd has no such flag. */
 export function adviceForFlag(flag: string): string | null {
   const name = flag.replace(/^--?(?:experimental-)?/, '');
   const matches = (each: string): boolean =>
@@ -105,7 +105,7 @@ export function adviceForFlag(flag: string): string | null {
     : `this is a setting of etcd; in Relevo, ${found.advice.replaceAll('`', '')}`;
 }
 
-/** Null for variables that etcd does not read either, such as `ETCD_VERSION`, or `ETCD_PORT` from a service of Kubernetes. */
+/** Returns the advice for a variable such as `ETCD_NAME`, or null if etcd does not read it either (`ETCD_VERSION`). */
 export function adviceForVariable(name: string): string | null {
   if (!name.startsWith(VARIABLE_PREFIX)) return null;
   return adviceForFlag(
@@ -113,7 +113,7 @@ export function adviceForVariable(name: string): string | null {
   );
 }
 
-/** One sentence for each variable that etcd would read. It lacks the value, which may be a secret. */
+/** Returns a warning for each variable that etcd would read. The warning omits the value, which may be a secret. */
 export function ignoredEtcdVariables(environment: Environment): readonly string[] {
   return Object.keys(environment)
     .sort()

@@ -1,4 +1,4 @@
-/** Settings: reads flags, environment, .env and defaults into one validated, frozen object. */
+/** The public interface of the settings. Each program loads one validated, frozen configuration here. See README.md. */
 export { listenError, portHolder } from './host/busy-port.js';
 export { type ClientConfig, loadClientConfig } from './client.js';
 export { dataDirectorySetting } from './host/data-directory.js';

@@ -1,8 +1,8 @@
 /**
- * The settings that `npm start` reads itself, for the cluster as a whole: from the environment, then from .env. Its
- * processes read all others, except those that `npm start` must choose for each process.
+ * Reads the settings that `npm start` needs to lay out its local cluster, from the environment and then from .env. The nodes
+ * and proxies that it starts read the other settings themselves, except those that must differ for each process.
  */
-import type { Environment } from './sources/environment.js';
+import type { Environment } from './sources/names.js';
 import type { NodeAddress } from './node-list.js';
 import type { Problem } from './problem.js';
 import { SettingsReader } from './reader.js';
@@ -22,7 +22,7 @@ const CLUSTER_WIDE_SETTINGS = {
   proxyHttpPort: PROXY_SETTINGS.httpPort,
 } as const;
 
-/** `npm start` refuses them, because its own clients could not connect. */
+/** The settings for an operator's own certificates. `npm start` refuses them, because its own clients could not connect. */
 export const OWN_CERTIFICATES = Object.values({
   ...CLIENT_PORT_FILES,
   ...PEER_FILES,
@@ -50,7 +50,7 @@ export const PER_PROCESS_SETTINGS: readonly string[] = [
   ...OWN_CERTIFICATES,
 ].map(({ name }) => name);
 
-/** Null: the setting is not given. */
+/** The user's settings for the local cluster. A field is null if the user has not set it. */
 export interface LocalCluster {
   readonly nodes: readonly NodeAddress[] | null;
   readonly clusterName: string | null;
@@ -63,6 +63,7 @@ export interface LocalCluster {
   readonly problems: readonly Problem[];
 }
 
+/** Reads `environment`, and `.env` in `directory`. It does not throw: invalid values are listed in `problems`. */
 export function readLocalCluster(environment: Environment, directory: string): LocalCluster {
   const sources = openSources({}, [], environment, directory);
   const reader = new SettingsReader({ ...sources, problems: [] });

@@ -1,17 +1,20 @@
-/** The list of nodes with which a cluster forms (R9), and the cluster id that is computed from it. */
+/**
+ * Parses and formats NODES, the list of nodes with which a cluster forms, and computes the cluster id from it. Processes also
+ * exchange such lists as text, so each list has one canonical form.
+ */
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
-import { parseEndpoint, endpointText } from './parsers.js';
+import { parseEndpoint, endpointText, PORT_MAX } from './parsers.js';
 import type { Parser } from './setting.js';
 
 /** The port of a node whose entry has none. */
 export const DEFAULT_PORT = 6787;
-/** The default peer port and HTTP port of a node: its port plus these. */
+/** A node adds these offsets to its port to get its default peer port and HTTP port. */
 export const PEER_PORT_OFFSET = 10_000;
 export const HTTP_PORT_OFFSET = 20_000;
 
-const NODES_MAX = 9;
-const NODE_ID_MAX = 2 ** 31 - 1;
+export const NODES_MAX = 9;
+export const NODE_ID_MAX = 2 ** 31 - 1;
 const CLUSTER_ID_DIGITS = 8;
 
 export interface NodeAddress {
@@ -24,7 +27,7 @@ export interface NodeAddress {
 }
 
 /**
- * Each entry is `host`, `host:port` or `host:port/peerPort`. Either all entries begin with `id=`, or none: then the ids are
+ * The parser of NODES. Each entry is `host`, `host:port` or `host:port/peerPort`. Either all entries begin with `id=`, or none: then the ids are
  * 1, 2, 3 and so on, in the order of the list.
  */
 export const nodes: Parser<readonly NodeAddress[]> = {
@@ -47,7 +50,7 @@ export const nodes: Parser<readonly NodeAddress[]> = {
   },
 };
 
-/** Formats the list, sorted by id, so that equal lists have equal texts. */
+/** Formats a list in its canonical form. The list must be sorted by id, as the parser returns it. */
 export function formatNodeList(list: readonly NodeAddress[]): string {
   return list.map((node) => `${node.id}=${formatNodeAddress(node)}`).join(',');
 }
@@ -62,7 +65,7 @@ export function computeClusterId(clusterName: string, list: readonly NodeAddress
   return `${clusterName}-${hash.slice(0, CLUSTER_ID_DIGITS)}`;
 }
 
-/** A text of `formatNodeList` for people: as addresses alone, if that means the same. */
+/** Shortens a result of `formatNodeList` for messages: it keeps only the hosts if ids and ports are the defaults. */
 export function shortenNodeList(list: string): string {
   const hosts = list.split(',').map((entry, at) => {
     return new RegExp(`^${at + 1}=(.+):${DEFAULT_PORT}$`).exec(entry)?.[1];
@@ -70,7 +73,10 @@ export function shortenNodeList(list: string): string {
   return hosts.includes(undefined) ? list : hosts.join(',');
 }
 
-/** Whether two lists contradict each other. A list that only lacks members does not: it is from before they joined. */
+/**
+ * Returns whether two lists give one id different addresses, or one address different ids. A list that only lacks members does
+ * not conflict, because it may be from before they joined.
+ */
 export function listsConflict(
   first: readonly NodeAddress[],
   second: readonly NodeAddress[],
@@ -82,27 +88,27 @@ export function listsConflict(
   );
 }
 
-/** floor(N / 2) + 1 (R8). */
+/** Returns the size of a majority. */
 export function quorumSize(nodeCount: number): number {
   return Math.floor(nodeCount / 2) + 1;
 }
 
-/** The opposite of `formatNodeList`; null if the text is not valid. */
+/** Parses a value of NODES, and sorts it by id. Returns null if the text is invalid. */
 export const parseNodeList = (text: string): readonly NodeAddress[] | null => nodes.parse(text);
 
-/** The part of an item of the list after `id=`. */
+/** Formats `host:port`, followed by `/peerPort` if the peer port is not the default. */
 export function formatNodeAddress({ host, port, peerPort }: Omit<NodeAddress, 'id'>): string {
   const peers = peerPort === port + PEER_PORT_OFFSET ? '' : `/${peerPort}`;
   return endpointText(host, port) + peers;
 }
 
-/** The opposite of `formatNodeAddress`; null if the text is not valid. */
+/** Parses `host:port` or `host:port/peerPort`. Returns null if the text is invalid. */
 export function parseNodeAddress(text: string): Omit<NodeAddress, 'id'> | null {
   const match = /^([^/]+)(?:\/(\d{1,5}))?$/.exec(text);
-  const at = parseEndpoint(match?.[1] ?? '');
-  if (at === null) return null;
-  const peerPort = match?.[2] === undefined ? at.port + PEER_PORT_OFFSET : Number(match[2]);
-  return peerPort >= 1 && peerPort <= 65_535 ? { ...at, peerPort } : null;
+  const endpoint = parseEndpoint(match?.[1] ?? '');
+  if (endpoint === null) return null;
+  const peerPort = match?.[2] === undefined ? endpoint.port + PEER_PORT_OFFSET : Number(match[2]);
+  return peerPort >= 1 && peerPort <= PORT_MAX ? { ...endpoint, peerPort } : null;
 }
 
 function parseEntry(text: string): NodeAddress | null {

@@ -1,8 +1,10 @@
-/** A node's configuration. */
+/**
+ * Loads the configuration of a node. It reads the settings (settings/node.ts), finds the node's own entry in NODES, computes
+ * the defaults that depend on other settings, and checks that the settings fit together.
+ */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { isLoopback } from '../tls/index.js';
-import { deepFreeze } from './freeze.js';
 import { isOwnHost, thisMachine, type Machine } from './host/machine.js';
 import {
   checkEntryAddress,
@@ -21,19 +23,19 @@ import {
   type NodeAddress,
 } from './node-list.js';
 import { withDirectoryCluster } from './sources/directory-cluster.js';
-import type { MsRange } from './parsers.js';
-import { SettingsReader } from './reader.js';
+import { PORT_MAX, type MsRange } from './parsers.js';
+import { deepFreeze, SettingsReader } from './reader.js';
 import { CLUSTER_SETTINGS, NODE_SETTINGS } from './settings/index.js';
 import type { ValuesOf } from './setting.js';
-import type { Environment } from './sources/environment.js';
+import type { Environment } from './sources/names.js';
 import { openSources, type Sources } from './sources/sources.js';
 import { checkNodeTls, resolveTlsPaths } from './tls-check.js';
 
-/** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the folder. */
+/** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the directory. */
 const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
-/** Each of these belongs to one node, so a process that has one does not choose its node. */
+/** Each of these settings belongs to one node. If one is set, the process does not look for a node that is free. */
 const NODE_SELECTORS = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'PEER_PORT', 'HTTP_PORT'];
-/** With ELECTION_TIMEOUT=auto: for a node that knows no leader. */
+/** With ELECTION_TIMEOUT=auto, a node uses this range while it knows no leader. */
 const TIMEOUT_WITHOUT_LEADER: MsRange = { min: 1_000, max: 2_000 };
 const HEARTBEAT_MS = 100;
 /** The shortest election timeout must be at least this many heartbeats. */
@@ -53,7 +55,7 @@ type NodeValues = ValuesOf<typeof NODE_SETTINGS>;
 export interface NodeConfig
   extends Omit<NodeValues, keyof DerivedDefaults>, DerivedDefaults, NodeLimits {
   readonly name: string;
-  /** `id=host:port`, sorted by id. */
+  /** NODES in its canonical form: `id=host:port` entries, sorted by id and separated by commas. */
   readonly nodeList: string;
   /** The id with which a new cluster forms. A node that has data keeps the id in its data directory. */
   readonly clusterId: string;
@@ -66,7 +68,7 @@ export interface NodeConfig
   readonly electionTimeoutMsMin: number;
   /** If equal to the minimum, the timeout is fixed, and a lost connection does not start an early election. */
   readonly electionTimeoutMsMax: number;
-  /** Settings that are ignored or doubtful, as sentences for the log. */
+  /** Sentences for the log about settings that are ignored or probably wrong. */
   readonly warnings: readonly string[];
 }
 
@@ -107,8 +109,8 @@ export function loadNodeConfig(
 }
 
 /**
- * The nodes that a process with these settings may be, ascending by id. There are several if NODES has several on this
- * machine, as its default does, and no setting names one. Otherwise as `loadNodeConfig`.
+ * Returns the configuration of each node that this process may become, sorted by id. There are several if NODES lists several
+ * on this machine, as its default does, and no setting selects one. Arguments and errors are those of `loadNodeConfig`.
  */
 export function loadNodeChoices(
   argv: readonly string[],
@@ -167,6 +169,7 @@ function checkQuorum(reader: SettingsReader, values: NodeValues): void {
   );
 }
 
+/** Checks that NODES has an entry for this node, and that other machines can reach the node at that address. */
 function checkEntry(
   reader: SettingsReader,
   values: NodeValues,
@@ -205,8 +208,8 @@ function checkPorts(
         `${ownEntry.id}=${ownEntry.host}:${ownEntry.port}/${peers} in NODES on every node and proxy`,
   );
   reader.check([httpPort, port, nodes, nodeId], () =>
-    http > 65_535
-      ? `PORT + ${HTTP_PORT_OFFSET} is ${http}, but the highest port is 65535; set HTTP_PORT`
+    http > PORT_MAX
+      ? `PORT + ${HTTP_PORT_OFFSET} is ${http}, but the highest port is ${PORT_MAX}; set HTTP_PORT`
       : null,
   );
   reader.check([httpPort, port, peerPort, nodes, nodeId], () =>
@@ -231,7 +234,7 @@ function checkTimes(reader: SettingsReader, values: NodeValues, heartbeatMs: num
   );
 }
 
-/** The others look for this node at its port in NODES, so another PORT is usually a mistake. */
+/** Proxies look for this node at its port in NODES, so another PORT is usually a mistake. */
 function choosePort(
   sources: Sources,
   { port }: NodeValues,
@@ -248,6 +251,7 @@ function choosePort(
   return { port, warnings: [`${differs}; remove PORT, unless port ${listed} is forwarded to it`] };
 }
 
+/** Without `ownEntry`, some results are placeholders. They are never used, because `checkEntry` then reports an error. */
 function deriveDefaults(
   values: NodeValues,
   ownEntry: NodeAddress | undefined,

@@ -1,21 +1,23 @@
-/** Parsers for the values of settings. Each has a phrase that says what it expects. */
+/**
+ * The parsers that turn the text of a setting into its value. The tables in settings/ name one for each setting. A parser
+ * returns null for an invalid text, and its `expected` then becomes the error message.
+ */
 import { isIP } from 'node:net';
+import { resolve } from 'node:path';
 import { isPem } from '../../core/text/safe-text.js';
 import type { Parser } from './setting.js';
+import { GIB, HOUR_MS, KIB, MIB, MINUTE_MS } from './settings/units.js';
 
 export interface MsRange {
   readonly min: number;
   readonly max: number;
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
-const UNIT_BYTES: Readonly<Record<string, number>> = {
-  '': 1,
-  b: 1,
-  kib: 1024,
-  mib: 1024 ** 2,
-  gib: 1024 ** 3,
-};
+export const PORT_MAX = 65_535;
+const DURATION_MS_MAX = 10 * MINUTE_MS;
+const TIMEOUT_MS_MIN = 30;
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: MINUTE_MS, h: HOUR_MS };
+const UNIT_BYTES: Readonly<Record<string, number>> = { '': 1, b: 1, kib: KIB, mib: MIB, gib: GIB };
 
 export function integer(min: number, max: number): Parser<number> {
   return {
@@ -28,13 +30,13 @@ export function integer(min: number, max: number): Parser<number> {
 }
 
 export const port: Parser<number> = {
-  ...integer(1, 65_535),
+  ...integer(1, PORT_MAX),
   unit: 'port',
   expected: 'expected a port from 1 to 65535',
 };
 
 /** A duration in milliseconds: by default at least 1 ms and at most ten minutes. */
-export function duration(minMs = 1, maxMs = 600_000): Parser<number> {
+export function duration(minMs = 1, maxMs = DURATION_MS_MAX): Parser<number> {
   return {
     unit: 'time in ms, s or m',
     expected: `expected a time with a unit, such as 100ms or 10s, from ${minMs}ms to ${maxMs}ms`,
@@ -45,7 +47,7 @@ export function duration(minMs = 1, maxMs = 600_000): Parser<number> {
   };
 }
 
-/** `1000-2000ms`, `1s-2s`, or a fixed value such as `10s`. */
+/** Parses an election timeout: a range such as `1000-2000ms` or `1s-2s`, or a fixed time such as `10s`. */
 export const timeoutRange: Parser<MsRange> = {
   expected:
     'expected a range with the shorter time first, such as 1000-2000ms, or a fixed time, such as 10s; ' +
@@ -58,11 +60,11 @@ export const timeoutRange: Parser<MsRange> = {
     const unit = /[a-z]+\s*$/.exec(second ?? first)?.[0].trim() ?? null;
     const min = second === undefined ? max : parseMs(first, unit);
     if (min === null || min > max) return null;
-    return min < 30 || max > 600_000 ? null : { min, max };
+    return min < TIMEOUT_MS_MIN || max > DURATION_MS_MAX ? null : { min, max };
   },
 };
 
-/** The word `auto`, or what `parser` accepts. */
+/** Accepts the word `auto` in addition to what `parser` accepts. */
 export function autoOr<Value>(parser: Parser<Value>): Parser<Value | 'auto'> {
   return {
     ...(parser.unit !== undefined && { unit: `auto, or ${parser.unit}` }),
@@ -150,9 +152,10 @@ export const endpoints: Parser<readonly string[]> = {
   parse: (text) => parseList(text, (each) => parseEndpoint(each) !== null),
 };
 
+/** Matches the parts of a URL around its `host:port`. */
 export const SCHEME_AND_SLASH = /^https?:\/\/|\/$/g;
 
-/** The same, or URLs as etcdctl takes them. */
+/** Like `endpoints`, but it also accepts URLs, as etcdctl does. */
 export const endpointsOrUrls: Parser<readonly string[]> = {
   expected: endpoints.expected,
   parse: (text) =>
@@ -161,7 +164,7 @@ export const endpointsOrUrls: Parser<readonly string[]> = {
 
 const ETCD_URL = /^etcd(s?):\/\/(.+)$/;
 
-/** The members of an etcd cluster; `relevo`: none. */
+/** Parses BACKEND into the addresses of etcd's members. The value `relevo` gives an empty list. */
 export const etcdAddresses: Parser<{
   readonly isSecure: boolean;
   readonly addresses: readonly string[];
@@ -176,7 +179,7 @@ export const etcdAddresses: Parser<{
   },
 };
 
-/** Parses `host:port`; an IPv6 address needs brackets. Null if the text is invalid. */
+/** Parses `host:port`; an IPv6 address needs brackets. Returns null if the text is invalid. */
 export function parseEndpoint(
   text: string,
 ): { readonly host: string; readonly port: number } | null {
@@ -191,9 +194,15 @@ export function endpointText(hostName: string, portNumber: number): string {
   return hostName.includes(':') ? `[${hostName}]:${portNumber}` : `${hostName}:${portNumber}`;
 }
 
-export function formatBytes(bytes: number): string {
-  if (bytes >= 1024 ** 2 && bytes % (1024 ** 2 / 8) === 0) return `${bytes / 1024 ** 2}MiB`;
-  if (bytes >= 1024 && bytes % 1024 === 0) return `${bytes / 1024}KiB`;
+/** Makes the value of a path setting absolute. A relative path starts in `directory`, and null stays null. */
+export function resolvePath(value: string | null, directory: string): string | null {
+  return value === null ? null : resolve(directory, value);
+}
+
+/** Uses a unit only if the number is then exact and short, such as 1.5MiB. */
+function formatBytes(bytes: number): string {
+  if (bytes >= MIB && bytes % (MIB / 8) === 0) return `${bytes / MIB}MiB`;
+  if (bytes >= KIB && bytes % KIB === 0) return `${bytes / KIB}KiB`;
   return String(bytes);
 }
 
@@ -205,7 +214,7 @@ function parseMs(text: string, defaultUnit: string | null): number | null {
   return Number.isInteger(ms) ? ms : null;
 }
 
-/** Items that are separated by commas; null if one is not valid. */
+/** Splits a text at its commas. Returns null if any item is invalid. */
 export function parseList(
   text: string,
   isValid: (item: string) => boolean,
@@ -222,7 +231,7 @@ export function isHost(text: string): boolean {
   return isIP(text) !== 0 || /^[a-z0-9]([a-z0-9._-]{0,252}[a-z0-9])?$/i.test(text);
 }
 
-/** The name ends at the first colon. */
+/** Parses `name:password`. The name ends at the first colon, so the password may contain colons. */
 export const userAndPassword: Parser<{ readonly name: string; readonly password: string }> = {
   unit: 'name:password',
   isSecret: true,

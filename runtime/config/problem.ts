@@ -1,3 +1,4 @@
+/** The error for invalid settings. It lists all of them at once, so that the user can correct them in one go. */
 import { escapeControl } from '../../core/text/safe-text.js';
 import { prefixedName } from './sources/names.js';
 
@@ -5,7 +6,7 @@ import { prefixedName } from './sources/names.js';
 export interface Problem {
   /** The setting's name in the environment, or an unknown flag. */
   readonly name: string;
-  /** The value and its source, for people: `"5x" (environment)`; empty if no value was given. */
+  /** The value and its source, such as `"5x" (environment)`. It is empty if no value was given. */
   readonly given: string;
   /** Describes a valid value. */
   readonly expected: string;

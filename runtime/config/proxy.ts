@@ -1,23 +1,24 @@
-/** A proxy's configuration. */
+/**
+ * Loads the configuration of a proxy. It reads the settings (settings/proxy.ts), checks that they fit together, and groups
+ * those of the dashboard and of the etcd back end.
+ */
 import { hostname } from 'node:os';
-import { resolve } from 'node:path';
 import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
 import { clientProfile, checkPlaintextHosts, type Profile } from '../tls/index.js';
 import { withDirectoryCluster } from './sources/directory-cluster.js';
-import { deepFreeze } from './freeze.js';
 import { thisMachine, type Machine } from './host/machine.js';
 import { deriveConnectionLimits, type ConnectionLimits } from './limits.js';
 import { formatNodeList } from './node-list.js';
 import { checkListenAddress } from './host/own-entry.js';
-import { endpointText } from './parsers.js';
-import { SettingsReader } from './reader.js';
+import { endpointText, resolvePath } from './parsers.js';
+import { deepFreeze, SettingsReader } from './reader.js';
 import { BACKEND_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
-import type { Environment } from './sources/environment.js';
+import type { Environment } from './sources/names.js';
 import type { ValuesOf } from './setting.js';
 import { openSources } from './sources/sources.js';
 import { checkProxyTls, resolveTlsPaths } from './tls-check.js';
 
-/** etcd cuts the responses of watches at its largest request plus this. */
+/** etcd splits a watch response that exceeds its maximum request size by more than this. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
 
 type ProxyValues = ValuesOf<typeof PROXY_SETTINGS>;
@@ -26,36 +27,37 @@ type BackendValues = ValuesOf<typeof BACKEND_SETTINGS>;
 /** The settings (settings/proxy.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
 export interface ProxyConfig
   extends Omit<ProxyValues, 'dashboard' | keyof BackendValues>, ConnectionLimits {
-  /** Watches that allow it get larger responses in fragments. */
+  /** A larger watch response is split into fragments, if the watch allows that. */
   readonly fragmentBytesMax: number;
   readonly name: string;
   readonly nodeList: string;
   readonly dashboard: DashboardConfig;
-  /** Null: the proxy stands in front of the nodes of Relevo. */
+  /** The etcd cluster behind the proxy, or null if the proxy uses Relevo's nodes. */
   readonly backend: EtcdBackend | null;
-  /** Ignored variables of the environment, as sentences for the log. */
+  /** Sentences for the log about settings that are ignored or probably wrong. */
   readonly warnings: readonly string[];
 }
 
 /** An etcd cluster. Paths are absolute. */
 export interface EtcdBackend {
   readonly addresses: readonly string[];
-  /** Null: the connections have no TLS. */
+  /** The certificates for the connections to etcd, or null if they do not use TLS. */
   readonly tls: Profile | null;
   readonly fastHttp2: boolean;
-  /** Of the proxy itself. */
+  /** The login for the proxy's own requests to etcd, if one is set. */
   readonly user: { readonly name: string; readonly password: string } | null;
 }
 
 /** What the dashboard may show, and who may see it. */
 export interface DashboardConfig {
   readonly isEnabled: boolean;
-  /** The token that gives access to the page; null: there is none. */
+  /** The secret that gives access to the dashboard, if one is set. */
   readonly token: string | null;
-  /** Host names under which browsers may open the page, besides the addresses of this host. */
+  /** Host names under which browsers may open the dashboard, besides the addresses of this host. */
   readonly hosts: readonly string[];
+  /** Whether a user with the token may write keys, stop processes and inject faults. */
   readonly control: boolean;
-  /** An absolute path; null: no process on this host supervises the cluster. */
+  /** The absolute path of the socket of `npm start`, or null if no program supervises the cluster. */
   readonly supervisorSocket: string | null;
 }
 
@@ -109,8 +111,7 @@ export function loadProxyConfig(
       token: values.dashboardToken,
       hosts: [...values.dashboardHosts, values.host],
       control: values.control,
-      supervisorSocket:
-        values.supervisorSocket === null ? null : resolve(directory, values.supervisorSocket),
+      supervisorSocket: resolvePath(values.supervisorSocket, directory),
     },
   });
 }
@@ -127,13 +128,10 @@ function checkBackend(reader: SettingsReader, values: ProxyValues): void {
         'nobody else can reach, you can set PLAINTEXT=all instead',
   );
   const files = [backendAuthority, backendCertificate, backendKey];
+  const hasFiles =
+    (values.backendAuthority ?? values.backendCertificate ?? values.backendKey) !== null;
   reader.check([backend, ...files], () =>
-    isSecure ||
-    [values.backendAuthority, values.backendCertificate, values.backendKey].every(
-      (file) => file === null,
-    )
-      ? null
-      : 'certificates need an address that begins with etcds://',
+    hasFiles && !isSecure ? 'certificates need an address that begins with etcds://' : null,
   );
   reader.check([backendCertificate, backendKey], () =>
     values.backendCertificate !== null || values.backendKey === null
@@ -144,12 +142,10 @@ function checkBackend(reader: SettingsReader, values: ProxyValues): void {
 
 function buildBackend(values: ProxyValues, directory: string): EtcdBackend | null {
   if (values.backend.addresses.length === 0) return null;
-  const pathOf = (path: string | null): string | null =>
-    path === null ? null : resolve(directory, path);
   const files = {
-    authority: pathOf(values.backendAuthority),
-    certificate: pathOf(values.backendCertificate),
-    key: pathOf(values.backendKey),
+    authority: resolvePath(values.backendAuthority, directory),
+    certificate: resolvePath(values.backendCertificate, directory),
+    key: resolvePath(values.backendKey, directory),
   };
   const { tlsMinVersion, cipherSuites } = values;
   return {
@@ -160,7 +156,7 @@ function buildBackend(values: ProxyValues, directory: string): EtcdBackend | nul
   };
 }
 
-/** Where clients reach a proxy. If it listens on all addresses, they use the name of this host. */
+/** Returns the `host:port` at which clients reach a proxy. If it listens on all addresses, this has the name of its host. */
 export function proxyEndpoint(host: string, port: number): string {
   const isWildcard = host === '0.0.0.0' || host === '::';
   return endpointText(isWildcard ? hostname() : host, port);

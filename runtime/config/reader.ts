@@ -1,4 +1,7 @@
-/** Reads a table of settings from its sources, and collects all problems. */
+/**
+ * Parses a table of settings from its sources, for the loaders of nodes, proxies and clients. It collects the problems instead
+ * of stopping at the first, so that one error can list them all.
+ */
 import { withoutSecrets } from '../../core/text/safe-text.js';
 import { ConfigError, type Problem } from './problem.js';
 import type { Setting, SettingTable, ValuesOf } from './setting.js';
@@ -20,7 +23,10 @@ export class SettingsReader {
     return Object.fromEntries(entries) as ValuesOf<Table>;
   }
 
-  /** Checks a combination of settings. Skipped if one of them is wrong by itself. */
+  /**
+   * Checks a combination of settings. `findProblem` returns a message, which is reported for the first of `settings`, or null.
+   * The check is skipped if one of the settings is already invalid, so that one mistake causes one error.
+   */
   check(settings: readonly Setting<unknown>[], findProblem: () => string | null): void {
     if (settings.some(({ name }) => this.#invalidNames.has(name))) return;
     const expected = findProblem();
@@ -58,6 +64,14 @@ export class SettingsReader {
     this.#invalidNames.add(setting.name);
     this.#problems.push({ name: setting.name, given: describeValue(setting, given), expected });
   }
+}
+
+/** Freezes a finished configuration recursively, because all parts of a process share it. */
+export function deepFreeze<Value extends object>(value: Value): Value {
+  for (const part of Object.values(value) as unknown[]) {
+    if (typeof part === 'object' && part !== null) deepFreeze(part);
+  }
+  return Object.freeze(value);
 }
 
 function describeValue(setting: Setting<unknown>, given: GivenValue | undefined): string {

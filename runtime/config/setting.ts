@@ -1,4 +1,7 @@
-/** The description of a setting, as data. The reader, .env.example and --help use it. */
+/**
+ * Defines what a setting is: a name, a default, a description and a parser. Settings are data, so that parsing, .env.example
+ * and --help all come from the same tables (settings/).
+ */
 import { PREFIX } from './sources/names.js';
 
 /** Converts a text to a value. Returns null if the text is invalid; `expected` describes a valid one. */
@@ -6,7 +9,7 @@ export interface Parser<Value> {
   readonly expected: string;
   /** The unit of the value, for people: `size in bytes, KiB, MiB or GiB`. */
   readonly unit?: string;
-  /** No message shows the text. */
+  /** Marks a value that error messages must not show. */
   readonly isSecret?: true;
   parse(text: string): Value | null;
 }
@@ -18,10 +21,11 @@ export interface Setting<Value> {
   readonly flag: string;
   /** What the value is, for people: `port`, `number of reads`, ... */
   readonly unit: string;
-  /** The default as a user would write it; null if other settings determine it, as `defaultText` explains. */
+  /** The default as a user would write it, or null if there is no fixed default. */
   readonly default: string | null;
+  /** The default for documentation and messages. It describes the default in words if there is no fixed one. */
   readonly defaultText: string;
-  /** Why the setting exists, and why it has this default. */
+  /** Explains in .env.example what the setting does. */
   readonly description: string;
   readonly parser: Parser<Value>;
 }
@@ -29,12 +33,13 @@ export interface Setting<Value> {
 /** Settings by their names in the code. */
 export type SettingTable = Readonly<Record<string, Setting<unknown>>>;
 
+/** The parsed values of a table, under the same keys. */
 export type ValuesOf<Table extends SettingTable> = {
   readonly [Name in keyof Table]: Table[Name] extends Setting<infer Value> ? Value : never;
 };
 
 interface Definition<Value> {
-  /** Default: that of the parser. */
+  /** Overrides the unit of the parser. */
   readonly unit?: string;
   readonly default: string;
   readonly description: string;
@@ -52,7 +57,7 @@ export function setting<Value>(name: string, definition: Definition<Value>): Set
   };
 }
 
-/** Defines a setting whose default depends on other settings. `default` describes it in words. */
+/** Defines a setting whose value is null unless the user sets it. `default` says in words what applies then. */
 export function optionalSetting<Value>(
   name: string,
   definition: Definition<Value>,
@@ -60,7 +65,7 @@ export function optionalSetting<Value>(
   return { ...setting<Value | null>(name, definition), default: null };
 }
 
-/** `--` and the name in kebab case, without its prefix. */
+/** Turns `NODE_ID` into `--node-id`, and `RELEVO_USER` into `--user`. */
 function toFlag(name: string): string {
   return `--${name.replace(PREFIX, '').toLowerCase().replaceAll('_', '-')}`;
 }

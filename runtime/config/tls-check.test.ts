@@ -56,7 +56,7 @@ test('a proxy may have TLS on only one side', () => {
   const outside = { ...CLIENTS, NODES, PROXY_HOST: '0.0.0.0', PLAINTEXT: 'all' };
   expect(proxy(outside)).toMatchObject({ certFile: resolve('/nowhere/c.pem'), warnings: [] });
   const { warnings } = proxy({ ...outside, TRUSTED_CA_FILE: 'ca.pem', CLIENT_CERT_AUTH: 'true' });
-  expect(warnings).toEqual([expect.stringMatching(/are no users/)]);
+  expect(warnings).toEqual([expect.stringMatching(/does not log a client in/)]);
 });
 
 test('a node leaves CERT_FILE to the proxies only with PLAINTEXT=all', () => {

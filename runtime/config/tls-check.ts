@@ -2,9 +2,9 @@
  * Checks the settings for TLS of a node or proxy. Connections to other machines need TLS, unless PLAINTEXT allows them. A
  * setting that would have no effect is an error, because the operator relies on it.
  */
-import { resolve } from 'node:path';
 import { hasClusterTls, checkPlaintextHosts } from '../tls/index.js';
 import type { NodeAddress } from './node-list.js';
+import { resolvePath } from './parsers.js';
 import type { SettingsReader } from './reader.js';
 import type { Setting, ValuesOf } from './setting.js';
 import { SECURITY_SETTINGS } from './settings/shared.js';
@@ -19,19 +19,16 @@ type ListenAddress = readonly [Setting<unknown>, string | null];
 const keysOf = <Table extends object>(table: Table) => Object.keys(table) as (keyof Table)[];
 const PATHS = ['tlsDirectory', ...keysOf(CLIENT_PORT_FILES), ...keysOf(PEER_FILES)] as const;
 
-/** The settings that are paths, made absolute. */
+/** Returns the TLS settings that are paths, as absolute paths. Relative ones start in `directory`. */
 export function resolveTlsPaths(
   values: Values,
   directory: string,
 ): Pick<Values, (typeof PATHS)[number]> {
-  const paths = PATHS.map((key) => [
-    key,
-    values[key] === null ? null : resolve(directory, values[key]),
-  ]);
+  const paths = PATHS.map((key) => [key, resolvePath(values[key], directory)]);
   return Object.fromEntries(paths) as Pick<Values, (typeof PATHS)[number]>;
 }
 
-/** Returns warnings for the log. */
+/** Checks the TLS settings of a node. It adds errors to `reader`, and returns warnings for the log. */
 export function checkNodeTls(
   reader: SettingsReader,
   values: Values,
@@ -40,7 +37,8 @@ export function checkNodeTls(
 ): string[] {
   const hasTls = hasClusterTls(values);
   checkPlaintext(reader, values, hasTls ? null : listening, nodes, 'PEER_CERT_FILE');
-  // Alone, TRUSTED_CA_FILE shows that the authority of the peers is separate.
+  // With TLS among the nodes, TRUSTED_CA_FILE is useful without CERT_FILE: it proves that the peers' authority is
+  // separate.
   checkDependencies(reader, values, hasTls ? [] : ['trustedCaFile']);
   if (hasTls || values.certFile === null) return [];
   reader.check([SETTINGS.certFile, SETTINGS.plaintext], () =>
@@ -52,7 +50,7 @@ export function checkNodeTls(
   return ['CERT_FILE is for the proxies; this node uses no TLS, because PEER_CERT_FILE is not set'];
 }
 
-/** `nodes`: empty in front of etcd. Returns warnings for the log. */
+/** Does the same as `checkNodeTls` for a proxy. `nodes` is empty if the proxy is in front of etcd. */
 export function checkProxyTls(
   reader: SettingsReader,
   values: Values,
@@ -68,15 +66,16 @@ export function checkProxyTls(
   const reason =
     nodes.length === 0
       ? 'etcd sees only the certificate of the proxy'
-      : 'nodes believe only a proxy with a certificate (PEER_CERT_FILE)';
+      : 'nodes trust only a proxy with a certificate (PEER_CERT_FILE)';
   return [
-    `the names in the certificates of clients are no users, because ${reason}; clients must log in`,
+    `a certificate does not log a client in, because ${reason}; clients must log in with a password`,
   ];
 }
 
 /**
- * Reports at most one problem, because one choice solves all. It names the address to listen on only if nothing else
- * leaves the machine: that variable may belong to another program. `listening` null: that port has TLS.
+ * Reports unencrypted connections to or from other machines. It reports only one problem, because one remedy solves all. The
+ * outgoing connections come first, because a variable such as HOST may belong to another program. `listening` is null if that
+ * port has TLS.
  */
 function checkPlaintext(
   reader: SettingsReader,
@@ -97,7 +96,7 @@ function checkPlaintext(
   }
 }
 
-/** `alsoNeedCertificate`: further settings that need CERT_FILE. */
+/** Reports settings that have no effect without another one. `alsoNeedCertificate` lists further ones that need CERT_FILE. */
 function checkDependencies(
   reader: SettingsReader,
   values: Values,

@@ -1,4 +1,7 @@
-/** The one way in which a command writes a file: it gets its name only when it is complete and on the disk. */
+/**
+ * Writes files atomically, for commands that save backups or certificates. A file gets its final name only when it is complete
+ * and synced, so a crash or a full disk never leaves half a file under that name.
+ */
 import { randomBytes } from 'node:crypto';
 import {
   closeSync,
@@ -27,24 +30,24 @@ export class WriteFailed extends Error {
 }
 
 export interface AtomicFileOptions {
-  /** Default: only the owner has access. */
+  /** The permissions of the file. By default only the owner has access. */
   readonly mode?: number;
-  /** False: `commit` fails if the file exists by then. Default: true. */
+  /** Whether `commit` may replace an existing file, which is the default. Otherwise it fails if the file exists. */
   readonly replaces?: boolean;
 }
 
-/** The name of the file, the id of the writing process, and a random part, because containers have equal process ids. */
+/** A temporary name has the final name, the process id, and a random part, because process ids repeat across containers. */
 const TEMPORARY_NAME = /^(.*)\.(\d+)-[0-9a-f]{8}\.tmp$/s;
 
 /**
- * Writes to a draft of its own beside `path`, so that two writers never mix their bytes. The constructor and the methods throw
- * `WriteFailed`, and then remove the draft.
+ * Writes to a unique temporary file beside `path`, so that two writers never mix their bytes. On an error, the constructor and
+ * the methods remove the temporary file and throw `WriteFailed`.
  */
 export class AtomicFile {
   readonly #path: string;
   readonly #temporaryPath: string;
   readonly #replaces: boolean;
-  /** Null: closed. */
+  /** It is null after the file was closed. */
   #descriptor: number | null = null;
   #size = 0;
 
@@ -63,6 +66,7 @@ export class AtomicFile {
     }
   }
 
+  /** Appends bytes to the file. */
   write(part: Uint8Array): void {
     this.#runOrAbandon((file) => {
       for (let offset = 0; offset < part.length;) {
@@ -78,7 +82,7 @@ export class AtomicFile {
     this.#size = 0;
   }
 
-  /** Gives the file its name. */
+  /** Syncs the file, and gives it its final name. */
   commit(): void {
     this.#runOrAbandon((file) => {
       fsyncSync(file);
@@ -89,7 +93,7 @@ export class AtomicFile {
     });
   }
 
-  /** Removes the draft. Does nothing after `commit`. */
+  /** Removes the temporary file. Does nothing after `commit`. */
   abandon(): void {
     try {
       this.#close();
@@ -158,7 +162,10 @@ function renameToNewName(from: string, to: string): void {
   rmSync(from, { force: true });
 }
 
-/** A killed process leaves its draft. One on another host looks dead too: its `commit` then fails. */
+/**
+ * Removes the temporary files that killed processes left for `path`. A writer on another host looks dead too. Its `commit` then
+ * fails, which is safe.
+ */
 function removeStaleTemporaries(path: string): void {
   for (const name of readdirSync(dirname(path))) {
     const [, target, processId] = TEMPORARY_NAME.exec(name) ?? [];
@@ -166,7 +173,7 @@ function removeStaleTemporaries(path: string): void {
     try {
       rmSync(join(dirname(path), name));
     } catch {
-      // The draft of another user is no obstacle.
+      // The file may belong to another user. It does no harm if it stays.
     }
   }
 }

@@ -1,8 +1,11 @@
-/** Durations as metrics, which are made only when they are read. */
-import type { Durations } from '../../core/diagnostics/durations.js';
+/**
+ * Measures how long the state machine of a node or a proxy takes for each type of event. `EventLoop` records the times in plain
+ * counters, which is cheap. They become Prometheus histograms only when the metrics are requested.
+ */
+import { addDuration, noDurations, type Durations } from '../../core/diagnostics/durations.js';
 import type { BucketReading, Metrics } from '../telemetry/index.js';
 
-/** For a histogram in seconds. */
+/** Converts durations in milliseconds to the reading of a histogram in seconds. */
 export function bucketReading(
   { buckets, sumMs }: Durations,
   labels: BucketReading['labels'] = {},
@@ -10,12 +13,24 @@ export function bucketReading(
   return { labels, buckets, sum: sumMs / 1_000 };
 }
 
+/** The upper bounds of the histogram's buckets. */
 export const EVENT_BOUNDS_MS = [0.1, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000];
 
 /** How long a state machine takes for each type of event. All other events wait meanwhile. */
 export class EventDurations {
   readonly byType = new Map<string, Durations>();
 
+  /** Records that one event of this type took `ms` milliseconds. */
+  record(type: string, ms: number): void {
+    let durations = this.byType.get(type);
+    if (durations === undefined) {
+      durations = noDurations(EVENT_BOUNDS_MS);
+      this.byType.set(type, durations);
+    }
+    addDuration(durations, ms);
+  }
+
+  /** Registers the histogram, and a gauge for the longest event. */
   addTo(metrics: Pick<Metrics, 'bucketed' | 'gauge'>): void {
     metrics.bucketed(
       'relevo_event_seconds',

@@ -1,7 +1,9 @@
-/** Runs a state machine: passes events to it, and ticks at its deadline. */
+/**
+ * Runs a pure state machine, such as that of a node or a proxy, in a real process. The machine has no clock and no timers. This
+ * loop passes the current time with each event, and sends a `tick` event when the machine's deadline is reached.
+ */
 import { performance } from 'node:perf_hooks';
-import { addDuration, noDurations } from '../../core/diagnostics/durations.js';
-import { EVENT_BOUNDS_MS, EventDurations } from './event-durations.js';
+import { EventDurations } from './event-durations.js';
 import { PERMANENT_LEASE, type DirectoryLease } from './lock/directory-lock.js';
 
 /** A deterministic state machine. Times are ms of one monotonic clock. */
@@ -18,12 +20,12 @@ type EventOrTick<Event> = Event | { readonly type: 'tick' };
 
 export class EventLoop<Event extends { readonly type: string }> {
   readonly durations = new EventDurations();
-  /** Null before `run` and after `close`. */
+  /** It is null before `run` and after `close`. */
   #machine: StateMachine<Event> | null = null;
   /** Called for a broken invariant or another bug. The process must stop. */
   readonly #onError: (error: unknown) => void;
   readonly #lease: DirectoryLease;
-  /** Events that wait, in order, until the lease is sure again. */
+  /** Events that wait, in order, until the lease is valid again. */
   #waiting: EventOrTick<Event>[] = [];
   #isAwaitingLease = false;
   #timer: NodeJS.Timeout | null = null;
@@ -31,20 +33,21 @@ export class EventLoop<Event extends { readonly type: string }> {
   #isTickScheduled = false;
 
   /**
-   * `lease`: of the machine's data directory. After a pause, or while the disk hangs, another process may have taken
-   * over the directory and act as this node. Until that is clear, the machine must not answer, vote or count replies,
-   * so events wait. If the directory is lost, none is handled any more, and the process exits. Default: no directory.
+   * `lease` guards the machine's data directory, if it has one. After a pause, or while the disk hangs, another process may
+   * have taken over the directory and act as this node. Until the lease is renewed, the machine must not answer, vote or count
+   * replies, so events wait. If the directory is lost, they are never handled, and the process exits.
    */
   constructor(onError: (error: unknown) => void, lease: DirectoryLease = PERMANENT_LEASE) {
     this.#onError = onError;
     this.#lease = lease;
   }
 
-  /** Events before this are dropped. So what creates events can exist before the machine that needs it. */
+  /** Starts to pass events to `machine`. Earlier events are dropped, so their sources can be created before the machine. */
   run(machine: StateMachine<Event>): void {
     this.#machine = machine;
   }
 
+  /** Passes an event to the machine. If the machine throws, the loop closes and calls `onError`. */
   handle(event: EventOrTick<Event>): void {
     const machine = this.#machine;
     if (machine === null) return;
@@ -64,7 +67,7 @@ export class EventLoop<Event extends { readonly type: string }> {
       return;
     }
     const now = performance.now();
-    this.#recordDuration(event.type, now - startedAt);
+    this.durations.record(event.type, now - startedAt);
     this.#schedule(machine, now);
   }
 
@@ -82,18 +85,9 @@ export class EventLoop<Event extends { readonly type: string }> {
         this.#isAwaitingLease = false;
         this.handle({ type: 'tick' });
       },
+      // The lock itself reports that the directory is lost.
       () => undefined,
     );
-  }
-
-  #recordDuration(type: string, ms: number): void {
-    const { byType } = this.durations;
-    let durations = byType.get(type);
-    if (durations === undefined) {
-      durations = noDurations(EVENT_BOUNDS_MS);
-      byType.set(type, durations);
-    }
-    addDuration(durations, ms);
   }
 
   /** Moves the timer only if it would fire too late. If it fires too early, this method runs again. */

@@ -1,9 +1,14 @@
-/** Explains files that a process cannot use because they belong to another user. */
+/**
+ * Explains a "permission denied" error for a file that belongs to another user. This typically happens after a command was run
+ * once with sudo. The messages about settings, certificates and data directories add this explanation.
+ */
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
 
-/** The name of a user; the number if /etc/passwd does not have it. */
+const ROOT_USER_ID = 0;
+
+/** Returns the name of a user, or the id as text if /etc/passwd does not list it. */
 export function userName(userId: number): string {
   try {
     const users = readFileSync('/etc/passwd', 'utf8').split('\n');
@@ -15,8 +20,8 @@ export function userName(userId: number): string {
 }
 
 /**
- * Null unless another user owns the path, and this process may not `use` it. If the path is missing or can't be seen, its
- * nearest visible parent counts. `tree`: what the user should own as a whole.
+ * Returns a message with a remedy if another user owns `path` and this process lacks `access` to it, and otherwise null. If the
+ * path is missing or hidden, its nearest visible parent is checked. `tree` is the path for the suggested `chown -R`.
  */
 export function ownerProblem(path: string, access: 'read' | 'write', tree = path): string | null {
   const user = process.geteuid?.();
@@ -30,8 +35,8 @@ export function ownerProblem(path: string, access: 'read' | 'write', tree = path
   // Never advise giving away a parent, which may be a directory of the system.
   if (found.path.length < tree.length)
     return `${mismatch}. Choose a place that ${self} may ${access}`;
-  const other = found.owner === 0 ? '' : `Run it as ${owner}, or give the files to ${self}`;
-  return `${mismatch}. ${other || `Give the files to ${self}`}: sudo chown -R ${self} ${quoteForShell(tree)}`;
+  const remedy = found.owner === ROOT_USER_ID ? 'Give' : `Run it as ${owner}, or give`;
+  return `${mismatch}. ${remedy} the files to ${self}: sudo chown -R ${self} ${quoteForShell(tree)}`;
 }
 
 interface OwnedPath {

@@ -1,4 +1,4 @@
-/** What every process shares: the event loop, start and stop, and the lock of a data directory. */
+/** The public interface for running a node or a proxy as a process: the event loop, start and stop, and the directory lock. */
 export { bucketReading, type EventDurations } from './event-durations.js';
 export { addProcessMetrics } from './process-metrics.js';
 export { loadIdentities, loadIdentity, chooseHttpIdentity } from './tls-identities.js';

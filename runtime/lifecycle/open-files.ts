@@ -11,17 +11,17 @@ import { StartRefused } from './exit.js';
 export interface PortLimits {
   readonly clients: ConnectionLimits;
   readonly peers: ConnectionLimits;
-  /** For health, metrics and the page. */
+  /** The port for health checks, metrics and the dashboard. */
   readonly http: ConnectionLimits;
 }
 
 export interface RequestedLimits extends Omit<PortLimits, 'clients'> {
-  /** Null: as many as the files and the memory of the process allow. */
+  /** If `connectionsMax` is null, the descriptors and the memory of the process determine it. */
   readonly clients: { readonly connectionsMax: number | null };
 }
 
 export interface SharedFiles extends PortLimits {
-  /** Set if clients get fewer connections than configured; otherwise null. */
+  /** A warning for the log if clients get too few connections, and otherwise null. */
   readonly warning: string | null;
 }
 
@@ -34,7 +34,7 @@ export function isOutOfDescriptors(error: unknown): boolean {
   return code === 'EMFILE' || code === 'ENFILE';
 }
 
-/** For a port that the process does not have. */
+/** The limit for a port that the process does not have, such as the peer port of a proxy. */
 export const NO_CONNECTIONS: ConnectionLimits = { connectionsMax: 0 };
 
 /**
@@ -44,17 +44,17 @@ export const NO_CONNECTIONS: ConnectionLimits = { connectionsMax: 0 };
 const RESERVED = 64;
 /** The minimum that leaves room for peers, monitoring and a few clients. */
 const OPEN_FILES_MIN = 128;
-/** Each of the other ports gets at least OTHERS_MIN, and at most this part of all. */
+/** The peer port and the HTTP port may each use a share of the descriptors, but at least this many. */
 const SIDE_PORT_FILES_MIN = 16;
 const SIDE_PORT_SHARE = 1 / 8;
 /**
- * Rejected connections stay open for a moment to read their error: one for every 8 connections, 4 to 64. The limits
- * are those of `rpc/transport/connection-gate.ts`.
+ * A rejected connection stays open for a moment, so that its client can read the error. These three numbers limit how many do.
+ * They must equal those in ../rpc/server/connection-gate.ts.
  */
 const CONNECTIONS_PER_REJECTED = 8;
 const REJECTED_MIN = 4;
 const REJECTED_MAX = 64;
-/** By default there is one connection for this much of the memory that Node.js may use. One with TLS takes about half of it. */
+/** By default, each connection is allowed this much of the heap limit. A connection with TLS needs about half of it. */
 const CONNECTION_BYTES = 128 * 1024;
 /** Without MAX_CONNECTIONS, there is a warning if the files allow fewer connections than this. */
 const ENOUGH_CONNECTIONS = 4_096;
@@ -64,8 +64,8 @@ const REMEDY =
   'docker run --ulimit nofile=65536:65536';
 
 /**
- * Returns the limits of each port: as configured, or lower if there are too few descriptors. `openFilesMax` Infinity:
- * no limit. Throws StartRefused below OPEN_FILES_MIN.
+ * Returns the limits of each port: as requested, or lower if there are too few descriptors. `openFilesMax` may be Infinity.
+ * Throws StartRefused if it is below OPEN_FILES_MIN.
  */
 export function shareOpenFiles(
   requested: RequestedLimits,
@@ -94,10 +94,7 @@ export function shareOpenFiles(
   return { clients, peers, http, warning: isShort === true ? warning : null };
 }
 
-/**
- * The limit of this process. Node has already raised the soft limit to the hard limit. Infinity if the system has no
- * limit, or does not report it.
- */
+/** Returns the limit of this process, or Infinity if none is known. Node has already raised the soft limit to the hard limit. */
 function readOpenFilesLimit(): number {
   if (process.platform === 'linux') {
     const limits = readFileSync('/proc/self/limits', 'utf8');

@@ -1,4 +1,7 @@
-/** Metrics that every process has: of its heap, its events and its certificates. */
+/**
+ * Registers the metrics that nodes and proxies have in common: heap sizes, event durations, internal errors, and certificate
+ * expiry.
+ */
 import { getHeapStatistics } from 'node:v8';
 import { ERROR_SOURCES, requestErrors } from '../rpc/request-errors.js';
 import type { Metrics } from '../telemetry/index.js';
@@ -6,7 +9,7 @@ import type { TlsIdentity } from '../tls/index.js';
 import type { EventDurations } from './event-durations.js';
 import { afterFullCollections } from './heap-growth.js';
 
-/** `identities`: by role; null: its connections are plaintext, so it has no certificate. */
+/** Call it once at the start. `identities` has the TLS identity of each role, or null for a role without TLS. */
 export function addProcessMetrics(
   metrics: Metrics,
   durations: EventDurations,
@@ -45,7 +48,7 @@ function addHeapMetrics(metrics: Metrics): void {
 
   metrics.gauge(
     'relevo_heap_used_bytes',
-    'Size of the heap, with what the next collection will remove.',
+    'Size of the heap, including garbage that is not collected yet.',
     () => getHeapStatistics().used_heap_size,
   );
   metrics.gauge(

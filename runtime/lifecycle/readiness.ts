@@ -1,8 +1,14 @@
-/** Reports changes of readiness to gRPC's health service and to systemd, which do not poll. */
+/**
+ * Turns the readiness of a process into notifications. /readyz computes it on each request, but gRPC's health service and
+ * systemd must be informed when it changes.
+ */
 
 const POLL_MS = 500;
 
-/** Calls `tell` at once, and whenever the result of `notReady` changes. Returns a function that stops this. */
+/**
+ * Polls `notReady`, which returns why the process is not ready, or null. Calls `onChange` at once, and whenever the result
+ * changes. Returns a function that stops the polling.
+ */
 export function watchReadiness(
   notReady: () => string | null,
   onChange: (reason: string | null) => void,

@@ -1,3 +1,7 @@
+/**
+ * Replaces a file by renaming another one, also on Windows. There a rename fails while a reader, such as an editor, has the
+ * target open. Users are meant to read a node's files, so this must not count as a disk failure.
+ */
 import { rename } from 'node:fs/promises';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -5,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const ATTEMPTS_MAX = 20;
 const PAUSE_MS = 50;
 
-/** Like `rename`, with its errors. Windows refuses while a reader has the target open, so there it retries for a second. */
+/** Works like `rename`, and rejects with its errors. On Windows it retries for about a second while the target is in use. */
 export async function replaceFile(from: string, to: string): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -1,4 +1,7 @@
-/** Runs a node or a proxy as a program: help, settings, log, systemd, and a clean stop on a signal. */
+/**
+ * Runs a node or a proxy as a program. Their entry points call `runService`, so both handle --help, invalid settings, logging,
+ * systemd, signals and exit statuses in the same way.
+ */
 import { basename, dirname } from 'node:path';
 import process from 'node:process';
 import { escapeLines } from '../../core/text/safe-text.js';
@@ -17,14 +20,14 @@ interface ServiceConfig {
   readonly name: string;
   readonly logLevel: LoggerOptions['level'];
   readonly logFormat: LoggerOptions['format'];
-  /** Settings that are ignored or doubtful, as sentences. */
+  /** Sentences for the log about settings that are ignored or probably wrong. */
   readonly warnings: readonly string[];
 }
 
 export interface RunningService {
   /** The name and the port, for `systemctl status`. */
   readonly label: string;
-  /** Why it does not accept requests; null: it does. */
+  /** Returns why the service does not accept requests, or null if it does. */
   notReady(): string | null;
   stop(): Promise<void>;
 }
@@ -40,9 +43,12 @@ export interface ServiceTools {
 }
 
 /**
- * `argv`: the arguments without the name of the program. `usage`: gets that name. `load`: returns at least one configuration, and the
- * first whose data directory is free runs. A wrong setting, or a port or directory that can't be used, ends the process with status 2
- * and a message that names the remedy.
+ * Starts a service, and stops it on SIGINT or SIGTERM. An invalid setting, or a port or directory that cannot be used, ends the
+ * process with status 2 and a message that names the remedy.
+ *
+ * @param argv The arguments, without the name of the program.
+ * @param usage Returns the --help text.
+ * @param load Returns at least one configuration. The first whose data directory is free is started.
  */
 export async function runService<Config extends ServiceConfig>(
   argv: readonly string[],
@@ -75,7 +81,7 @@ export async function runService<Config extends ServiceConfig>(
 
 type Start<Config> = (config: Config, tools: ServiceTools) => Promise<RunningService>;
 
-/** Returns false if another process has the data directory, and `hasAlternatives` says that this is no error. */
+/** Returns false if another process holds the data directory and `hasAlternatives` is true. Any other failure ends the process. */
 async function tryStart<Config extends ServiceConfig>(
   config: Config,
   start: Start<Config>,
@@ -114,14 +120,14 @@ async function tryStart<Config extends ServiceConfig>(
       return false;
     }
     const isRefused = error instanceof StartRefused || error instanceof TlsProblem;
-    // A refusal is no bug, so a stack trace would only hide its message.
+    // A refusal is not a bug, so a stack trace would only hide its message.
     logger.error('cannot start', isRefused ? { message: error.message } : { error });
     console.error(escapeLines(error instanceof Error ? error.message : String(error)));
     process.exit(isRefused ? EXIT.wrongSettings : EXIT.failed);
   }
 }
 
-/** As the user has started it: `relevo-node`, or `npm run follower --` in a clone. */
+/** Returns the command as the user typed it: `relevo-node`, or `npm run follower --` in a clone. */
 function programName(): string {
   const path = process.argv[1] ?? '';
   return basename(path) === 'main.js' ? `npm run ${basename(dirname(path))} --` : basename(path);

@@ -1,12 +1,13 @@
+/**
+ * Deduplicates signals for programs that stop cleanly on the first Ctrl+C, and at once on the second. Where `sh` is bash, as on
+ * macOS and Fedora, a program under `npm run` receives each Ctrl+C twice: from the terminal, and from npm.
+ */
 import process from 'node:process';
 
-/** A person needs longer to decide on a second Ctrl+C. */
+/** A signal within this time after the previous one is a duplicate. A person needs longer to decide on a second Ctrl+C. */
 const DUPLICATE_WINDOW_MS = 500;
 
-/**
- * Calls `listener` for each of these signals, but only once for one Ctrl+C. Where `sh` is bash, as on macOS and Fedora, a program under
- * `npm run` gets each twice: from the terminal, and from npm. The second would count as a demand to end at once.
- */
+/** Calls `listener` for each of these signals, except for duplicates. */
 export function onSignals(
   names: readonly NodeJS.Signals[],
   listener: (name: NodeJS.Signals) => void,

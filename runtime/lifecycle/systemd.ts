@@ -3,7 +3,7 @@
  * sockets, so it runs `systemd-notify`; the unit needs `NotifyAccess=all`. Does nothing without NOTIFY_SOCKET.
  */
 import { execFile } from 'node:child_process';
-import type { Environment } from '../config/sources/environment.js';
+import type { Environment } from '../config/sources/names.js';
 
 const MICROSECONDS_PER_MS = 1_000;
 /** Time limit for one run of `systemd-notify`. */
@@ -11,7 +11,7 @@ const NOTIFY_MS_MAX = 5_000;
 
 export class SystemdNotifier {
   readonly #isEnabled: boolean;
-  /** The interval of the watchdog messages, ms; 0: no watchdog. */
+  /** The interval of the watchdog messages. It is 0 if the unit has no watchdog. */
   readonly #intervalMs: number;
   #timer: NodeJS.Timeout | undefined;
 

@@ -1,8 +1,11 @@
-/** The TLS identities of a process. */
+/**
+ * Loads the certificates of a node or a proxy at its start, and logs when they are reloaded. A process has one identity for
+ * each role in which it uses TLS, such as server for clients or peer among nodes (../tls/profiles.ts).
+ */
 import { isLoopback, TlsIdentity, type Plaintext, type Profile } from '../tls/index.js';
 import type { Log } from '../telemetry/index.js';
 
-/** Null: connections are plaintext. Throws TlsProblem if the files are missing or invalid. */
+/** Loads the files of a profile, or returns null without one. Throws TlsProblem if the files are missing or invalid. */
 export function loadIdentity(profile: Profile | null, log: Log): TlsIdentity | null {
   if (profile === null) return null;
   const { certificate } = profile.files;
@@ -17,7 +20,7 @@ export function loadIdentity(profile: Profile | null, log: Log): TlsIdentity | n
   });
 }
 
-/** `loadIdentity` for each role. Roles with the same profile share their identity. */
+/** Calls `loadIdentity` for each role. Roles with the same profile share one identity. */
 export function loadIdentities<Role extends string>(
   profiles: Readonly<Record<Role, Profile | null>>,
   log: Log,
@@ -29,7 +32,10 @@ export function loadIdentities<Role extends string>(
   return Object.fromEntries(identities) as Record<Role, TlsIdentity | null>;
 }
 
-/** Returns the identity of the HTTP port for health and metrics; undefined: it uses plain HTTP. */
+/**
+ * Returns the identity for the port of health checks and metrics, or undefined for plain HTTP. The port uses TLS only if other
+ * machines can reach it and PLAINTEXT does not exempt it.
+ */
 export function chooseHttpIdentity(
   identity: TlsIdentity | null,
   host: string,

@@ -1,9 +1,9 @@
 /**
- * Reduces how often the state of a busy cluster is sent to its watchers. Under load an update costs the most and shows
- * little more than changing numbers. So two of three updates are skipped.
+ * Reduces how often nodes and proxies send the state of a busy cluster to the dashboard. Under load an update costs the most,
+ * and shows little more than changing numbers. So two of three updates are skipped.
  */
 
-/** New entries between two updates (100 ms) above which the cluster counts as busy: 1,000 a second. */
+/** The cluster is busy if its log grows by more entries than this between two updates, which are 100 ms apart. */
 const BUSY_ENTRIES = 100;
 const SKIPS_IN_A_ROW = 2;
 
@@ -11,7 +11,7 @@ export class UpdateThrottle {
   #lastIndex = 0;
   #skipsLeft = 0;
 
-  /** Whether to skip the update that is due. `index`: the newest log index. */
+  /** Returns whether to skip the update that is due. Call it once for each update, with the newest log index. */
   shouldSkip(index: number): boolean {
     const isBusy = index - this.#lastIndex > BUSY_ENTRIES;
     this.#lastIndex = index;

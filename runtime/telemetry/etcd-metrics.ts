@@ -1,13 +1,16 @@
-/** The metrics with etcd's names that both nodes and proxies have. deploy/monitoring/README.md lists all. */
+/**
+ * Registers the metrics with etcd's names that both nodes and proxies have, so that dashboards and alerts written for etcd work
+ * with Relevo. deploy/monitoring/README.md lists them all.
+ */
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../core/api/version.js';
 import type { Metrics, MetricValue } from './metrics.js';
 
-/** In bytes. */
+/** The size of the stored data, in bytes. */
 export interface DataSize {
-  /** What counts for the quota. */
+  /** The size that is compared with the quota. */
   readonly total: number;
   readonly inUse: number;
-  /** 0: there is none, or it is unknown. */
+  /** It is 0 if there is no quota, or if it is unknown. */
   readonly quota: number;
 }
 
@@ -16,18 +19,19 @@ export interface ServerReadings {
   readonly hasLeader: boolean;
   /** How many leaders this process has seen since its start. */
   readonly leadersSeen: number;
-  /** Null: it is unknown, and the series are left out. */
+  /** While it is null, the size is unknown, and its metrics are omitted. */
   readonly size: DataSize | null;
   /** How often a member could not be reached, by its id. */
   readonly sendFailures: Iterable<readonly [id: number | bigint, count: number]>;
 }
 
-/** The id of a member in a label. */
+/** Formats a member id for a label. etcd writes it in hexadecimal. */
 export const memberLabel = (id: number | bigint): string => id.toString(16);
 
 /**
- * `sender`: further labels for the failures. etcd's alert for members that are down ignores failures that have only the labels of
- * their job. It counts the targets that are down instead, and a job of proxies has no target for a member.
+ * Registers the metrics. A proxy passes `senderLabels`, which are added to the counter of send failures. etcd's alert for
+ * members that are down ignores failures without such an extra label, and counts unreachable scrape targets instead. That would
+ * not work for a Prometheus job that scrapes only proxies.
  */
 export function addEtcdServerMetrics(
   metrics: Metrics,

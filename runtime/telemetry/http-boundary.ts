@@ -1,6 +1,7 @@
 /**
- * The boundary around each request in HTTP/1.1. An error that its handler, the handler's promise, or a listener of the request
- * or the response throws ends this request, and nothing else.
+ * Protects a process from single HTTP/1.1 requests, at the metrics port and at the JSON gateway. An error in a handler or in
+ * one of its listeners ends only that request. Pipelined requests, which wait behind earlier ones on their connection, are
+ * limited in number and in memory.
  */
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -12,14 +13,14 @@ import { RequestMemory } from '../rpc/limits/request-memory.js';
 const PIPELINED_MAX = 1_024;
 /** How much memory the waiting requests of one port may hold together. */
 const PIPELINED_BYTES_MAX = 32 * 1024 * 1024;
-/** About the memory of a request with its response, of a chunk of its body, and of a name or value of a header; without their bytes. */
+/** The estimated overhead of a request with its response, of a body chunk, and of a header name or value. */
 const REQUEST_BYTES = 4_096;
 const CHUNK_BYTES = 256;
 const TEXT_BYTES = 48;
 
 /**
- * Options of a server in HTTP/1.1. As in etcd, no timer closes a connection that is idle or slow: `ConnectionLimit` does that
- * when its place is needed.
+ * The options of every HTTP/1.1 server. As in etcd, no timer closes an idle or slow connection. `ConnectionLimit` closes one
+ * when the port is full.
  */
 export const HTTP_OPTIONS: ServerOptions = {
   headersTimeout: 0,
@@ -28,7 +29,10 @@ export const HTTP_OPTIONS: ServerOptions = {
   maxHeaderSize: 64 * 1024,
 };
 
-/** `during` names the port in the log. `answer` may return a promise. `pipelinedMax`: see `PIPELINED_MAX`. */
+/**
+ * Wraps `handle`, which may return a promise, in these protections. `context` names the port in the log. A connection with more
+ * than `pipelinedMax` waiting requests is closed.
+ */
 export function guardedHttp(
   context: string,
   handle: (request: IncomingMessage, response: ServerResponse) => unknown,
@@ -55,7 +59,8 @@ export function guardedHttp(
       begin();
       return;
     }
-    // Node never emits `close` for a response that waits behind another one. So its handler would never release what it holds.
+    // This request is pipelined, and its handler starts only when its response gets the socket. Node never emits `close`
+    // for a response that still waits, so a handler that started now might never release its resources.
     const { socket } = request;
     const count = (waiting.get(socket) ?? 0) + 1;
     waiting.set(socket, count);
@@ -64,7 +69,7 @@ export function guardedHttp(
     response.once('socket', () => {
       release();
       waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
-      // In the next turn, so that other connections are served in between.
+      // Starting in the next turn of the event loop lets other connections be served in between.
       setImmediate(() => {
         if (!socket.destroyed) begin();
       });
@@ -72,7 +77,7 @@ export function guardedHttp(
   };
 }
 
-/** Node goes on reading while a request waits, and keeps an object for each chunk. Returns a function that ends the count. */
+/** Counts the memory of a waiting request, whose body Node continues to buffer. Returns a function that releases the count. */
 function trackWaitingMemory(request: IncomingMessage, memory: RequestMemory): () => void {
   const { socket } = request;
   const evict = (): void => void socket.destroy();
@@ -100,7 +105,7 @@ function estimateBytes(texts: readonly string[]): number {
   return texts.reduce((bytes, { length }) => bytes + TEXT_BYTES + length, 0);
 }
 
-/** For the `catch` of a promise that belongs to this response, and that its handler does not return. */
+/** Returns an error handler that logs the error and ends the response. Use it for a promise that the handler does not return. */
 export function failResponse(response: ServerResponse, context: string): (error: unknown) => void {
   return (error) => {
     requestErrors.add('http', context, error);

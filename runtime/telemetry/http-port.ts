@@ -1,6 +1,6 @@
 /**
- * The HTTP port of every service: /livez (and its older name /healthz), /readyz and /metrics. With TLS, health checks
- * need no client certificate, because load balancers have none. Everything else has the rules of the port for clients.
+ * Serves the HTTP port of a node or a proxy: /livez (also as /healthz), /readyz and /metrics. With TLS, health checks need no
+ * client certificate, because load balancers have none. All other paths follow the rules of the port for clients.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -16,11 +16,11 @@ export interface HttpPortOptions {
   readonly host: string;
   /** Port 0 takes any free port. */
   readonly port: number;
-  /** Null: ready. Otherwise the reason, for people. */
+  /** Returns why the process is not ready, which /readyz shows, or null if it is ready. */
   readonly notReady: () => string | null;
   readonly metrics: Metrics;
   readonly limit?: ConnectionLimit;
-  /** For HTTPS. Default: plain HTTP. */
+  /** The certificates for HTTPS. Without them, the port uses plain HTTP. */
   readonly secure?: TlsIdentity | undefined;
   /** Handles other paths, for example the dashboard's pages. Returns false for an unknown path. */
   readonly handleOtherPath?: (
@@ -30,7 +30,7 @@ export interface HttpPortOptions {
   ) => boolean;
 }
 
-/** Sets the time limit of a connection for this answer, ms. Infinity: the answer is a stream without a time limit. */
+/** Sets how long this response may be idle. A stream passes Infinity, which removes the timeout. */
 export type KeepOpen = (timeoutMs: number) => void;
 
 export interface HttpPort {
@@ -38,14 +38,16 @@ export interface HttpPort {
   close(): Promise<void>;
 }
 
-/** Enough for monitoring, load balancers and people. */
+/** The connection limit of this port. It is enough for monitoring, load balancers and browsers. */
 export const HTTP_CONNECTIONS = { connectionsMax: 1_024 } as const;
-/** A request without any progress for this time is ended, because its response holds memory, ms. */
+/** A request without any progress for this time is ended, because its response holds memory. */
 const STALLED_MS = 10_000;
-/** Monitoring and browsers pipeline no requests, and each may cost milliseconds. */
+/** The limit is low, because monitoring and browsers do not pipeline, and each request may cost milliseconds. */
 const PIPELINED_MAX = 16;
+/** An error message repeats at most this many characters of the path. */
+const QUOTED_PATH_MAX = 80;
 
-/** Rejects with the system's error if it can't listen. */
+/** Starts the server. Rejects with the system's error if it cannot listen. */
 export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort> {
   const create = options.secure?.httpsServer.bind(options.secure) ?? createServer;
   const listener = guardedHttp(
@@ -85,7 +87,7 @@ function route(
     send(
       response,
       403,
-      `${path.slice(0, 80)} requires a client certificate of this cluster; /livez and /readyz do not\n`,
+      `${path.slice(0, QUOTED_PATH_MAX)} requires a client certificate of this cluster; /livez and /readyz do not\n`,
     );
     return;
   }
@@ -125,7 +127,7 @@ function isRefused(socket: Socket, { secure }: HttpPortOptions): boolean {
   return socket instanceof TLSSocket && typeof secure?.admit(socket) !== 'object';
 }
 
-/** `caching`: how long a client may keep the answer, as in the header cache-control. */
+/** Sends a complete response. `caching` is the value of the header cache-control. */
 export function send(
   response: ServerResponse,
   status: number,

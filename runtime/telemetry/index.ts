@@ -1,4 +1,4 @@
-/** Logs, metrics, health and reflection of a process. */
+/** The public interface for observing a node or a proxy: logs, metrics, health checks and gRPC reflection. */
 export { addEtcdServerMetrics, type DataSize, memberLabel } from './etcd-metrics.js';
 export { addHealth, type SetServing } from './health.js';
 export {

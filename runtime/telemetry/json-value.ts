@@ -1,4 +1,7 @@
-/** Converts any value to plain data for a log line, so that it can break neither the line nor a terminal. */
+/**
+ * Converts the fields of a log line to plain JSON data for logger.ts. Any value is accepted, also a cyclic or a huge one, so
+ * that logging does not fail or flood the log.
+ */
 
 const DEPTH_MAX = 6;
 const ITEMS_MAX = 100;

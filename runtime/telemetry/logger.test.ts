@@ -146,10 +146,9 @@ describe('for people', () => {
   });
 });
 
-test('close() waits for the last line; a reader that is gone does not stop us', async () => {
+test('a reader that is gone does not stop the process', () => {
   const { logger, screen } = start();
   logger.info('stopping');
   screen.emit('error', new Error('EPIPE'));
-  await logger.close();
   expect(screen.lines).toHaveLength(1);
 });

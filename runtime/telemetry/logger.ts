@@ -1,4 +1,7 @@
-/** Writes log lines: one for each change of state. Requests, keys and values are never logged. */
+/**
+ * The log of a node or a proxy, written with winston: JSON lines for machines, or coloured lines on a terminal. It has one line
+ * for each change of state. Requests, keys and values are never logged.
+ */
 import type { Writable } from 'node:stream';
 import picocolors from 'picocolors';
 import winston from 'winston';
@@ -7,7 +10,7 @@ import { toJson, type JsonValue } from './json-value.js';
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 
-/** Common field names: `term`, `request` (the id `session:sequence`), `error`. */
+/** The data of an event. Common fields are `term`, `request` (the id `session:sequence`) and `error`. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /** Writes one line to the log: the name of an event, and its data. The data never contains keys or values. */
@@ -17,11 +20,11 @@ export interface LoggerOptions {
   /** The name of the node or proxy. */
   readonly name: string;
   readonly level: LogLevel;
-  /** `auto`: `pretty` on a terminal, else `json`. */
+  /** `auto` means `pretty` on a terminal, and otherwise `json`. */
   readonly format: 'json' | 'pretty' | 'auto';
-  /** Default: standard output. */
+  /** Where the lines go. The default is the standard output. */
   readonly stream?: Writable & { readonly isTTY?: boolean };
-  /** Default: the wall clock. */
+  /** Returns the time of a line. The default is the wall clock. */
   readonly now?: () => Date;
 }
 
@@ -58,7 +61,7 @@ export class Logger {
     });
   }
 
-  /** `event` describes what happened, in a few words that are always the same. */
+  /** Writes a line if `level` is enabled. `event` says what happened in a few fixed words, so that users can search for it. */
   log(level: LogLevel, event: string, fields: LogFields = {}): void {
     if (LEVELS[level] > this.#threshold) return;
     const time = this.#now().toISOString();
@@ -76,16 +79,6 @@ export class Logger {
 
   info(event: string, fields?: LogFields): void {
     this.log('info', event, fields);
-  }
-
-  /** Resolves when all lines have been passed to the stream. Nothing may be logged after this call. */
-  close(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#winston.once('finish', () => {
-        resolve();
-      });
-      this.#winston.end();
-    });
   }
 }
 
@@ -128,14 +121,10 @@ function createPrettyFormat(
     );
     const failure = error === undefined ? [] : [colors.red(formatError(error))];
     const event = escapeControl(String(info.message));
-    return [
-      colors.dim(time.slice(11, 23)),
-      level,
-      colors.bold(name),
-      event,
-      ...members,
-      ...failure,
-    ].join(' ');
+    const timeOfDay = time.slice(time.indexOf('T') + 1, -'Z'.length);
+    return [colors.dim(timeOfDay), level, colors.bold(name), event, ...members, ...failure].join(
+      ' ',
+    );
   };
 }
 

@@ -1,4 +1,7 @@
-/** The metrics of a process. Hot paths count in plain fields, which are read only when metrics are requested. */
+/**
+ * The Prometheus metrics of a node or a proxy, on top of prom-client. Each metric is registered with a function that reads its
+ * value. So hot paths and pure code only count in plain fields, which are read when /metrics is requested.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   collectDefaultMetrics,
@@ -10,6 +13,7 @@ import {
 } from 'prom-client';
 import { PROGRAM } from '../../core/session/versions.js';
 
+/** A single number, or one number for each set of labels. An empty list omits the metric. */
 export type MetricValue = number | readonly { readonly labels: Labels; readonly value: number }[];
 export type Labels = Readonly<Record<string, string | number>>;
 
@@ -75,7 +79,7 @@ const EVENT_LOOP_SAMPLE_MS = 100;
 /** The commit from which an artefact was built. `scripts/artefact/bundle.js` replaces this expression. */
 const COMMIT = process.env.RELEVO_COMMIT ?? '';
 
-/** After the metrics were gathered, the next gathering waits so many times as long, but at most `PAUSE_MS_MAX`. */
+/** The pause after gathering the metrics is this multiple of the time that it took, but at most `PAUSE_MS_MAX`. */
 const PAUSE_FACTOR = 4;
 const PAUSE_MS_MAX = 500;
 
@@ -103,7 +107,7 @@ export class Metrics {
     );
   }
 
-  /** A value that only increases. `read` returns the total since the start. The name must end in `_total`. */
+  /** Registers a value that only increases. `read` returns the total since the start. The name must end in `_total`. */
   counter(
     name: string,
     help: string,
@@ -113,6 +117,7 @@ export class Metrics {
     this.#add(Counter, name, help, read, labelNames);
   }
 
+  /** Registers a value that can rise and fall. `read` returns the current value. */
   gauge(
     name: string,
     help: string,
@@ -146,7 +151,7 @@ export class Metrics {
     });
   }
 
-  /** A histogram of code that counts into its own buckets. `read` returns the counts since the start. */
+  /** Registers a histogram whose buckets the caller fills. `bounds` are their upper bounds, and `read` returns the totals. */
   bucketed(
     name: string,
     help: string,
@@ -163,8 +168,8 @@ export class Metrics {
   }
 
   /**
-   * Returns the current metrics in Prometheus' text format. This takes milliseconds, and any client may ask. So there is a pause
-   * after each time, and the calls within it share the next result.
+   * Returns the current metrics in Prometheus' text format. Gathering them takes milliseconds, and any client may request it.
+   * So a pause follows each run, and all calls during the pause share the next result.
    */
   text(): Promise<string> {
     this.#gathering ??= this.#gather().finally(() => {

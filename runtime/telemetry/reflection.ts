@@ -1,4 +1,4 @@
-/** gRPC server reflection, for tools such as grpcurl. Off unless a setting enables it. */
+/** Adds gRPC server reflection to a node or a proxy if REFLECTION is set. Tools such as grpcurl then need no .proto files. */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Server } from '@grpc/grpc-js';
@@ -20,7 +20,10 @@ export function addReflection(server: Server, services: readonly string[]): void
   new ReflectionService(definition, { services: [...services] }).addToServer(server);
 }
 
-/** The folder is two levels up in the source and in the artefact, and three in dist/. */
+/**
+ * Returns the path of proto/, or throws if it is missing. It is two levels up in the source and the artefact, and three in
+ * dist/.
+ */
 export function protoDirectory(): string {
   const candidates = ['../../proto', '../../../proto'].map((path) =>
     fileURLToPath(new URL(path, import.meta.url)),
@@ -28,6 +31,6 @@ export function protoDirectory(): string {
   const found = candidates.find((directory) => existsSync(`${directory}/relevo/v1`));
   if (found !== undefined) return found;
   throw new Error(
-    `found no .proto files in ${candidates.join(' or ')}, but this program needs them; copy the folder proto/ there`,
+    `found no .proto files in ${candidates.join(' or ')}, but this program needs them; copy the directory proto/ there`,
   );
 }

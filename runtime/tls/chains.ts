@@ -1,4 +1,7 @@
-/** How certificates relate: who signed whom, and whether two sets of authorities are separate. */
+/**
+ * Examines certificate chains when the files of a process are loaded. Above all, it proves that the authorities of the peers
+ * are separate from those of the clients. Without that proof, a client could use its certificate to act as a node.
+ */
 import type { X509Certificate } from 'node:crypto';
 
 type Certificates = readonly X509Certificate[];
@@ -10,8 +13,9 @@ export type Usage = keyof typeof USAGE;
 /** The same identifiers in DER. */
 const USAGE_DER = { server: '06082b06010505070301', client: '06082b06010505070302' } as const;
 const SEQUENCE = 0x30;
+const SUBJECT_LENGTH_MAX = 120;
 
-/** A certificate without extended key usages allows all. */
+/** Returns whether the certificate may be used in this role. Without extended key usages, it may be used in all. */
 export function allowsUsage(certificate: X509Certificate, usage: Usage): boolean {
   const usages = certificate.keyUsage as readonly string[] | undefined;
   return usages?.includes(USAGE[usage]) ?? true;
@@ -24,20 +28,21 @@ export function hasSigned(authority: X509Certificate, certificate: X509Certifica
 const isRoot = (certificate: X509Certificate): boolean => hasSigned(certificate, certificate);
 
 /**
- * An authority as OpenSSL needs it. Go trusts each certificate in the file of authorities. OpenSSL trusts an intermediate
+ * Formats an authority as PEM for OpenSSL. etcd trusts each certificate in the file of authorities. OpenSSL trusts an intermediate
  * without its root only if trust settings follow it, as `openssl x509 -addtrust` writes them.
  */
 export function formatTrustAnchor(authority: X509Certificate): string {
   const usages = (['server', 'client'] as const).filter((usage) => allowsUsage(authority, usage));
   if (isRoot(authority) || usages.length === 0) return authority.toString();
   const list = Buffer.from(usages.map((usage) => USAGE_DER[usage]).join(''), 'hex');
+  // The trust settings are a sequence that contains the sequence of usages. Each has a tag and a length byte.
   const head = Buffer.from([SEQUENCE, list.length + 2, SEQUENCE, list.length]);
   const text = Buffer.concat([authority.raw, head, list]).toString('base64');
   const lines = text.match(/.{1,64}/g)?.join('\n') ?? '';
   return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}\n-----END TRUSTED CERTIFICATE-----\n`;
 }
 
-/** The certificate itself, and all certificates above it among `known`. */
+/** Returns the certificate, and all its direct and indirect issuers among `known`. */
 function collectChain(certificate: X509Certificate, known: Certificates): X509Certificate[] {
   const found = new Set([certificate]);
   for (const below of found) {
@@ -46,7 +51,10 @@ function collectChain(certificate: X509Certificate, known: Certificates): X509Ce
   return [...found];
 }
 
-/** Compares keys, because an authority may have several certificates. `known`: further intermediates. */
+/**
+ * Returns whether the chain of `certificate` contains one of `authorities`. It compares keys, because an authority may have
+ * several certificates. `known` has further intermediates.
+ */
 export function chainsTo(
   certificate: X509Certificate,
   authorities: Certificates,
@@ -58,8 +66,8 @@ export function chainsTo(
 }
 
 /**
- * Why a client's certificate might also be valid for the authorities of the peers; null if the files prove that it is not.
- * `known`: further intermediates.
+ * Returns why a client's certificate might also be valid for the authorities of the peers, or null if the files prove that it
+ * cannot. `known` has further intermediates.
  */
 export function findOverlap(
   peers: Certificates,
@@ -78,7 +86,10 @@ export function findOverlap(
   return `the files do not show the root of ${formatSubject(unproven)}, so an authority of the peers may be above it`;
 }
 
-/** Neither is above the other among `known`. That is a proof if the client's chain is complete, or joins the peer's chain. */
+/**
+ * Takes two authorities of which neither is known to have issued the other. A missing intermediate could hide such a link.
+ * Returns true if that is impossible, because the client's chain is complete or joins the peer's chain above the peer.
+ */
 function isProvablySeparate(
   client: X509Certificate,
   peer: X509Certificate,
@@ -90,9 +101,9 @@ function isProvablySeparate(
   );
 }
 
-/** The subject on one line, in quotes. */
+/** Formats the subject for a message: on one line, in quotes, and cut if it is long. */
 export function formatSubject(certificate: X509Certificate): string {
   // Node has no subject for a certificate with an empty one.
   const subject = certificate.subject as string | undefined;
-  return JSON.stringify((subject ?? '').replaceAll('\n', ', ').slice(0, 120));
+  return JSON.stringify((subject ?? '').replaceAll('\n', ', ').slice(0, SUBJECT_LENGTH_MAX));
 }

@@ -1,4 +1,7 @@
-/** Reads and checks the PEM files of an identity. Errors name the remedy. */
+/**
+ * Reads and validates the certificates and the key of a process, for `TlsIdentity` and `relevo doctor`. OpenSSL would report
+ * most mistakes only during a handshake, as a short code. These checks find them earlier, and name the file and the remedy.
+ */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -12,35 +15,35 @@ import type { Trust } from './trust.js';
 
 /** The paths of the files. */
 export interface IdentityFiles {
-  /** The certificates of the trusted authorities. Null: a client trusts those of Node.js, and a server nobody. */
+  /** The trusted authorities. If it is null, a client trusts those of Node.js, and a server requests no certificate. */
   readonly authority: string | null;
-  /** The certificate of this process, followed by its intermediates. Null: a client without a certificate. */
+  /** The certificate of this process, followed by its intermediates. It is null for a client without a certificate. */
   readonly certificate: string | null;
-  /** Null: the key is in the file of the certificate. */
+  /** The private key, or null if it is in the file of the certificate. */
   readonly key: string | null;
   /** A certificate revocation list. */
   readonly revoked?: string | null;
-  /** The authorities of the clients if this is a peer, and the reverse. Both must be separate. */
+  /** Authorities that must not overlap with `authority`: those of the clients in a peer's profile, and the reverse. */
   readonly separateAuthority?: string | null;
 }
 
-/** All that a process needs for one side of its connections. */
+/** The files and the rules for one role of a process, such as the server for clients. profiles.ts builds it from the settings. */
 export interface Profile {
   readonly files: IdentityFiles;
   readonly trust: Trust;
   readonly protocol: Protocol;
-  /** This side begins connections with its certificate. */
+  /** Whether the certificate is used for outgoing connections, and so needs the usage clientAuth. */
   readonly dials?: boolean;
 }
 
 /** The content of the files. */
 export interface Material {
   readonly options: SecureContextOptions;
-  /** Made from `options`. */
+  /** The context for `options`. It is created once, and shared by the connections. */
   readonly context: SecureContext;
   /** The serial numbers of revoked certificates. */
   readonly revoked: ReadonlySet<string>;
-  /** When this process's certificate expires, ms since 1970; null: it has none. */
+  /** When the certificate of this process expires, in ms since 1970, or null if it has none. */
   readonly expiresAt: number | null;
   readonly authorities: readonly X509Certificate[];
 }
@@ -60,7 +63,7 @@ const REMEDY = 'check the path, or create the files with `relevo certs`';
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const PRIVATE_KEY = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?-----END \1-----/;
 
-/** Throws TlsProblem. `now`: ms since 1970. */
+/** Reads the files of a profile. Throws TlsProblem if one is missing, invalid or unsafe. `now` is in ms since 1970. */
 export function readMaterial(profile: Profile, now = Date.now()): Material {
   const { files, protocol } = profile;
   const problems: string[] = [];
@@ -152,11 +155,12 @@ function readRevokedSerials(path: string | null, problems: string[]): Set<string
   try {
     if (bytes !== null) return parseRevokedSerials(bytes);
   } catch {
-    problems.push(`${path} is no certificate revocation list in PEM or DER; check the path`);
+    problems.push(`${path} is not a certificate revocation list in PEM or DER; check the path`);
   }
   return new Set();
 }
 
+/** Like the other checks below, it returns an error message, or null if the files pass. */
 function checkOwnCertificate(
   { files, dials = false }: Profile,
   chain: readonly X509Certificate[],
@@ -188,7 +192,7 @@ function checkOwnCertificate(
   return null;
 }
 
-/** Other certificates may be of another authority than those of the other side, as in etcd. */
+/** Checks only the files of `relevo certs`. An operator's own certificate may come from another authority, as in etcd. */
 function checkSigner(
   files: IdentityFiles,
   chain: readonly X509Certificate[],

@@ -1,4 +1,7 @@
-/** The server side of TLS: takes a raw socket, and returns a decrypted one after it has checked the certificate. */
+/**
+ * Performs the server side of the TLS handshake for the gRPC ports. It takes a raw socket, verifies the caller's certificate,
+ * and hands back the decrypted socket. A refused caller stays connected long enough to receive the reason.
+ */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
@@ -13,19 +16,19 @@ const NO_HTTP_2 =
 
 const CALLERS = new WeakMap<Duplex, CertificateNames>();
 
-/** The caller of a connection that has passed a gate; undefined: it has no TLS. */
+/** Returns the verified identity of the caller of a connection, or undefined if the connection has no TLS. */
 export function callerNames(socket: Duplex): CertificateNames | undefined {
   return CALLERS.get(socket);
 }
 
-/** `inner` is a connection in memory that carries a request of `socket`. It gets the same caller. */
+/** Gives `inner`, an in-memory connection that carries a request of `socket`, the same verified caller. */
 export function shareCaller(socket: Duplex, inner: Duplex): void {
   const names = CALLERS.get(socket);
   if (names !== undefined) CALLERS.set(inner, names);
 }
 
 export interface GateEvents {
-  /** The caller is accepted, and `callerNames` knows it. */
+  /** The caller is accepted, and `callerNames` returns its identity. */
   passed(socket: TLSSocket): void;
   /** The certificate was rejected. The encrypted connection is still open, so that the error can be sent. */
   refused(socket: TLSSocket, reason: string): void;
@@ -42,18 +45,21 @@ export interface TlsGateOptions {
 
 export class TlsGate {
   readonly #server: Server;
-  /** A server of its own, so that no step of a handshake can change which authorities it trusts. */
+  /** Nodes and proxies get a separate server, so that no step of a handshake can change which authorities are trusted. */
   readonly #clusterServer: Server;
   readonly #unsubscribes: (() => void)[] = [];
   readonly #handshakes = new Map<string, GateEvents>();
 
-  /** `cluster`: the identity for callers that ask for CLUSTER_SERVER_NAME; null: `identity`. */
+  /** Callers that request CLUSTER_SERVER_NAME get the identity `cluster`, unless it is null. All others get `identity`. */
   constructor(identity: TlsIdentity, cluster: TlsIdentity | null, options: TlsGateOptions) {
     this.#server = this.#createServer(identity, options);
     this.#clusterServer = cluster === null ? this.#server : this.#createServer(cluster, options);
   }
 
-  /** Starts the handshake. From now on, only this class may read the socket. `hello`: the bytes that wait in it. */
+  /**
+   * Starts the handshake. From now on, only this class may read the socket. `hello` has its first bytes, which are still
+   * unread.
+   */
   enter(socket: Socket, hello: Buffer, events: GateEvents): void {
     const key = connectionKey(socket);
     this.#handshakes.set(key, events);

@@ -1,4 +1,7 @@
-/** The TLS identity of this process. It reloads its files, so that certificates can change without a restart. */
+/**
+ * Holds the current certificates of a process for one role, and verifies callers against them. Servers and clients take their
+ * TLS options from here. The files are reloaded when they change, so certificates can be renewed without a restart.
+ */
 import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { createServer, type Server, type ServerOptions } from 'node:https';
@@ -16,7 +19,7 @@ export interface IdentityEvents {
   failed(message: string): void;
 }
 
-/** How often the files are checked. Within this time, both the certificate and the key are written. */
+/** How often the files are checked for changes. A renewal writes both the certificate and the key within this time. */
 const POLL_MS = 5_000;
 
 const NO_CERTIFICATE =
@@ -28,7 +31,7 @@ export class TlsIdentity {
   readonly #timer: NodeJS.Timeout;
   readonly #subscribers = new Set<() => void>();
   #material: Material;
-  /** Node hands out the intermediates of a connection only once. */
+  /** The results of `admit` are cached, because Node returns the intermediates of a connection only once. */
   readonly #verdicts = new WeakMap<TLSSocket, CertificateNames | string>();
   #fingerprint: string;
   /** The last error. It is reported only if the next check finds it too, because a renewal may be half written. */
@@ -51,7 +54,7 @@ export class TlsIdentity {
     return this.#material;
   }
 
-  /** TLS options for a server. It must ask `admit` about each caller, so that a refused one gets the reason. */
+  /** The TLS options for a server. They accept every handshake, so the server must call `admit` for each connection. */
   get serverOptions(): TlsOptions {
     const requestCert = this.profile.files.authority !== null;
     return { ...this.#material.options, requestCert, rejectUnauthorized: false };
@@ -64,7 +67,7 @@ export class TlsIdentity {
     return verdict;
   }
 
-  /** The reason if one of these certificates is revoked; else null. */
+  /** Returns an error message if one of these certificates is revoked, and otherwise null. */
   checkRevocation(chain: readonly X509Certificate[]): string | null {
     const { revoked } = this.#material;
     const found = chain.find(({ serialNumber }) => revoked.has(normalizeSerial(serialNumber)));
@@ -79,9 +82,7 @@ export class TlsIdentity {
     return () => this.#subscribers.delete(renewed);
   }
 
-  /**
-   * Creates an HTTPS server that always uses the current files. The listener must ask `admit` about each caller.
-   */
+  /** Creates an HTTPS server that always uses the current files. The listener must call `admit` for each request. */
   httpsServer(options: ServerOptions, listener: RequestListener): Server {
     const server = createServer({ ...options, ...this.serverOptions }, listener);
     const unsubscribe = this.subscribe(() => {
@@ -106,6 +107,7 @@ export class TlsIdentity {
     if (!socket.authorized)
       return explainVerifyError(String(socket.authorizationError), certificate);
     const chain = [certificate];
+    // The loop also visits the issuers that it appends.
     for (const { issuerCertificate: next } of chain) if (next !== undefined) chain.push(next);
     return this.checkRevocation(chain) ?? verifyNames(trust, certificate);
   }
@@ -155,7 +157,7 @@ function fingerprintFiles(files: IdentityFiles): string {
     .filter((path) => typeof path === 'string')
     .map((path) => {
       try {
-        // It follows links, which Kubernetes swaps.
+        // statSync follows symbolic links, which Kubernetes swaps to update a secret.
         const { ino, size, ctimeMs } = statSync(path);
         return `${ino}:${size}:${ctimeMs}`;
       } catch {

@@ -1,6 +1,6 @@
 /**
- * The names in a certificate. `relevo certs` marks the certificates of nodes (`relevo:node:ID`) and of proxies
- * (`relevo:proxy`) with URIs in the subject's alternative names. Other certificates have a common name and host names.
+ * Reads the names in a certificate, by which trust.ts identifies its owner. `relevo certs` gives nodes (`relevo:node:ID`) and
+ * proxies (`relevo:proxy`) a service URI as a subject alternative name. Other certificates have a common name and host names.
  */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -22,12 +22,12 @@ export function parseNodeId(subjectAltName: string | undefined): number | null {
   return ids.length === 1 && only !== undefined ? only : null;
 }
 
-/** Empty if a name has special characters. Node quotes such a name, and it may look like several names. */
+/** Returns no names if any has special characters. Node quotes such a name, and it could be mistaken for several names. */
 function splitAltNames(subjectAltName = ''): string[] {
   return subjectAltName.includes('"') ? [] : subjectAltName.split(', ');
 }
 
-/** Whether it has the URI of a node or of a proxy. */
+/** Returns whether the certificate has the URI of a node or of a proxy. */
 export function hasServiceUri({ subjectAltName }: X509Certificate): boolean {
   return (
     parseNodeId(subjectAltName) !== null ||
@@ -35,15 +35,18 @@ export function hasServiceUri({ subjectAltName }: X509Certificate): boolean {
   );
 }
 
-/** Empty if there is none, or if there are several: an authority may have checked only one of them. */
+/**
+ * Returns the common name. It is empty if there is none, or if there are several, of which the authority may have checked only
+ * one.
+ */
 export function readCommonName(certificate: X509Certificate): string {
   const subject = certificate.toLegacyObject().subject as { CN?: unknown } | undefined;
   return typeof subject?.CN === 'string' ? subject.CN : '';
 }
 
 /**
- * Whether a host name or an IP address is among the subject's alternative names. As in Go, the common name does not count.
- * `wildcards` false: `*.example.org` matches only this very text.
+ * Returns whether a host name or an IP address is among the subject alternative names. As in etcd, the common name does not
+ * count. If `wildcards` is false, `*.example.org` matches only the same text.
  */
 export function hasHost(certificate: X509Certificate, host: string, wildcards: boolean): boolean {
   if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;

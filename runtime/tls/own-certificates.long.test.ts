@@ -104,7 +104,7 @@ needs('OpenSSL 3', hasOpenssl())("an operator's certificates", () => {
     [() => ({ certFile: files.bundle('middle', 'server') }), /wrong order/],
     [
       () => ({ ...mutual(), clientCrlFile: files.path('root.crt') }),
-      /no certificate revocation list/,
+      /not a certificate revocation list/,
     ],
   ])('wrong files stop the start, %#', (settings, why) => {
     expect(() => fixedIdentity(profileOf(settings()))).toThrow(why);

@@ -1,14 +1,18 @@
-/** Where connections without TLS are allowed. */
+/**
+ * Enforces the setting PLAINTEXT. By default, unencrypted connections must stay on one machine, so that no user exposes the
+ * data to a network by accident. The loaders in ../config check this at the start.
+ */
 import { isIP } from 'node:net';
 
 /**
- * `loopback`: only within this host. `http`: also health and metrics on any address, which show numbers and names but
- * no data. `all`: all connections on any address.
+ * Says where connections without TLS are allowed. `loopback` allows them within this host. `http` also allows health checks and
+ * metrics, which contain no stored data, on any address. `all` allows every connection.
  */
 export type Plaintext = 'loopback' | 'http' | 'all';
 
 export const PLAINTEXT: readonly Plaintext[] = ['loopback', 'http', 'all'];
 
+/** Returns whether `host` is localhost or a loopback address. It does not resolve names. */
 export function isLoopback(host: string): boolean {
   const bare = host.replace(/^\[|\]$/g, '');
   if (bare === 'localhost' || bare === '::1') return true;
@@ -16,8 +20,8 @@ export function isLoopback(host: string): boolean {
 }
 
 /**
- * Returns an error if a connection without TLS to one of `hosts` would leave this host; null if it is allowed. `files`: the
- * setting for the operator's own certificates.
+ * Returns an error message if `plaintext` forbids an unencrypted connection with one of `hosts`, and otherwise null. The
+ * message suggests `certificateSetting`, such as CERT_FILE.
  */
 export function checkPlaintextHosts(
   hosts: readonly string[],

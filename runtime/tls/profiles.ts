@@ -1,4 +1,7 @@
-/** Turns the settings of a process into the files and the rules for each side of its connections. See README.md. */
+/**
+ * Turns the TLS settings of a process into profiles. A profile has the files and the trust rule for one role, such as the
+ * server for clients or the caller of other nodes. `TlsIdentity` loads it. README.md explains the rules.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -11,12 +14,12 @@ import {
 import { DEFAULT_PROTOCOL, type Protocol } from './protocol.js';
 import type { ClientTrust, ClusterTrust, NameList } from './trust.js';
 
-/** The files in a folder of `relevo certs`. `peer`: among nodes. `server`: the port for clients. `client`: its callers. */
+/** Names a certificate of `relevo certs`: `peer` is used among nodes, `server` at the port for clients, and `client` to call it. */
 export type Role = 'peer' | 'server' | 'client';
 
 type Names = readonly string[] | null;
 
-/** runtime/config/settings/tls.ts describes each. Paths are absolute. Null: not set. */
+/** The values of the settings in ../config/settings/tls.ts. Paths are absolute, and a setting that is not given is null. */
 export interface TlsSettings extends Protocol {
   readonly tlsDirectory: string | null;
   readonly certFile: string | null;
@@ -37,21 +40,21 @@ export interface TlsSettings extends Protocol {
   readonly proxyHostnames: Names;
 }
 
-/** Null: that side has no TLS. */
+/** The profiles of a proxy. A profile is null if its connections do not use TLS. */
 export interface ProxyProfiles {
-  /** For clients, and for the HTTP port. */
+  /** Accepts clients, also at the HTTP port. */
   readonly server: Profile | null;
-  /** For calls to the nodes' ports for clients. */
+  /** Calls the client ports of the nodes. */
   readonly client: Profile | null;
 }
 
-/** All but `server` are null together. If only `server` is null, the node accepts only nodes and proxies. */
+/** The profiles of a node. Without TLS, all are null. If only `server` is null, the node accepts only nodes and proxies. */
 export interface NodeProfiles extends ProxyProfiles {
-  /** For proxies and nodes at the port for clients. */
+  /** Accepts proxies and other nodes at the client port. */
   readonly cluster: Profile | null;
-  /** For the port for peers. */
+  /** Accepts other nodes at the peer port. */
   readonly peer: Profile | null;
-  /** For calls to that port of other nodes. */
+  /** Calls the peer ports of other nodes. */
   readonly peerClient: Profile | null;
 }
 
@@ -62,7 +65,7 @@ export function hasClusterTls(
   return settings.tlsDirectory !== null || settings.peerCertFile !== null;
 }
 
-/** The files in a folder of `relevo certs`, or in a Kubernetes secret, which has one certificate for all roles. */
+/** Returns the paths in a directory of `relevo certs`, or in a Kubernetes secret, which has one certificate for all roles. */
 export function identityFiles(directory: string, role: Role): IdentityFiles {
   const isSecret = !hasFiles(directory, role) && existsSync(join(directory, 'tls.crt'));
   const authority = role === 'peer' ? 'peer-ca.pem' : 'client-ca.pem';
@@ -76,12 +79,12 @@ export function identityFiles(directory: string, role: Role): IdentityFiles {
 const hasFiles = (directory: string, role: Role): boolean =>
   existsSync(join(directory, `${role}.pem`));
 
-/** For a client of Relevo or of etcd. */
+/** Returns the profile of an ordinary client of Relevo or of etcd. */
 export function clientProfile(files: IdentityFiles, protocol = DEFAULT_PROTOCOL): Profile {
   return { files, trust: { kind: 'servers' }, protocol };
 }
 
-/** `hasNodes` false: the proxy stands in front of etcd. Throws TlsProblem. */
+/** Builds the profiles of a proxy. `hasNodes` is false in front of etcd. Throws TlsProblem if an authority is missing. */
 export function proxyProfiles(settings: TlsSettings, hasNodes: boolean): ProxyProfiles {
   const server = serverProfile(settings, null);
   if (!hasNodes || !hasClusterTls(settings)) return { server, client: null };
@@ -90,7 +93,7 @@ export function proxyProfiles(settings: TlsSettings, hasNodes: boolean): ProxyPr
   return { server, client: { files, trust, protocol: pickProtocol(settings), dials: true } };
 }
 
-/** Throws TlsProblem, above all if nothing tells nodes and proxies from clients. */
+/** Builds the profiles of a node. Throws TlsProblem if the settings cannot distinguish nodes and proxies from clients. */
 export function nodeProfiles(settings: TlsSettings): NodeProfiles {
   if (!hasClusterTls(settings)) {
     return { server: null, client: null, cluster: null, peer: null, peerClient: null };
@@ -151,7 +154,7 @@ function withClientKey(settings: TlsSettings, files: IdentityFiles): IdentityFil
   return certificate === null ? files : { ...files, certificate, key };
 }
 
-/** With what a proxy calls the nodes. `relevo certs` gives it a client certificate; otherwise it is a peer. */
+/** Returns the certificate that a proxy presents to the nodes: its client certificate of `relevo certs`, or else a peer's. */
 function proxyClientFiles(settings: TlsSettings): IdentityFiles {
   const { tlsDirectory } = settings;
   const isPeer =
@@ -161,14 +164,17 @@ function proxyClientFiles(settings: TlsSettings): IdentityFiles {
   return withClientKey(settings, peerFiles(settings, isPeer ? 'peer' : 'client'));
 }
 
-/** The URIs count only if this process has one itself. Any other authority may put them into a client's certificate. */
+/**
+ * Chooses the rule that identifies nodes and proxies. Service URIs count only if this process has one itself, because an
+ * authority other than that of `relevo certs` might put one into a client's certificate.
+ */
 function clusterTrust(settings: TlsSettings, own: IdentityFiles): ClusterTrust {
   const nodes = nameList(settings.peerCommonNames, settings.peerHostnames);
   const proxies = nameList(settings.proxyCommonNames, settings.proxyHostnames);
   if (nodes.commonNames.length + nodes.hostnames.length > 0) {
     return { kind: 'names', nodes, proxies };
   }
-  return { kind: fileHasServiceUri(own.certificate) ? 'marks' : 'authority' };
+  return { kind: fileHasServiceUri(own.certificate) ? 'uris' : 'authority' };
 }
 
 const nameList = (commonNames: Names, hostnames: Names): NameList => ({
@@ -176,7 +182,7 @@ const nameList = (commonNames: Names, hostnames: Names): NameList => ({
   hostnames: hostnames ?? [],
 });
 
-/** Without it, a node can't know whether the authority of its peers also signs the clients of the proxies. */
+/** Returns the clients' authority, which a node needs to prove that the peers' authority is separate. Throws if none is set. */
 function clientAuthority(settings: TlsSettings): string {
   const authority = settings.trustedCaFile ?? defaultFiles(settings, 'server').authority;
   if (authority !== null) return authority;
@@ -186,7 +192,7 @@ function clientAuthority(settings: TlsSettings): string {
   ]);
 }
 
-/** `separateAuthority`: see IdentityFiles. */
+/** Returns the profile that accepts clients, or null if there is no server certificate. */
 function serverProfile(settings: TlsSettings, separateAuthority: string | null): Profile | null {
   const { certFile, keyFile, trustedCaFile, clientCertAuth, clientCrlFile } = settings;
   const defaults = defaultFiles(settings, 'server');
@@ -198,7 +204,7 @@ function serverProfile(settings: TlsSettings, separateAuthority: string | null):
   return { files, trust: clientTrust(settings, authority), protocol: pickProtocol(settings) };
 }
 
-/** As in etcd, an authority alone makes certificates required, and only CLIENT_CERT_AUTH makes their names users. */
+/** As in etcd, TRUSTED_CA_FILE alone makes certificates required, but they log a client in only with CLIENT_CERT_AUTH. */
 function clientTrust(settings: TlsSettings, authority: string | null): ClientTrust {
   const { clientCertAuth, trustedCaFile, clientHostnames } = settings;
   const wanted = clientCertAuth === 'optional' ? 'optional' : 'required';

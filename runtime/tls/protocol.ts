@@ -1,4 +1,7 @@
-/** The versions of TLS and the cipher suites, with the names and the defaults of etcd. */
+/**
+ * Turns TLS_MIN_VERSION and CIPHER_SUITES into options for Node's TLS. The settings have the names and the defaults of etcd,
+ * which are those of Go, so an operator can copy their values.
+ */
 import { constants } from 'node:crypto';
 import { getCiphers, type SecureContextOptions } from 'node:tls';
 
@@ -6,7 +9,7 @@ export const TLS_VERSIONS = ['TLS1.2', 'TLS1.3'] as const;
 
 export interface Protocol {
   readonly tlsMinVersion: (typeof TLS_VERSIONS)[number];
-  /** For TLS 1.2, from `translateCipherSuites`. Null: the default. */
+  /** OpenSSL's names of the suites for TLS 1.2, or null for the default suites. */
   readonly cipherSuites: readonly string[] | null;
 }
 
@@ -20,10 +23,13 @@ const TLS_1_3_SUITES = [
 ];
 /** Go's default: only suites with forward secrecy. */
 const DEFAULT_SUITES = ['ECDHE+AESGCM', 'ECDHE+CHACHA20', 'ECDHE+AES+SHA1'];
-/** Go knows them, and OpenSSL has removed them. */
+/** Go still accepts these suites, but OpenSSL has removed them. They are ignored, so that a list for etcd stays valid. */
 const REMOVED_SUITES = /^TLS_\w+_WITH_(RC4_128|3DES_EDE_CBC)_SHA$/;
 
-/** Translates IANA's names to those of OpenSSL. Null if one is unknown. */
+/**
+ * Translates IANA's names to OpenSSL's: TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 becomes ECDHE-RSA-AES128-GCM-SHA256. Returns null
+ * if a name is unknown.
+ */
 export function translateCipherSuites(names: readonly string[]): string[] | null {
   const suites = names
     .filter((name) => !TLS_1_3_SUITES.includes(name) && !REMOVED_SUITES.test(name))
@@ -37,6 +43,7 @@ export function translateCipherSuites(names: readonly string[]): string[] | null
   return suites.every((suite) => known.includes(suite.toLowerCase())) ? suites : null;
 }
 
+/** Returns the options that servers and clients pass to `createSecureContext`. */
 export function protocolOptions({ tlsMinVersion, cipherSuites }: Protocol): SecureContextOptions {
   return {
     minVersion: tlsMinVersion === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',

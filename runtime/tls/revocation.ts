@@ -1,8 +1,12 @@
 /**
- * Reads a certificate revocation list (RFC 5280, 5.1). As in etcd, only its serial numbers count: the operator has chosen
- * the file, so neither its signature nor its dates are checked.
+ * Reads the serial numbers in a certificate revocation list (RFC 5280, 5.1) for files.ts. As in etcd, neither the signature nor
+ * the dates of the list are checked, because the operator has chosen the file.
+ *
+ * It does not use `X509Crl` of @peculiar/x509. That parser refuses more than 10,000 ASN.1 elements, which is about 1,250
+ * entries with a reason code. It also takes about 0.1 ms for each entry, so reloading a list could delay heartbeats.
  */
 
+/** A DER element (ITU-T X.690). It is encoded as a tag, a length and the content. */
 interface Element {
   readonly tag: number;
   readonly content: Buffer;
@@ -10,17 +14,20 @@ interface Element {
 
 const INTEGER = 0x02;
 const SEQUENCE = 0x30;
+/** The tags of UTCTime and GeneralizedTime. */
 const TIME_TAGS: ReadonlySet<number> = new Set([0x17, 0x18]);
+/** If the first byte of a length has this bit, its other bits say how many bytes of length follow. */
+const LONG_FORM = 0x80;
 const PEM = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
-/** `file`: one list in DER, or several in PEM. Returns the numbers as `normalizeSerial` does. Throws if it is no such list. */
+/** Returns the normalized serial numbers of one list in DER, or of several in PEM. Throws if the file is not such a list. */
 export function parseRevokedSerials(file: Buffer): Set<string> {
   const blocks = [...file.toString('latin1').matchAll(PEM)];
   const lists = blocks.map(([, text = '']) => Buffer.from(text, 'base64'));
   return new Set((lists.length === 0 ? [file] : lists).flatMap(readSerials));
 }
 
-/** A serial number in hexadecimal digits, without leading zeros. */
+/** Makes hexadecimal serial numbers comparable: it uses lower case, and removes leading zeros. */
 export function normalizeSerial(digits: string): string {
   return digits.toLowerCase().replace(/^0+/, '');
 }
@@ -29,7 +36,7 @@ function readSerials(der: Buffer): string[] {
   const fields = splitElements(unwrap(unwrap(der, SEQUENCE), SEQUENCE));
   // The entries follow the dates. A certificate has no date at this level.
   const dateIndex = fields.findIndex(({ tag }) => TIME_TAGS.has(tag));
-  if (dateIndex < 0) throw new Error('it has no date');
+  if (dateIndex < 0) throw new Error('the revocation list has no date');
   const entries = fields.slice(dateIndex).find(({ tag }) => tag === SEQUENCE);
   if (entries === undefined) return [];
   return splitElements(entries.content).map(({ content }) =>
@@ -37,9 +44,10 @@ function readSerials(der: Buffer): string[] {
   );
 }
 
+/** Returns the content of the first element, which must have this tag. */
 function unwrap(der: Buffer, tag: number): Buffer {
   const [element] = splitElements(der);
-  if (element?.tag !== tag) throw new Error('it has another structure');
+  if (element?.tag !== tag) throw new Error(`expected a DER element with the tag ${tag}`);
   return element.content;
 }
 
@@ -47,10 +55,11 @@ function splitElements(der: Buffer): Element[] {
   const elements: Element[] = [];
   for (let offset = 0; offset < der.length;) {
     const lengthByte = der.readUInt8(offset + 1);
-    const lengthBytes = lengthByte < 0x80 ? 0 : lengthByte - 0x80;
+    const lengthBytes = lengthByte < LONG_FORM ? 0 : lengthByte - LONG_FORM;
     const start = offset + 2 + lengthBytes;
-    const end = start + (lengthByte < 0x80 ? lengthByte : der.readUIntBE(offset + 2, lengthBytes));
-    if (end > der.length) throw new Error('it is incomplete');
+    const end =
+      start + (lengthByte < LONG_FORM ? lengthByte : der.readUIntBE(offset + 2, lengthBytes));
+    if (end > der.length) throw new Error('a DER element is truncated');
     elements.push({ tag: der.readUInt8(offset), content: der.subarray(start, end) });
     offset = end;
   }

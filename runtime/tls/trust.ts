@@ -1,4 +1,7 @@
-/** Decides who the other side is, after OpenSSL has checked the chain of its certificate. See README.md. */
+/**
+ * Decides whether the other side of a connection is a client, a proxy or a node, after OpenSSL has verified its certificate
+ * chain. Proxies and nodes may act for any user, so a client must never pass as one. README.md explains the rules.
+ */
 import type { X509Certificate } from 'node:crypto';
 import { formatSubject } from './chains.js';
 import { readCommonName, hasHost, hasServiceUri, parseNodeId } from './names.js';
@@ -9,41 +12,42 @@ export interface NameList {
   readonly hostnames: readonly string[];
 }
 
-/** A port for clients. It never takes a caller for a node or a proxy. */
+/** The rule for clients. It never identifies a caller as a node or a proxy. */
 export interface ClientTrust {
   readonly kind: 'clients';
-  /** `none`: the port does not ask for a certificate. */
+  /** With `none`, the port does not request a certificate. */
   readonly certificates: 'required' | 'optional' | 'none';
-  /** The common name is the name of a user. */
+  /** Whether a certificate logs its client in as the user in its common name. */
   readonly commonNameIsUser: boolean;
-  /** A certificate must be valid for one of them. Empty: any certificate. */
+  /** A certificate must be valid for one of these names, unless the list is empty. */
   readonly hostnames: readonly string[];
 }
 
-/** Connections within the cluster. They accept only nodes and proxies. */
+/** The rules for connections within the cluster. They accept only nodes and proxies. */
 export type ClusterTrust =
-  /** Certificates with the URIs of `relevo certs`. */
-  | { readonly kind: 'marks' }
+  /** Accepts certificates with the service URIs of `relevo certs`. */
+  | { readonly kind: 'uris' }
+  /** Accepts certificates with a listed name. */
   | { readonly kind: 'names'; readonly nodes: NameList; readonly proxies: NameList }
-  /** Each certificate of the authority. */
+  /** Accepts every certificate of the peers' authority. */
   | { readonly kind: 'authority' };
 
-/** `servers`: a client, which checks only that the certificate is valid for the host that it dials. */
+/** A client has the rule `servers`: it checks only that the certificate is valid for the host that it dials. */
 export type Trust = ClientTrust | ClusterTrust | { readonly kind: 'servers' };
 
 /** What a connection with TLS proves about the other side. */
 export interface CertificateNames {
-  /** Null: it is no node. `any`: it is a node, and its certificate has no id. */
+  /** The id of the node, `any` for a node whose certificate has no id, or null if the other side is not a node. */
   readonly nodeId: number | 'any' | null;
-  /** It is a node or proxy, which passes on the calls of others. */
+  /** Whether the other side is a node or a proxy, which may forward the calls of users. */
   readonly isService: boolean;
-  /** The name of a user; empty: none. */
+  /** The user that the certificate logs in, or an empty text. */
   readonly name: string;
 }
 
 export const ANONYMOUS_CLIENT: CertificateNames = { nodeId: null, isService: false, name: '' };
 
-/** Returns the reason as a text if the certificate is refused. */
+/** Applies a rule to a certificate. Returns the identity that it proves, or an error message if it is refused. */
 export function verifyNames(trust: Trust, certificate: X509Certificate): CertificateNames | string {
   switch (trust.kind) {
     case 'servers':
@@ -52,7 +56,7 @@ export function verifyNames(trust: Trust, certificate: X509Certificate): Certifi
       return verifyClient(trust, certificate);
     case 'authority':
       return serviceNames('any');
-    case 'marks':
+    case 'uris':
       if (hasServiceUri(certificate)) return serviceNames(parseNodeId(certificate.subjectAltName));
       return `the certificate ${formatSubject(certificate)} is not that of a proxy or node; make one with relevo certs DIR --proxies NAME@HOST`;
     case 'names':
@@ -83,7 +87,7 @@ function verifyClient(
   };
 }
 
-/** Only equal names count. Else a client's certificate for `*.example.org` would make it the node `ada.example.org`. */
+/** Names must match exactly. Otherwise a client's certificate for `*.example.org` would pass as the node `ada.example.org`. */
 function isListed({ commonNames, hostnames }: NameList, certificate: X509Certificate): boolean {
   return (
     commonNames.includes(readCommonName(certificate)) ||

@@ -1,10 +1,14 @@
-/** Errors for a port that can't be opened: they name the setting, the process that uses the port, and the remedy. */
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+/**
+ * Explains why a node or a proxy cannot listen on a port. The system reports only a code such as EADDRINUSE. These messages add
+ * the setting to change, and the process that uses the port.
+ */
+import { readdirSync, readlinkSync } from 'node:fs';
 import { StartRefused } from '../../lifecycle/exit.js';
-import { formatAddresses, thisMachine } from './machine.js';
+import { formatAddresses, readSystemFile, thisMachine } from './machine.js';
 
 /** The state of a listening socket in /proc/net/tcp. */
 const LISTENING = '0A';
+const INODE_COLUMN = 9;
 
 /** Explains an error of `listen` as a `StartRefused`. Returns other errors unchanged. */
 export function listenError(error: unknown, setting: string, host: string, port: number): Error {
@@ -31,7 +35,10 @@ export function listenError(error: unknown, setting: string, host: string, port:
   }
 }
 
-/** Names the process, such as `process 4121 (node dist/x.js)`. Only Linux shows it; else a command that finds it. */
+/**
+ * Describes the process that listens on the port: `process 4121 (node dist/x.js)`. This works only on Linux. Otherwise the text
+ * names a command that finds the process.
+ */
 export function portHolder(port: number): string {
   if (process.platform === 'win32') return `another process (see: netstat -ano | findstr ${port})`;
   const pid = process.platform === 'linux' ? findListeningProcess(port) : null;
@@ -54,23 +61,23 @@ function findListeningProcess(port: number): number | null {
   return found === undefined ? null : Number(found);
 }
 
-/** The sockets that listen on the port, written as the links in /proc/PID/fd. */
+/** Returns the sockets that listen on the port, in the form of the links in /proc/PID/fd. proc(5) lists the columns. */
 function findListeningSockets(table: string, port: number): readonly string[] {
   const portSuffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  return textOf(table)
+  return readSystemFile(table)
     .split('\n')
     .slice(1)
     .map((line) => line.trim().split(/\s+/))
-    .filter((columns) => columns[1]?.endsWith(portSuffix) === true && columns[3] === LISTENING)
-    .map((columns) => `socket:[${columns[9] ?? ''}]`);
+    .filter(([, local = '', , state]) => local.endsWith(portSuffix) && state === LISTENING)
+    .map((columns) => `socket:[${columns[INODE_COLUMN] ?? ''}]`);
 }
 
 function readCommandLine(pid: number): string {
-  const command = textOf(`/proc/${pid}/cmdline`).split('\0').join(' ').trim();
+  const command = readSystemFile(`/proc/${pid}/cmdline`).split('\0').join(' ').trim();
   return command === '' ? 'unknown command' : command;
 }
 
-// These return nothing on errors: processes of other users are not readable, and processes may end meanwhile.
+// The next two functions ignore errors, because a process may belong to another user, or end during the search.
 
 function listDirectory(directory: string): readonly string[] {
   try {
@@ -83,14 +90,6 @@ function listDirectory(directory: string): readonly string[] {
 function readLink(file: string): string {
   try {
     return readlinkSync(file);
-  } catch {
-    return '';
-  }
-}
-
-function textOf(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
   } catch {
     return '';
   }

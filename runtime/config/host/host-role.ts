@@ -1,5 +1,5 @@
-/** What runs on a host, as its settings tell. For commands that check a host. */
-import type { Environment } from '../sources/environment.js';
+/** Infers from the settings whether this host runs a node, a proxy or only clients. `relevo doctor` chooses its checks by it. */
+import type { Environment } from '../sources/names.js';
 import { isOwnHost, thisMachine, type Machine } from './machine.js';
 import { parseNodeList } from '../node-list.js';
 import { CLIENT_SETTINGS, CLUSTER_SETTINGS, NODE_SETTINGS } from '../settings/index.js';
@@ -7,7 +7,10 @@ import { openSources } from '../sources/sources.js';
 
 export type HostRole = 'node' | 'proxy' | 'client';
 
-/** A host of clients has no NODES. A node has NODE_ID or DATA_DIR, or is the only one in NODES on its machine. */
+/**
+ * Returns `client` if RELEVO_ENDPOINTS is set or NODES is not. Returns `node` if NODE_ID or DATA_DIR is set, or if exactly one
+ * entry of NODES is on this machine. Otherwise it returns `proxy`. `directory` is where `.env` is read.
+ */
 export function hostRole(
   environment: Environment,
   directory: string,

@@ -1,4 +1,4 @@
-/** The addresses and the name of this machine. A node finds its entry in NODES by them. */
+/** Reads the name and the addresses of this machine. A node finds its entry in NODES by them, so all hosts can share one .env. */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
@@ -10,11 +10,12 @@ export interface Machine {
   readonly addresses: readonly string[];
 }
 
+/** Returns the current name and addresses of this machine. */
 export function thisMachine(): Machine {
   return { name: hostname(), addresses: readAddresses().filter((each) => !isLoopback(each)) };
 }
 
-/** Whether an address or a name means this machine. Names are compared without a lookup; one may lack the domain. */
+/** Returns whether an address or a name means this machine. Names are compared without DNS, and either may lack its domain. */
 export function isOwnHost({ name, addresses }: Machine, host: string): boolean {
   if (isLoopback(host)) return true;
   if (isIP(host) !== 0)
@@ -23,7 +24,7 @@ export function isOwnHost({ name, addresses }: Machine, host: string): boolean {
   return hostLabels.every((label, at) => label === (ownLabels[at] ?? label));
 }
 
-/** For error messages: `172.31.0.11, 10.0.0.5`. */
+/** Lists the addresses for an error message, without link-local ones: `172.31.0.11, 10.0.0.5`. */
 export function formatAddresses({ addresses }: Machine): string {
   return addresses.filter((each) => !each.startsWith('fe80:')).join(', ') || 'only loopback';
 }
@@ -40,17 +41,22 @@ function readAddresses(): readonly string[] {
     const interfaces = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
     return interfaces.map(({ address }) => address);
   } catch {
-    // It needs a netlink socket, which sandboxes such as systemd's RestrictAddressFamilies forbid.
+    // Listing the interfaces needs a netlink socket, which sandboxes such as systemd's RestrictAddressFamilies forbid.
     return readLocalRoutes();
   }
 }
 
-/** The IPv4 addresses that Linux routes to this machine itself; empty if they can't be read. */
+/** Returns the IPv4 addresses that Linux routes to this machine itself. */
 function readLocalRoutes(): readonly string[] {
+  const routes = readSystemFile('/proc/self/net/fib_trie');
+  return [...new Set(routes.match(/[\d.]+(?=\s+\/32 host LOCAL)/g))];
+}
+
+/** Reads a file in /proc or /sys. Returns an empty text if that fails, as it does on systems other than Linux. */
+export function readSystemFile(path: string): string {
   try {
-    const routes = readFileSync('/proc/self/net/fib_trie', 'utf8');
-    return [...new Set(routes.match(/[\d.]+(?=\s+\/32 host LOCAL)/g))];
+    return readFileSync(path, 'utf8');
   } catch {
-    return [];
+    return '';
   }
 }

@@ -1,11 +1,17 @@
-/** Which entry of NODES is this node, and on which address it listens. */
+/**
+ * Finds the entry of NODES that describes this node, and checks the address on which a process listens. The messages explain a
+ * common mistake in clouds: a public address is only forwarded to a machine, so no process there can listen on it.
+ */
 import { isIP } from 'node:net';
 import { isPublicAddress } from '../../../core/diagnostics/public-address.js';
 import { isLoopback } from '../../tls/index.js';
 import { formatAddresses, isOwnHost, type Machine } from './machine.js';
 import { DEFAULT_PORT, type NodeAddress } from '../node-list.js';
 
-/** The entry with this id; without an id, the one with an address of this machine. Undefined: there is not exactly one. */
+/**
+ * Returns the entry with this id or, without an id, the entry with an address of this machine. Returns undefined if that does
+ * not select exactly one.
+ */
 export function findOwnEntry(
   nodes: readonly NodeAddress[],
   id: number | null,
@@ -19,7 +25,7 @@ export function findOwnEntry(
     : localNodes.find((node) => node.id === DEFAULT_PORT);
 }
 
-/** Why `findOwnEntry` found nothing without an id, and the remedy. */
+/** Explains why `findOwnEntry` found nothing without an id, and what to do. */
 export function explainMissingEntry(nodes: readonly NodeAddress[], machine: Machine): string {
   const localNodes = nodes.filter(({ host }) => isOwnHost(machine, host)).map(({ id }) => id);
   if (localNodes.length > 0) {
@@ -32,7 +38,7 @@ export function explainMissingEntry(nodes: readonly NodeAddress[], machine: Mach
   return `none of these is an address of this machine (${formatAddresses(machine)}); ${remedy}`;
 }
 
-/** Null if the node can listen on the address of its entry. */
+/** Returns an error message if the node cannot listen on the address of its entry, and otherwise null. */
 export function checkEntryAddress({ id, host }: NodeAddress, machine: Machine): string | null {
   if (isIP(host) === 0 || isOwnHost(machine, host)) return null;
   return (
@@ -41,14 +47,14 @@ export function checkEntryAddress({ id, host }: NodeAddress, machine: Machine): 
   );
 }
 
-/** For an address to listen on. Null unless it is a public one that a cloud only forwards to this machine. */
+/** Returns an error message if `host` is a public address that this machine does not have, and otherwise null. */
 export function checkListenAddress(host: string, machine: Machine): string | null {
   if (!isPublicAddress(host) || isOwnHost(machine, host)) return null;
   return `this is a public address, which this machine does not have itself; use its private address (${formatAddresses(machine)})`;
 }
 
 /**
- * The default of HOST. A name may lead to another address on its own machine than on the others (Debian maps it to
+ * Returns the default of HOST. A name may resolve to another address on its own machine than on the others (Debian maps it to
  * 127.0.1.1), so a node with a name listens on all addresses.
  */
 export function defaultListenAddress({ host }: NodeAddress): string {

@@ -1,4 +1,4 @@
-/** Settings of a proxy in front of an etcd cluster. */
+/** The settings that put a proxy in front of an existing etcd cluster (docs/over-etcd.md). They are part of `PROXY_SETTINGS`. */
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 
@@ -7,8 +7,8 @@ export const BACKEND_SETTINGS = {
     unit: 'relevo, or etcd://host:port,host:port',
     default: 'relevo',
     description:
-      'The members of an existing etcd cluster. The proxy then stands in front of them, and not of ' +
-      'nodes of Relevo. With TLS: etcds://host:port,host:port.',
+      'The members of an existing etcd cluster. The proxy then sends its requests to them instead of ' +
+      "to Relevo's nodes. For TLS, write etcds://host:port,host:port.",
     parser: parsers.etcdAddresses,
   }),
   backendAuthority: optionalSetting('BACKEND_CACERT', {
@@ -23,14 +23,14 @@ export const BACKEND_SETTINGS = {
   }),
   backendKey: optionalSetting('BACKEND_KEY', {
     default: 'the key in BACKEND_CERT',
-    description: 'The private key of this certificate.',
+    description: 'The private key of BACKEND_CERT.',
     parser: parsers.path,
   }),
   backendUser: optionalSetting('BACKEND_USER', {
     default: 'none',
     description:
-      'If the etcd cluster has users: the user of the proxy itself. docs/over-etcd.md shows which rights it ' +
-      'needs. The requests of clients are sent with their own logins.',
+      "The proxy's own login, if the etcd cluster requires authentication. docs/over-etcd.md lists the " +
+      'rights that it needs. The requests of clients use the logins of those clients.',
     parser: parsers.userAndPassword,
   }),
 } as const;

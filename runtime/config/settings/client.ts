@@ -1,4 +1,4 @@
-/** The settings of a client. */
+/** The settings of the command `relevo`. ../client.ts loads them, and .env.example shows their descriptions. */
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 import { SECURITY_SETTINGS } from './shared.js';
@@ -9,7 +9,7 @@ export const CLIENT_SETTINGS = {
     default: '127.0.0.1:2379',
     description:
       'Addresses of proxies. The client uses the first one that answers, so one address is ' +
-      'enough. If a cluster runs in the current folder (started with npm start, or with npm run ' +
+      'enough. If a cluster runs in the current directory (started with npm start, or with npm run ' +
       'proxy), the client uses the proxies of that cluster by default.',
     parser: parsers.endpointsOrUrls,
   }),
@@ -29,10 +29,8 @@ export const CLIENT_SETTINGS = {
     parser: parsers.choice(['linearizable', 'stale']),
   }),
   user: optionalSetting('RELEVO_USER', {
-    default: 'nobody',
-    description:
-      'The user that sends the commands. Needed if the cluster has authentication enabled (relevo auth ' +
-      'enable).',
+    default: 'none',
+    description: 'The user that sends the commands. You need it after `relevo auth enable`.',
     parser: parsers.userAndPassword,
   }),
   ...SECURITY_SETTINGS,
@@ -50,7 +48,7 @@ export const CLIENT_SETTINGS = {
   }),
   key: optionalSetting('RELEVO_KEY', {
     default: 'the key in RELEVO_CERT',
-    description: 'The private key of this certificate.',
+    description: 'The private key of RELEVO_CERT.',
     parser: parsers.path,
   }),
 } as const;

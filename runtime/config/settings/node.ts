@@ -1,8 +1,9 @@
-/** A node's settings. */
+/** The settings of a node. ../node.ts loads and checks them, and .env.example shows their descriptions in this order. */
+import { NODE_ID_MAX, NODES_MAX } from '../node-list.js';
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 import { CLUSTER_SETTINGS, SERVICE_SETTINGS } from './shared.js';
-import { GIB, KIB, COUNT_MAX, MIB } from './units.js';
+import { DAY_MS, GIB, HOUR_MS, KIB, COUNT_MAX, MIB } from './units.js';
 
 export const NODE_SETTINGS = {
   nodeId: optionalSetting('NODE_ID', {
@@ -10,9 +11,9 @@ export const NODE_SETTINGS = {
     default:
       'the node in NODES that has an address of this machine; if there are several, one that is not running',
     description:
-      'The id of this node. The cluster accepts it only with the data directory that it had first; ' +
-      'after a disk was lost, run `relevo member replace`.',
-    parser: parsers.integer(1, 2 ** 31 - 1),
+      'The id of this node. The cluster binds each id to its data directory. If the disk is lost, run ' +
+      '`relevo member replace`.',
+    parser: parsers.integer(1, NODE_ID_MAX),
   }),
   name: optionalSetting('NODE_NAME', {
     default: 'ada, bob, cy for the ids 1, 2, 3 and 6787, 6788, 6789; otherwise node-NODE_ID',
@@ -32,9 +33,9 @@ export const NODE_SETTINGS = {
     unit: 'number of nodes',
     default: 'floor(N / 2) + 1 for N nodes in NODES',
     description:
-      'The number of nodes that must store a write. It always follows from NODES. If you set ' +
-      'it, the node compares it, and does not start if the value is different.',
-    parser: parsers.integer(1, 9),
+      'The number of nodes that must store a write. It always follows from NODES. This setting is only ' +
+      'a check: the node does not start if the value is different.',
+    parser: parsers.integer(1, NODES_MAX),
   }),
   host: optionalSetting('HOST', {
     default: "this node's address in NODES; 0.0.0.0 if that is a host name",
@@ -67,8 +68,8 @@ export const NODE_SETTINGS = {
   dataDirectory: optionalSetting('DATA_DIR', {
     default: './data/NODE_NAME',
     description:
-      'The folder for the log, the data, the vote and the identity of this node. All files are ' +
-      'text. Only one process can use a folder at a time.',
+      'The directory for the log, the data, the vote and the identity of this node. All files are ' +
+      'text. Only one process can use a directory at a time.',
     parser: parsers.path,
   }),
   electionTimeout: setting('ELECTION_TIMEOUT', {
@@ -92,9 +93,9 @@ export const NODE_SETTINGS = {
   diskStallMs: setting('DISK_STALL', {
     default: '2s',
     description:
-      'If a write to the log takes longer than this, the node reports a problem. Proxies then ' +
-      'send their reads to other nodes, and a leader hands over to a node with a faster disk. A ' +
-      'leader whose last writes were all slow waits up to 8 times as long.',
+      'If a write to the log takes longer than this, the node reports a stalled disk. Proxies then ' +
+      'send their reads to other nodes, and a leader transfers the leadership to a node with a faster ' +
+      'disk. A leader whose recent writes were all slow waits up to 8 times as long.',
     parser: parsers.duration(50),
   }),
   snapshotEntries: setting('SNAPSHOT_ENTRIES', {
@@ -120,7 +121,7 @@ export const NODE_SETTINGS = {
     description:
       'The cluster also takes a snapshot after this time without a write, if the data has ' +
       'changed. Then the data files show the current data.',
-    parser: parsers.duration(10, 86_400_000),
+    parser: parsers.duration(10, DAY_MS),
   }),
   historyRevisions: setting('HISTORY_REVISIONS', {
     unit: 'number of revisions',
@@ -134,47 +135,47 @@ export const NODE_SETTINGS = {
     default: '256MiB',
     description:
       'When past revisions take more memory than this, those older than 20 minutes are compacted. ' +
-      'Whatever their age, they get at most half of what the current data leave of MAX_DATA_BYTES.',
+      'Newer ones are compacted too if they take more than half of the space that the current data ' +
+      'leaves free of MAX_DATA_BYTES.',
     parser: parsers.byteCount(64 * KIB, 1024 * GIB),
   }),
   dataBytesMax: optionalSetting('MAX_DATA_BYTES', {
-    unit: 'size in bytes, KiB, MiB or GiB',
-    default: '40 % of what the host or the container has above 256MiB, at most 16GiB',
+    default: '40 % of the memory of the host or container beyond the first 256MiB, at most 16GiB',
     description:
-      'How much memory the data may take, with past revisions and sessions. The smallest value ' +
-      'of all nodes applies. When it is reached, writes that add data are refused, and reads and ' +
-      'deletes go on. A node needs up to 2.5 times as much. Lower it if other programs share the host.',
+      'How much memory the data may take, including past revisions and sessions. The smallest value of ' +
+      'all nodes applies. At the limit, writes that add data are refused, but reads and deletes still ' +
+      'work. A node needs up to 2.5 times this much memory. Lower it if other programs share the host.',
     parser: parsers.byteCount(MIB, 1024 * GIB),
   }),
   sessionTimeoutMs: setting('SESSION_TIMEOUT', {
     default: '60s',
     description:
-      'The session of a client ends after this time without a message. After that, the cluster ' +
-      'cannot recognise a repeated write of this client.',
-    parser: parsers.duration(1_000, 3_600_000),
+      'The session of a client expires after this time without a message. After that, the cluster ' +
+      'cannot deduplicate the retried writes of this client.',
+    parser: parsers.duration(1_000, HOUR_MS),
   }),
   loginTimeoutMs: setting('LOGIN_TIMEOUT', {
     default: '5m',
     description:
-      'A login ends when it was not used for this time, as in etcd. An open watch counts as a use. ' +
-      'Clients then log in again by themselves. Set it equally on all nodes.',
-    parser: parsers.duration(1_000, 86_400_000),
+      'A login expires when it was not used for this time, as in etcd. An open watch counts as a use. ' +
+      'Clients then log in again automatically. Set the same value on all nodes.',
+    parser: parsers.duration(1_000, DAY_MS),
   }),
   txnOperationsMax: setting('MAX_TXN_OPS', {
     unit: 'number of operations',
     default: '128',
     description:
-      'The maximum number of operations in each list of a transaction. A transaction within ' +
-      "another may have what is left. No other write runs during a transaction. It is etcd's " +
-      '--max-txn-ops.',
+      "The maximum number of operations in each list of a transaction, like etcd's --max-txn-ops. A " +
+      'nested transaction shares the limit with the one that contains it. Other writes wait while a ' +
+      'transaction runs.',
     parser: parsers.integer(1, 10_000),
   }),
   ...SERVICE_SETTINGS,
   auditLog: optionalSetting('AUDIT_LOG', {
     default: 'none',
     description:
-      'A file for the audit log: who changed users, members or the leader, who deleted data, and ' +
-      'who was refused, one JSON object in each line. It has keys, but never values.',
+      'A file that records who changed users, members or the leader, who deleted data, and who was ' +
+      'refused. Each line is a JSON object. It contains keys, but never values.',
     parser: parsers.path,
   }),
 } as const;

@@ -1,13 +1,15 @@
-/** A proxy's settings. */
+/** The settings of a proxy. ../proxy.ts loads and checks them, and .env.example shows their descriptions in this order. */
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 import { BACKEND_SETTINGS } from './backend.js';
 import { CLUSTER_SETTINGS, SERVICE_SETTINGS } from './shared.js';
+import { DAY_MS } from './units.js';
 
 export const PROXY_SETTINGS = {
   name: optionalSetting('PROXY_NAME', {
     default: 'proxy-PORT',
-    description: 'The name of this proxy in logs and tables. Useful if there are several.',
+    description:
+      'The name of this proxy in logs and tables. It helps to tell several proxies apart.',
     parser: parsers.name,
   }),
   host: setting('PROXY_HOST', {
@@ -35,9 +37,9 @@ export const PROXY_SETTINGS = {
     unit: 'origins such as https://ui.example, separated by commas, or *',
     default: 'none',
     description:
-      "The web pages that may call the JSON gateway from a browser, like etcd's --cors. With *, " +
-      'any page that somebody opens in this network can read and write keys, unless users are enabled. ' +
-      'Only a page whose origin is listed acts as the user in the certificate of the browser.',
+      "The web pages that may call the JSON gateway from a browser, like etcd's --cors. With *, any " +
+      'page that somebody opens in this network can read and write keys, unless authentication is ' +
+      "enabled. The browser's client certificate logs a page in only if its origin is listed by name.",
     parser: parsers.origins,
   }),
   httpPort: setting('PROXY_HTTP_PORT', {
@@ -68,7 +70,7 @@ export const PROXY_SETTINGS = {
     description:
       'The host names that a browser may use for the dashboard, in addition to PROXY_HOST and ' +
       'IP addresses of this machine. Requests with another name are rejected. This protects ' +
-      'against pages of others whose name leads to this machine (DNS rebinding).',
+      'against a hostile web page whose name resolves to this machine (DNS rebinding).',
     parser: parsers.hosts,
   }),
   control: setting('CONTROL', {
@@ -91,8 +93,8 @@ export const PROXY_SETTINGS = {
   queueTimeoutMs: setting('QUEUE_TIMEOUT', {
     default: '15s',
     description:
-      'How long a request waits in the proxy for a leader. An election usually takes two ' +
-      'seconds, and ten seconds in a bad case.',
+      'How long a request waits in the proxy for a leader. The default is long enough for several ' +
+      'rounds of an election.',
     parser: parsers.duration(10),
   }),
   progressEveryMs: setting('WATCH_PROGRESS_INTERVAL', {
@@ -100,14 +102,14 @@ export const PROXY_SETTINGS = {
     description:
       'How often an idle watch gets a progress notification, if it has asked for them. This is ' +
       "etcd's --watch-progress-notify-interval. Kubernetes clusters often use 5s.",
-    parser: parsers.duration(100, 86_400_000),
+    parser: parsers.duration(100, DAY_MS),
   }),
   nodeSilenceMs: setting('NODE_SILENCE', {
     default: 'auto',
     description:
       'The proxy sends no reads to a node that has been silent for this time. A healthy node ' +
       'sends its status every 100 ms. With auto, the time follows the measured delays: about ' +
-      '0.2 s on a quiet local network. Members of etcd (BACKEND) have 500 ms.',
+      '0.2 s on a quiet local network. For members of etcd (BACKEND), auto means 500 ms.',
     parser: parsers.autoOr(parsers.duration(100)),
   }),
   readFromLeader: setting('READ_FROM_LEADER', {

@@ -1,4 +1,7 @@
-/** Settings that several kinds of processes have. */
+/**
+ * The settings that several programs have in common. The tables of the node, the proxy and the client include these groups, so
+ * a name means the same in each program, and one .env can serve them all.
+ */
 import { REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
 import { PLAINTEXT } from '../../tls/index.js';
 import { nodes } from '../node-list.js';
@@ -7,7 +10,7 @@ import { optionalSetting, setting } from '../setting.js';
 import { GIB, KIB } from './units.js';
 import { TLS_SETTINGS } from './tls.js';
 
-/** They say which cluster a node or a proxy belongs to. */
+/** The settings that say which cluster a node or a proxy belongs to. */
 export const CLUSTER_SETTINGS = {
   nodes: setting('NODES', {
     unit: 'addresses, or id=host:port, separated by commas',
@@ -16,7 +19,7 @@ export const CLUSTER_SETTINGS = {
       'The nodes with which the cluster forms, in the same order on all nodes and proxies. With ' +
       'addresses alone, the ids are 1, 2, 3 and the port is 6787. Nodes connect to each other on ' +
       'port + 10000; for another port, write id=host:port/peerPort. After the cluster has formed, ' +
-      'a process needs only one running node in this list, and a node also itself.',
+      'the list needs only one running node. A node must also list itself.',
     parser: nodes,
   }),
   clusterName: setting('CLUSTER_NAME', {
@@ -24,7 +27,7 @@ export const CLUSTER_SETTINGS = {
     description:
       'The name of the cluster. The cluster id begins with it, so that clusters on the same ' +
       'hosts never mix. You cannot change it while there is data. If you set neither this nor ' +
-      'NODES, and npm start has made a cluster in the current folder, services that you start ' +
+      'NODES, and npm start has made a cluster in the current directory, services that you start ' +
       'there belong to that cluster.',
     parser: parsers.name,
   }),
@@ -35,9 +38,9 @@ export const SECURITY_SETTINGS = {
   tlsDirectory: optionalSetting('TLS_DIR', {
     default: 'none; connections are not encrypted',
     description:
-      'The folder with the certificates of this process, made by `relevo certs`, or a Kubernetes ' +
+      'The directory with the certificates of this process, made by `relevo certs`, or a Kubernetes ' +
       'secret with ca.crt, tls.crt and tls.key. With it, all connections use TLS, and both sides ' +
-      'show a certificate. New files are loaded without a restart. For other files, see CERT_FILE.',
+      'present a certificate. New files are loaded without a restart. For other files, see CERT_FILE.',
     parser: parsers.path,
   }),
   plaintext: setting('PLAINTEXT', {
@@ -57,7 +60,7 @@ export const SERVICE_SETTINGS = {
   connectionsMax: optionalSetting('MAX_CONNECTIONS', {
     unit: 'number of connections',
     default:
-      'as many as the process may open files (ulimit -n), but at most one for each 128KiB that Node.js may use',
+      'what the limit on open files (ulimit -n) allows, but at most one for each 128KiB of the heap limit',
     description:
       'The maximum number of connections on the port for clients. One address may have all of ' +
       'them. At the limit, a new connection replaces an idle one of the address that has the most.',
@@ -105,15 +108,15 @@ export const SERVICE_SETTINGS = {
   requestTimeoutMs: setting('REQUEST_TIMEOUT', {
     default: '30s',
     description:
-      'Time limit of a request if the client does not set one. The client library has the same ' +
+      'The timeout of a request for which the client sets none. The client library has the same ' +
       'default.',
     parser: parsers.duration(10),
   }),
   logLevel: setting('LOG_LEVEL', {
     default: 'info',
     description:
-      'The least important messages that are logged. info logs each change of role, leader, ' +
-      'connection or snapshot, but no single requests.',
+      'The lowest level that is logged. info logs each change of role, leader, connection or snapshot, ' +
+      'but no individual requests.',
     parser: parsers.choice(['error', 'warn', 'info', 'debug']),
   }),
   logFormat: setting('LOG_FORMAT', {
@@ -134,7 +137,7 @@ export const SERVICE_SETTINGS = {
     default: 'false',
     description:
       'Lets tools such as grpcurl list the gRPC services. It is off by default, because ' +
-      'strangers could use it too.',
+      'everyone who can connect could use it.',
     parser: parsers.boolean,
   }),
 } as const;

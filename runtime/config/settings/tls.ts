@@ -1,4 +1,7 @@
-/** The certificates of nodes and proxies. The names are those of etcd's flags. runtime/tls/README.md has the rules. */
+/**
+ * The settings with which an operator gives nodes and proxies their own certificates, instead of those of `relevo certs`. The
+ * names follow etcd's flags. runtime/tls/README.md explains who may connect with which certificate.
+ */
 import { translateCipherSuites, TLS_VERSIONS } from '../../tls/index.js';
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting, type Parser } from '../setting.js';
@@ -15,15 +18,15 @@ const hostnames: Parser<readonly string[]> = {
   parse: (text) => parsers.parseList(text, (name) => parsers.isHost(name.replace(/^\*\./, ''))),
 };
 
-const fileSetting = (name: string, fallback: string, reason: string) =>
-  optionalSetting(name, { default: fallback, description: reason, parser: parsers.path });
+const fileSetting = (name: string, fallback: string, description: string) =>
+  optionalSetting(name, { default: fallback, description, parser: parsers.path });
 
-/** For connections from clients. */
+/** The files for connections from clients. */
 export const CLIENT_PORT_FILES = {
   certFile: fileSetting(
     'CERT_FILE',
     'server.pem or tls.crt in TLS_DIR',
-    'The certificate for clients, followed by its intermediates, as a PEM file. With it, clients must use TLS.',
+    'The certificate that this process presents to clients, followed by its intermediates, as a PEM file. With it, clients must use TLS.',
   ),
   keyFile: fileSetting(
     'KEY_FILE',
@@ -42,12 +45,12 @@ export const CLIENT_PORT_FILES = {
   ),
 } as const;
 
-/** For connections among nodes and proxies. */
+/** The files for connections among nodes and proxies. */
 export const PEER_FILES = {
   peerCertFile: fileSetting(
     'PEER_CERT_FILE',
     'the files in TLS_DIR',
-    'The certificate that this node or proxy shows to other nodes and proxies, followed by its intermediates. With it, ' +
+    'The certificate that this node or proxy presents to other nodes and proxies, followed by its intermediates. With it, ' +
       'the connections among them use TLS.',
   ),
   peerKeyFile: fileSetting(
@@ -58,7 +61,7 @@ export const PEER_FILES = {
   peerClientCertFile: fileSetting(
     'PEER_CLIENT_CERT_FILE',
     'PEER_CERT_FILE',
-    'The certificate for the connections that this process begins, if PEER_CERT_FILE is only for servers.',
+    'The certificate for outgoing connections, if PEER_CERT_FILE is only for servers.',
   ),
   peerClientKeyFile: fileSetting(
     'PEER_CLIENT_KEY_FILE',
@@ -78,6 +81,7 @@ export const PEER_FILES = {
   ),
 } as const;
 
+/** The names in certificates that identify nodes and proxies. */
 export const PEER_NAMES = {
   peerCommonNames: optionalSetting('PEER_CERT_ALLOWED_CN', {
     default: 'none',
@@ -89,8 +93,8 @@ export const PEER_NAMES = {
   peerHostnames: optionalSetting('PEER_CERT_ALLOWED_HOSTNAME', {
     default: 'none',
     description:
-      "The same for the subject's alternative names. The names must be equal: to trust a wildcard certificate, list " +
-      'its name, such as *.nodes.example.org.',
+      'Like PEER_CERT_ALLOWED_CN, but for subject alternative names. The names must match exactly: to ' +
+      'trust a wildcard certificate, list its name, such as *.nodes.example.org.',
     parser: hostnames,
   }),
   proxyCommonNames: optionalSetting('PROXY_CERT_ALLOWED_CN', {
@@ -101,7 +105,7 @@ export const PEER_NAMES = {
   }),
   proxyHostnames: optionalSetting('PROXY_CERT_ALLOWED_HOSTNAME', {
     default: 'none',
-    description: "The same for the subject's alternative names.",
+    description: 'Like PROXY_CERT_ALLOWED_CN, but for subject alternative names.',
     parser: hostnames,
   }),
 } as const;
@@ -111,9 +115,9 @@ export const TLS_SETTINGS = {
   clientCertAuth: optionalSetting<boolean | 'optional'>('CLIENT_CERT_AUTH', {
     default: 'true with the authority in TLS_DIR, otherwise false',
     description:
-      'true: each client needs a certificate, and its common name is its user. optional: the same, but clients without ' +
-      'a certificate are accepted too. false: names are no users, and clients need a certificate only if ' +
-      'TRUSTED_CA_FILE is set.',
+      'With true, each client needs a certificate, which logs it in as the user in its common name. ' +
+      'With optional, clients without a certificate are accepted too. With false, a certificate does ' +
+      'not log a client in, and clients need one only if TRUSTED_CA_FILE is set.',
     parser: {
       unit: 'true, false or optional',
       expected: 'expected true, false or optional',

@@ -1,7 +1,7 @@
 /**
- * The cluster of a folder. `npm start` keeps its cluster in `data`, and describes it in `cluster.json`. While the
- * cluster runs, a file in `data/.running` contains the addresses of its proxies. A proxy started by hand there also
- * writes one. Commands in that folder use this cluster, unless a setting names another.
+ * Finds the cluster that belongs to the working directory, so that commands there need no flags. `npm start` keeps its cluster
+ * in `data`, and describes it in `data/cluster.json`. While the cluster runs, a file in `data/.running` has the addresses of
+ * its proxies. A proxy that is started by hand writes such a file too. A setting that names another cluster takes precedence.
  */
 import {
   existsSync,
@@ -17,7 +17,7 @@ import { DIRECTORY_MODE, FILE_MODE } from '../host/file-modes.js';
 import { formatNodeList, PEER_PORT_OFFSET } from '../node-list.js';
 import type { GivenValue, Sources } from './sources.js';
 
-/** The default folder of the cluster of `npm start`. */
+/** The default directory of the cluster of `npm start`. */
 export const DATA_ROOT = 'data';
 const CLUSTER_FILE = 'cluster.json';
 const RUNNING_DIRECTORY = '.running';
@@ -27,16 +27,16 @@ export interface RunningProxies {
   readonly processId: number;
   /** The id or the name of the cluster. */
   readonly clusterId: string;
-  /** Each is `host:port`. */
+  /** The addresses of the proxies, each as `host:port`. */
   readonly endpoints: readonly string[];
-  /** For clients on this host; null: plaintext connections. */
+  /** The certificates for clients on this host, or null if the proxies do not use TLS. */
   readonly tlsDirectory: string | null;
 }
 
 export type DirectoryCluster =
   | { readonly type: 'none' }
-  /** The cluster can't be asked. `problem`: the reason and the remedy. */
-  | { readonly type: 'silent'; readonly problem: string }
+  /** The cluster is stopped, or several are running. `problem` tells the user what to do. */
+  | { readonly type: 'unreachable'; readonly problem: string }
   | ({ readonly type: 'running' } & Omit<RunningProxies, 'processId'>);
 
 /** Writes the file of a running cluster. Returns a function that removes it. Throws errors of the file system. */
@@ -56,7 +56,7 @@ function removeIfEmpty(directory: string): void {
   try {
     rmdirSync(directory);
   } catch {
-    // Another process has a file there, or has already removed the folder.
+    // Another process has a file there, or has already removed the directory.
   }
 }
 
@@ -67,22 +67,25 @@ export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
   if (first === undefined) {
     if (readSavedCluster(dataRoot) === null) return { type: 'none' };
     const problem =
-      `the cluster of this folder (${dataRoot}) is not running; start it with npm start, or name the proxy of ` +
+      `the cluster of this directory (${dataRoot}) is not running; start it with npm start, or name the proxy of ` +
       'another cluster with --endpoints HOST:PORT';
-    return { type: 'silent', problem };
+    return { type: 'unreachable', problem };
   }
   const endpoints = running.flatMap((each) => each.endpoints);
   if (running.some(({ clusterId }) => clusterId !== first.clusterId)) {
     const problem =
-      `proxies of several clusters run in this folder (${endpoints.join(', ')}); choose one with ` +
+      `proxies of several clusters run in this directory (${endpoints.join(', ')}); choose one with ` +
       '--endpoints HOST:PORT';
-    return { type: 'silent', problem };
+    return { type: 'unreachable', problem };
   }
   const { clusterId, tlsDirectory } = first;
   return { type: 'running', clusterId, endpoints, tlsDirectory };
 }
 
-/** For services started by hand: adds the settings of the folder's cluster, unless a setting in `others` is given. */
+/**
+ * Adds the saved cluster as the last source of settings, so that a node or a proxy that is started by hand joins it. Returns
+ * `sources` unchanged if the user has set one of the settings in `selectors`.
+ */
 export function withDirectoryCluster(
   sources: Sources,
   directory: string,
@@ -102,7 +105,7 @@ export function withDirectoryCluster(
   };
 }
 
-/** The saved settings by name; null if there is no valid file. `nodeId`: the node whose name is wanted. */
+/** Returns the saved settings by name, or null if there is no valid file. `nodeId` selects the value of NODE_NAME. */
 function readSavedCluster(
   dataRoot: string,
   nodeId?: string,
@@ -150,7 +153,7 @@ function readRunningProxies(directory: string): readonly RunningProxies[] {
     .filter(({ processId }) => isAlive(processId));
 }
 
-/** Null: unreadable, or not JSON. Another program may have a folder called `data` too. */
+/** Returns null if the file is unreadable or not JSON. Another program may have a directory called `data` too. */
 function readJson(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));

@@ -1,11 +1,13 @@
-/** The `.env` file: finds it, reads it, and reports lines that have no effect. */
+/**
+ * Finds and reads the `.env` file. The package dotenv parses it, but silently drops what it does not understand. So this module
+ * also reports malformed lines and unknown names, which would otherwise leave a default in effect unnoticed.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parse } from 'dotenv';
 import { ownerProblem } from '../../lifecycle/file-owner.js';
-import type { Environment } from './environment.js';
 import { adviceForVariable } from '../etcd-flags.js';
-import { variableNames, PREFIX } from './names.js';
+import { variableNames, PREFIX, type Environment } from './names.js';
 import { nearest } from '../../text/nearest.js';
 import type { Problem } from '../problem.js';
 import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from '../settings/index.js';
@@ -13,8 +15,8 @@ import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from '../settings/inde
 export const DOT_ENV = '.env';
 
 /**
- * `ours`: the file of a node or proxy, in which every line must be a Relevo setting. `any`: the file in a client's
- * working directory, which may belong to another program. There, only names that are meant for the client are checked.
+ * Says how strictly a file is checked. A node or a proxy uses `ours`: every line must be a Relevo setting. A client uses `any`,
+ * because the file in its working directory may belong to another program. Then only the client's names are checked.
  */
 export type DotEnvOwner = 'ours' | 'any';
 
@@ -23,12 +25,17 @@ const ALL_NAMES = [NODE_SETTINGS, PROXY_SETTINGS, CLIENT_SETTINGS]
   .flatMap(listNames)
   .flatMap(variableNames);
 const CLIENT_NAMES = listNames(CLIENT_SETTINGS);
+/** Matches the start of a line. The groups are the name and, if there is a separator, the value. */
+const ASSIGNMENT = /^\s*(?:export\s+)?([\w.-]+)\s*(?:(?:=|:\s)\s*(.*))?/;
+const BLANK_OR_COMMENT = /^\s*(?:#|$)/;
+/** Matches an unquoted value such as `abc#def`, which dotenv would cut at the `#`. */
+const CUT_BY_HASH = /^(?!["'`])[^#]*[^#\s]#/;
 const PROTO_LINE = /^\s*(?:export\s+)?__proto__\s*(?:=|:\s)/m;
 
-/** The folder where the user started the command. npm runs scripts in the package's folder, and sets INIT_CWD. */
+/** Returns the directory in which the user typed the command. npm changes to the package's directory, and sets INIT_CWD. */
 export function invocationDirectory(environment: Environment, workingDirectory: string): string {
   const { INIT_CWD: userDirectory, npm_package_json: script } = environment;
-  // Programs started by npm may start others in another folder. INIT_CWD does not apply to those.
+  // Programs started by npm may start others in another directory. INIT_CWD does not apply to those.
   const isScript = script !== undefined && dirname(script) === workingDirectory;
   return isScript && userDirectory !== undefined && userDirectory !== ''
     ? userDirectory
@@ -36,8 +43,8 @@ export function invocationDirectory(environment: Environment, workingDirectory: 
 }
 
 /**
- * The folder of the `.env` file and of relative paths. This is the user's folder. It is the script's folder only if
- * that one has a `.env` and the user's folder has none.
+ * Returns the directory in which `.env` is read and relative paths start. This is the user's directory, unless it has no `.env`
+ * and the directory of the npm script has one.
  */
 export function settingsDirectory(environment: Environment, workingDirectory: string): string {
   const userDirectory = invocationDirectory(environment, workingDirectory);
@@ -66,12 +73,10 @@ export function readDotEnv(
     if (problem !== null) problems.push({ ...problem, given: `in ${file}` });
   }
   problems.push(...findInvalidLines(text, file, owner));
-  if (owner === 'ours') {
-    // The parsed object never has this name as a member.
-    if (PROTO_LINE.test(text)) {
-      const expected = 'no setting has this name; remove the line';
-      problems.push({ name: '__proto__', given: `in ${file}`, expected });
-    }
+  // The loop above misses the name __proto__, because it never becomes a key of the parsed object.
+  if (owner === 'ours' && PROTO_LINE.test(text)) {
+    const expected = 'no setting has this name; remove the line';
+    problems.push({ name: '__proto__', given: `in ${file}`, expected });
   }
   return values;
 }
@@ -97,11 +102,10 @@ function checkClientName(name: string): Pick<Problem, 'name' | 'expected'> | nul
  */
 function findInvalidLines(text: string, file: string, owner: DotEnvOwner): readonly Problem[] {
   return text.split(/\r?\n/).flatMap((line, at) => {
-    const [, name = '', value] =
-      /^\s*(?:export\s+)?([\w.-]+)\s*(?:(?:=|:\s)\s*(.*))?/.exec(line) ?? [];
+    const [, name = '', value] = ASSIGNMENT.exec(line) ?? [];
     const isForRelevo = owner === 'ours' || CLIENT_NAMES.flatMap(variableNames).includes(name);
-    if (!isForRelevo || /^\s*(?:#|$)/.test(line)) return [];
-    if (value !== undefined && !/^(?!["'`])[^#]*[^#\s]#/.test(value)) return [];
+    if (!isForRelevo || BLANK_OR_COMMENT.test(line)) return [];
+    if (value !== undefined && !CUT_BY_HASH.test(value)) return [];
     const given = ALL_NAMES.includes(name) ? `"${name} ..." (${file})` : `in ${file}`;
     const expected =
       value === undefined
@@ -111,7 +115,7 @@ function findInvalidLines(text: string, file: string, owner: DotEnvOwner): reado
   });
 }
 
-/** One sentence for each variable that is nearly the name of a setting. It is no error, because it may belong to a script. */
+/** Returns a warning for each `RELEVO_` variable that resembles a setting. It is not an error, because a script may use it. */
 export function misspeltVariables(environment: Environment): readonly string[] {
   const known = ALL_NAMES.map((name) => name.replace(PREFIX, ''));
   return Object.keys(environment).flatMap((name) => {

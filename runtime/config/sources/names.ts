@@ -1,8 +1,11 @@
 /**
- * The names of a setting in the environment and in .env. A name without the prefix may belong to another program:
- * Kubernetes and Docker set variables such as `PROXY_PORT` for services with that name. So the prefixed name has
- * precedence.
+ * Defines the names that a setting has in the environment and in .env: `PORT`, and `RELEVO_PORT`. The name without the prefix
+ * may belong to another program. For example, Kubernetes and Docker set `PROXY_PORT` for a service called proxy. So the
+ * prefixed name takes precedence.
  */
+
+/** The type of `process.env` and of a parsed `.env`. */
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 export const PREFIX = 'RELEVO_';
 
@@ -11,7 +14,7 @@ export function prefixedName(name: string): string {
   return name.startsWith(PREFIX) ? name : `${PREFIX}${name}`;
 }
 
-/** All names of a setting, in order of precedence. */
+/** Returns all names of a setting, in order of precedence. */
 export function variableNames(name: string): readonly string[] {
   return name.startsWith(PREFIX) ? [name] : [prefixedName(name), name];
 }

@@ -1,28 +1,27 @@
 /**
- * The sources of settings, in order of precedence: flags, the environment, .env, and the cluster that `npm start` keeps
- * in the folder. If none has a value, the default applies.
+ * Looks up the text of a setting in its sources, in order of precedence: flags, the environment, and .env. It remembers where
+ * each text came from, so that an error can name the place to correct. `SettingsReader` parses the texts.
  */
 import { withoutSecrets } from '../../../core/text/safe-text.js';
 import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvOwner } from './dot-env.js';
-import type { Environment } from './environment.js';
 import { adviceForFlag, ignoredEtcdVariables } from '../etcd-flags.js';
-import { isServiceLink, variableNames, prefixedName } from './names.js';
+import { isServiceLink, variableNames, prefixedName, type Environment } from './names.js';
 import { nearest } from '../../text/nearest.js';
 import type { Problem } from '../problem.js';
 import type { SettingTable } from '../setting.js';
 
-/** The text of a setting, and its source for people. */
+/** The text of a setting, and its source as messages name it: `--port`, `environment` or `.env`. */
 export interface GivenValue {
   readonly text: string;
   readonly from: string;
 }
 
 export interface Sources {
-  /** Undefined: no source has this setting. An empty text counts as not given. */
+  /** Returns the value from the first source that has this setting, if any. An empty text counts as not given. */
   given(name: string): GivenValue | undefined;
   /** Unknown flags, unknown names in .env, and an unreadable .env. */
   readonly problems: readonly Problem[];
-  /** Ignored variables, as sentences: those of etcd, and some of the requested ones. */
+  /** Sentences about ignored environment variables. Calls of `given` can add to them. */
   readonly warnings: ReadonlySet<string>;
 }
 
@@ -32,7 +31,7 @@ export function asksForHelp(argv: readonly string[]): boolean {
   return argv.some((argument) => HELP_FLAGS.has(argument));
 }
 
-/** `argv` does not include the program's name. */
+/** Reads the flags of `table` from `argv`, which excludes the program's name, and `.env` from `directory`. It does not throw. */
 export function openSources(
   table: SettingTable,
   argv: readonly string[],
@@ -97,22 +96,23 @@ function readFlags(
     const flag = equals < 0 ? argument : argument.slice(0, equals);
     const found = settings.get(flag);
     if (found === undefined) {
-      // It may be the rest of a secret: `--backend-user root secret`.
+      // A stray argument may be the rest of a secret, as in `--backend-user root secret`, so it is not shown.
       const redacted = isAfterSecret && !flag.startsWith('--') ? '...' : withoutSecrets(argument);
       problems.push(explainUnknownFlag(redacted.replace(/[=\s].*/s, ''), [...settings.keys()]));
+      // The value of an unknown flag is skipped, so that it does not cause a second error.
       const next = rest[at + 1];
       if (equals < 0 && flag.startsWith('-') && next?.startsWith('-') === false) at += 1;
       continue;
     }
     isAfterSecret = found.parser.isSecret === true;
-    let text: string | undefined = argument.slice(equals + 1);
-    if (equals < 0) {
-      const next = rest[at + 1];
-      const isAlone = next === undefined || next.startsWith('--');
-      text = isAlone ? (found.parser.parse('true') === true ? 'true' : undefined) : next;
-      if (!isAlone) at += 1;
-    }
-    if (text === undefined || text === '') {
+    const next = rest[at + 1];
+    let text = '';
+    if (equals >= 0) text = argument.slice(equals + 1);
+    else if (next !== undefined && !next.startsWith('--')) {
+      text = next;
+      at += 1;
+    } else if (found.parser.parse('true') === true) text = 'true';
+    if (text === '') {
       problems.push({
         name: flag,
         given: '',

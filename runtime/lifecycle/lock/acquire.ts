@@ -1,7 +1,9 @@
 /**
- * Takes a data directory for this process alone. A record in the directory names its owner. If this process can prove
- * that the owner is gone, it takes the directory at once. Otherwise it waits until the record stops changing, replaces
- * the record, and waits again until the owner must have noticed. It compares only times of its own clock.
+ * Acquires the lock of a data directory, for a node or for a command that changes the directory.
+ *
+ * A record in the directory names its owner. If this process can prove that the owner is gone (liveness.ts), it takes the
+ * directory at once. Otherwise it waits until the record stops changing, replaces the record, and waits again until the owner's
+ * lease has expired. It compares only times of its own clock, so the clocks of hosts need not agree.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -17,7 +19,7 @@ import { describeHolder, LOCK_FILE, readLock, type LockFile } from './record.js'
 import { replaceFile } from '../replace-file.js';
 
 export interface LockOptions {
-  /** Called if another process took the directory: this process must end. Default: the caller checks the lock. */
+  /** Called if another process takes the directory, after which this process must end. Without it, the caller checks the lease. */
   readonly onLost?: (error: DirectoryLost) => void;
   /**
    * Called before the directory is used if its previous owner may still live. It must ensure that the unfinished writes
@@ -26,9 +28,9 @@ export interface LockOptions {
   readonly fencePreviousOwner?: (directory: string) => Promise<void>;
   /** Called once, with the reason, if taking the directory needs a long wait. */
   readonly onWait?: (message: string) => void;
-  /** Default: the id of this kernel. */
+  /** Overrides the id of this kernel, so that a test can act as another host. */
   readonly kernel?: string | null;
-  /** Whether the directory is on a local file system. Default: what the system says. */
+  /** Overrides whether the directory is on a local file system. */
   readonly isLocal?: boolean;
   readonly times?: LockTimes;
 }
@@ -77,6 +79,7 @@ export async function lockDirectory(
   }
 }
 
+/** The content of lock.json, and since when it has not changed (ms of the monotonic clock). */
 interface Observation {
   readonly text: string | null;
   readonly since: number;
@@ -88,7 +91,7 @@ async function acquire(target: LockTarget, options: LockOptions): Promise<Direct
     const found = await readLock(target.directory);
     const owner = await probeOwner(found, target);
     const now = performance.now();
-    if (owner === 'lives') throw new DirectoryHeld(target.directory, found);
+    if (owner === 'alive') throw new DirectoryHeld(target.directory, found);
     if (owner === 'gone') {
       const lock = await replaceRecord(target, found, 'gone', options);
       if (lock !== null) return lock;
@@ -100,14 +103,14 @@ async function acquire(target: LockTarget, options: LockOptions): Promise<Direct
       if (owner === 'unknown') throw new DirectoryHeld(target.directory, found);
       observed = { text: found.text, since: now };
     } else if (now - observed.since >= target.times.staleAfterMs) {
-      const lock = await replaceRecord(target, found, 'silent', options);
+      const lock = await replaceRecord(target, found, 'stale', options);
       if (lock !== null) return lock;
     }
     await sleep(POLL_MS);
   }
 }
 
-type OwnerState = 'lives' | 'gone' | 'unknown';
+type OwnerState = 'alive' | 'gone' | 'unknown';
 
 async function probeOwner({ text, record }: LockFile, target: LockTarget): Promise<OwnerState> {
   const { directory, handle, kernel, device } = target;
@@ -126,7 +129,7 @@ async function probeOwner({ text, record }: LockFile, target: LockTarget): Promi
   if (isListening === null) return 'unknown';
   // A container may have a boot id of its own. Then the renewals decide, as for another host.
   if (isListening)
-    return isSameMount || kernel === null || record.kernel === null ? 'lives' : 'unknown';
+    return isSameMount || kernel === null || record.kernel === null ? 'alive' : 'unknown';
   return record.state === 'held' ? 'gone' : 'unknown';
 }
 
@@ -137,7 +140,7 @@ async function probeOwner({ text, record }: LockFile, target: LockTarget): Promi
 async function replaceRecord(
   target: LockTarget,
   found: LockFile,
-  owner: 'gone' | 'silent',
+  owner: 'gone' | 'stale',
   options: LockOptions,
 ): Promise<DirectoryLock | null> {
   const { directory, times } = target;
@@ -151,13 +154,10 @@ async function replaceRecord(
   try {
     const checkedAt = performance.now();
     const isUnchanged = (await readLock(directory)).text === found.text;
-    if (
-      isUnchanged &&
-      (await replaceFile(draft, path.join(directory, LOCK_FILE)).then(yes, isGone))
-    ) {
+    if (isUnchanged && (await publishDraft(draft, directory))) {
       // If this process was paused between the check and the rename, it may have replaced the record of a newer owner.
       const isLate = performance.now() - checkedAt >= times.takeoverWaitMs;
-      if (owner === 'silent' || isLate) {
+      if (owner === 'stale' || isLate) {
         await waitOutPreviousLease(lock, times);
         await options.fencePreviousOwner?.(directory);
       }
@@ -176,12 +176,15 @@ async function replaceRecord(
 const successorDraftName = ({ record }: LockFile): string =>
   `lock-${record?.token ?? 'first'}.next`;
 
-const yes = (): boolean => true;
-
-/** Another process has deleted the draft as a leftover. It may do so after it has taken the directory. */
-function isGone(error: NodeJS.ErrnoException): boolean {
-  if (error.code === 'ENOENT') return false;
-  throw error;
+/** Renames the draft to lock.json. Returns false if another process has taken the directory, and has deleted the draft. */
+async function publishDraft(draft: string, directory: string): Promise<boolean> {
+  try {
+    await replaceFile(draft, path.join(directory, LOCK_FILE));
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
+    throw error;
+  }
 }
 
 /** Waits until the previous owner must have noticed its loss. Throws DirectoryLost if another process takes over. */

@@ -1,4 +1,10 @@
-/** The lock of a data directory: it ensures that only one process uses the directory. */
+/**
+ * Holds the lock that gives one process exclusive use of a data directory. acquire.ts obtains it.
+ *
+ * The lock is a lease, because the directory may be on a network file system. The holder renews its record in lock.json
+ * regularly, and may act only for a limited time after each renewal. So a holder that was paused stops acting before another
+ * process takes over.
+ */
 import { constants } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import type { Server } from 'node:net';
@@ -20,21 +26,22 @@ import {
   type LockRecord,
 } from './record.js';
 
+/** The times of the lease protocol, in milliseconds. */
 export interface LockTimes {
   /** How often the holder renews its record. */
   readonly renewEveryMs: number;
   /** How long the holder may act, counted from the start of a renewal. */
   readonly leaseMs: number;
-  /** If a record of another kernel does not change for this time, its owner counts as dead. */
+  /** If a record does not change for this time, and its owner cannot be probed, the owner counts as dead. */
   readonly staleAfterMs: number;
   /** How long the new holder waits after it replaces such a record. Must be longer than leaseMs. */
   readonly takeoverWaitMs: number;
 }
 
-/** A data directory, and what this process knows about it. */
+/** The directory to lock. `LockRecord` explains `kernel`, `device` and `isLocal`. */
 export interface LockTarget {
   readonly directory: string;
-  /** An open descriptor of the directory; null: the platform needs none. */
+  /** The open directory, which keeps the path of the socket short on Linux. It is null on other systems. */
   readonly handle: FileHandle | null;
   readonly kernel: string | null;
   readonly device: number;
@@ -47,9 +54,9 @@ export class DirectoryLost extends Error {
   override readonly name = 'DirectoryLost';
 }
 
-/** Code that writes to the directory must check this first. */
+/** The right to use a directory. Code must check it before it writes there. */
 export interface DirectoryLease {
-  /** True if no other process can have taken the directory yet. Cheap: two comparisons. */
+  /** Returns true if no other process can have taken the directory yet. It only reads two clocks, so it is cheap. */
   isValid(): boolean;
   /** Resolves when `isValid()` is true again. Rejects with DirectoryLost. */
   waitUntilValid(): Promise<void>;
@@ -69,6 +76,9 @@ const SYNC_FLAGS = { linux: constants.O_DSYNC, win32: 0 } as Readonly<Record<str
 const FLAGS = constants.O_RDWR | (SYNC_FLAGS[process.platform] ?? constants.O_SYNC);
 /** While an editor saves a file, it is missing or empty for less than this time. */
 const EDITOR_SAVE_MS = 50;
+
+/** A longer host name is cut, so that the record fits its fixed length. */
+const HOST_LENGTH_MAX = 64;
 
 export class DirectoryLock implements DirectoryLease {
   readonly #target: LockTarget;
@@ -95,7 +105,7 @@ export class DirectoryLock implements DirectoryLease {
     this.#record = record;
   }
 
-  /** Creates a new file with a record. Returns null if a file of this name exists. */
+  /** Creates a draft: a lock file under a temporary `name`, to be renamed to lock.json. Returns null if the name exists. */
   static async createDraft(
     target: LockTarget,
     name: string,
@@ -135,7 +145,7 @@ export class DirectoryLock implements DirectoryLease {
     while (!this.isValid()) await this.renew();
   }
 
-  /** Writes a new sign of life, then checks that the lock still belongs to this process. Rejects with DirectoryLost. */
+  /** Updates the record, then checks that the lock still belongs to this process. Rejects with DirectoryLost. */
   renew(): Promise<void> {
     if (this.#lost !== null) return Promise.reject(this.#lost);
     this.#renewal ??= this.#renew().finally(() => {
@@ -144,7 +154,7 @@ export class DirectoryLock implements DirectoryLease {
     return this.#renewal;
   }
 
-  /** Marks the directory as held, and renews the lock until its release. `onLost`: the process must end. */
+  /** Marks the directory as held, and renews the lock until its release. If `onLost` is called, the process must end. */
   async hold(onLost: (error: DirectoryLost) => void = () => undefined): Promise<void> {
     await this.#renewal;
     this.#record = { ...this.#record, state: 'held' };
@@ -203,7 +213,7 @@ export class DirectoryLock implements DirectoryLease {
     this.#validUntilWallClock = startedAtWallClock + times.leaseMs;
   }
 
-  /** An editor has replaced the file by a copy. Other processes read that one, so the signs of life must go there. */
+  /** An editor has replaced the file by a copy. Other processes read that one, so the renewals must go there. */
   async #adoptCopy(): Promise<void> {
     let toClose = await open(join(this.#target.directory, LOCK_FILE), FLAGS);
     try {
@@ -236,8 +246,6 @@ export class DirectoryLock implements DirectoryLease {
     this.#timer.unref();
   }
 }
-
-const HOST_LENGTH_MAX = 64;
 
 function explainLoss({ text, record }: LockFile): string {
   if (text === null)

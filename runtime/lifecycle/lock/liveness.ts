@@ -1,7 +1,9 @@
 /**
- * A Unix socket that shows whether a process lives. The kernel closes it however the process ends. The kernel finds the
- * socket by its file alone, so paths, containers and networks do not matter. Within one kernel, a refused connection
- * therefore proves that the process is gone. An accepted one proves that it exists, even if it is paused.
+ * Finds out whether the holder of a directory lock is alive, so that a node can restart after a crash without waiting.
+ *
+ * The holder listens on a Unix socket in the directory. The kernel closes the socket however the process ends, and finds it by
+ * its file alone, so containers and networks do not matter. Within one kernel, a refused connection therefore proves that the
+ * process is gone. An accepted connection proves that it exists, even if it is paused.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -14,8 +16,9 @@ import { FILE_MODE } from '../../config/index.js';
 
 /** Socket paths are limited to 104 to 108 bytes, including the final zero. */
 const PATH_BYTES_MAX = 103;
+const KERNEL_ID_DIGITS = 32;
 
-/** An id that differs for any two kernels that run at the same time; null: unknown. */
+/** Returns an id that differs for any two kernels that run at the same time, or null if there is none. */
 export function readKernelId(): string | null {
   if (process.platform === 'linux') {
     try {
@@ -28,16 +31,16 @@ export function readKernelId(): string | null {
   const addresses = new Set(interfaces.filter(({ internal }) => !internal).map(({ mac }) => mac));
   if (addresses.size === 0) return null;
   const text = [hostname(), ...[...addresses].sort()].join(' ');
-  return createHash('sha256').update(text).digest('hex').slice(0, 32);
+  return createHash('sha256').update(text).digest('hex').slice(0, KERNEL_ID_DIGITS);
 }
 
 /**
  * File systems that only one kernel can use at a time, by their numbers in statfs(2): ext4, XFS, Btrfs, ZFS, F2FS and tmpfs.
- * Not overlayfs: two mounts of it can show the same files, but have different sockets.
+ * overlayfs is not listed, because two mounts of it can show the same files, but have different sockets.
  */
 const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x01021994];
 
-/** False if it is unknown. */
+/** Returns true only if the directory is known to be on one of these file systems. */
 export async function isOnLocalDisk(directory: string): Promise<boolean> {
   if (process.platform !== 'linux') return false;
   const found = await statfs(directory).catch(() => null);
@@ -45,8 +48,8 @@ export async function isOnLocalDisk(directory: string): Promise<boolean> {
 }
 
 /**
- * The address of a socket in the directory. `folder` is a descriptor of the directory, which makes the path short on
- * Linux. Null: the path is too long.
+ * Returns the address of a socket in the directory, or null if the path is too long. `descriptor` is the open directory,
+ * through which the path is always short on Linux.
  */
 export function socketAddress(
   directory: string,
@@ -59,7 +62,7 @@ export function socketAddress(
   return Buffer.byteLength(address) <= PATH_BYTES_MAX ? address : null;
 }
 
-/** Null: this file system does not support sockets, or connections to them fail. */
+/** Opens the holder's socket. Returns null if this file system does not support sockets, or if connections to them fail. */
 export async function listenAt(address: string): Promise<Server | null> {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
@@ -83,7 +86,7 @@ export const closeServer = (server: Server): Promise<void> =>
     server.close(() => resolve());
   });
 
-/** Whether a process answers at the socket; null: unknown. */
+/** Returns whether a process listens on the socket, or null if the attempt proves neither. */
 export function probeSocket(address: string): Promise<boolean | null> {
   return new Promise((resolve) => {
     const socket = connect(address);

@@ -1,4 +1,7 @@
-/** Certificate authorities, and the certificates that they sign: ECDSA on P-256, PEM. */
+/**
+ * A certificate authority that creates keys and signs certificates (ECDSA on P-256, in PEM). `relevo certs` uses it through
+ * `CertificateDirectory`, so that users need no OpenSSL. Node.js itself can only read certificates.
+ */
 import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -11,7 +14,7 @@ export interface KeyAndCertificate {
 }
 
 export interface Subject {
-  /** The common name, for people. */
+  /** The common name. In a client's certificate it can be the name of a user. */
   readonly name: string;
   /** Host names and IP addresses of the server; empty for a process that only connects to others. */
   readonly hosts: readonly string[];
@@ -24,6 +27,7 @@ export interface Subject {
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 /** Certificates are valid from a little earlier, for hosts whose clocks are slow. */
 const BACKDATED_MS = 5 * 60_000;
+export const DAY_MS = 86_400_000;
 
 x509.cryptoProvider.set(webcrypto);
 
@@ -40,6 +44,7 @@ export class Authority {
     this.#keys = { privateKey, pem };
   }
 
+  /** Creates a self-signed authority that is valid for `days` from `now` (ms since 1970). It cannot sign further authorities. */
   static async create(name: string, days: number, now = Date.now()): Promise<Authority> {
     const keys = await generateKeys();
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -60,7 +65,7 @@ export class Authority {
     return new Authority(certificate, keys.privateKey, await exportKey(keys.privateKey));
   }
 
-  /** Loads an authority from the value of `issued`. Throws if the certificate or key is invalid. */
+  /** Loads an authority from the value of `keyAndCertificate`. Throws if the certificate or key is invalid. */
   static async load({ certificate, key }: KeyAndCertificate): Promise<Authority> {
     const der = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
     const privateKey = await webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, true, ['sign']);
@@ -112,11 +117,11 @@ async function buildExtensions(
 }
 
 function validity(days: number, now: number): { notBefore: Date; notAfter: Date } {
-  const notAfter = new Date(now + days * 86_400_000);
+  const notAfter = new Date(now + days * DAY_MS);
   return { notBefore: new Date(now - BACKDATED_MS), notAfter };
 }
 
-/** A random number of 127 bits: positive and unique. */
+/** Returns 127 random bits in hexadecimal. The top bit is cleared, because a serial number must be positive (RFC 5280, 4.1.2.2). */
 function randomSerialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = (bytes[0] ?? 0) & 0x7f;

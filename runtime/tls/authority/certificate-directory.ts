@@ -1,14 +1,16 @@
 /**
- * The certificates of one cluster in one folder: two authorities, and a folder for each process. That folder contains
- * exactly the files that the process needs (../README.md), and is copied to its host.
+ * Maintains the directory of `relevo certs`: it creates, renews and rotates the certificates of one cluster. The directory has
+ * two authorities, and a subdirectory for each process. A subdirectory contains exactly the files that its process needs
+ * (../README.md), and the operator copies it to that host.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { DIRECTORY_MODE } from '../../config/host/file-modes.js';
 import { writeAtomically, type TextFile } from '../../lifecycle/atomic-file.js';
 import { hasSigned } from '../chains.js';
 import { readCommonName, parseNodeId, nodeUri, PROXY_URI } from '../names.js';
-import { Authority, type KeyAndCertificate, type Subject } from './authority.js';
+import { Authority, DAY_MS, type KeyAndCertificate, type Subject } from './authority.js';
 import {
   endRotation,
   OutOfOrder,
@@ -22,16 +24,17 @@ import {
 /** A process that needs certificates. */
 export interface Process {
   readonly kind: 'node' | 'proxy' | 'client';
-  /** The name of its folder, for people. */
+  /** The name of the process, which is also the name of its subdirectory. */
   readonly name: string;
-  /** Only for nodes. */
+  /** Only a node has an id. */
   readonly nodeId?: number;
-  /** Host names and IP addresses of the process. Those of this host are added. Empty for a client. */
+  /** The host names and IP addresses of a node or a proxy. The loopback addresses are always added. */
   readonly hosts: readonly string[];
 }
 
+/** What happened to one certificate file. `expiresAt` is in ms since 1970. */
 export interface Certificate {
-  /** Relative to the cluster's folder. */
+  /** The path is relative to the cluster's directory. */
   readonly path: string;
   readonly expiresAt: number;
   readonly done: 'made' | 'renewed' | 'kept';
@@ -56,7 +59,8 @@ export class IncompleteDirectory extends Error {
 const SUBDIRECTORIES = { node: 'nodes', proxy: 'proxies', client: 'clients' } as const;
 const GIT_IGNORE = join('authorities', '.gitignore');
 const THIS_MACHINE = ['localhost', '127.0.0.1', '::1'];
-const DAY_MS = 86_400_000;
+/** Certificates are public. Keys keep the default mode, which gives access only to the owner. */
+const PUBLIC_MODE = 0o644;
 
 type AuthorityName = 'peer' | 'client';
 type CertificateName = 'peer' | 'server' | 'client';
@@ -95,7 +99,7 @@ export class CertificateDirectory {
     return Object.values(SUBDIRECTORIES).some((name) => existsSync(join(this.#directory, name)));
   }
 
-  /** The processes that have a folder, without those in `except`. Throws IncompleteDirectory. */
+  /** Returns the processes that have a directory, without those in `except`. Throws IncompleteDirectory. */
   listProcesses(except: readonly Process[] = []): Process[] {
     return (['node', 'proxy', 'client'] as const).flatMap((kind) => {
       const directory = join(this.#directory, SUBDIRECTORIES[kind]);
@@ -139,7 +143,7 @@ export class CertificateDirectory {
     }
   }
 
-  /** Throws OutOfOrder if a certificate in the folder was not signed by the new authority. */
+  /** Throws OutOfOrder if a certificate in the directory was not signed by the new authority. */
   #checkAllReissued(): void {
     for (const process of this.listProcesses()) {
       for (const name of requiredCertificates(process)) {
@@ -148,7 +152,7 @@ export class CertificateDirectory {
         const found = this.#read(path);
         if (next === null || found === null || isSignedBy(found, next.certificate)) continue;
         throw new OutOfOrder(
-          `the old authority signed ${path}.pem; run ${rotationCommand('issue')} again, and copy each folder to its host`,
+          `the old authority signed ${path}.pem; run ${rotationCommand('issue')} again, and copy each directory to its host`,
         );
       }
     }
@@ -182,7 +186,7 @@ export class CertificateDirectory {
     return [...this.#results];
   }
 
-  /** A new authority would replace all certificates with some that no running process trusts. */
+  /** Throws if an authority is lost. Silently creating a new one would produce certificates that no running process trusts. */
   #checkAuthoritiesExist(): void {
     const lost = AUTHORITIES.map(currentAuthorityPath).find((path) => this.#read(path) === null);
     if (lost === undefined || !this.hasProcesses) return;
@@ -229,12 +233,9 @@ export class CertificateDirectory {
     if (!canKeep) this.#write(path, issued);
     const authorities = join(directory, `${SIGNER[name]}-ca.pem`);
     if (this.#readText(authorities) !== trusted)
-      this.#writeFiles({ path: authorities, text: trusted, mode: 0o644 });
-    this.#addResult(
-      `${path}.pem`,
-      issued,
-      canKeep ? 'kept' : existing === null ? 'made' : 'renewed',
-    );
+      this.#writeFiles({ path: authorities, text: trusted, mode: PUBLIC_MODE });
+    const change = existing === null ? 'made' : 'renewed';
+    this.#addResult(`${path}.pem`, issued, canKeep ? 'kept' : change);
   }
 
   /** True if the certificate belongs to its key, is valid for long enough, has these names, and was signed by this authority. */
@@ -265,7 +266,7 @@ export class CertificateDirectory {
       const text = this.#readText(path);
       if (text !== null) return new X509Certificate(text);
       throw new IncompleteDirectory(
-        `${join(this.#directory, path)} is missing; list ${name} in --${SUBDIRECTORIES[kind]} again, or remove its folder`,
+        `${join(this.#directory, path)} is missing; list ${name} in --${SUBDIRECTORIES[kind]} again, or remove its directory`,
       );
     };
     const hosts = listAltNames(readCertificate('server.pem')).filter(
@@ -296,17 +297,18 @@ export class CertificateDirectory {
 
   /** Writes the key first. A process that reads in between finds a pair that does not match, and reads again later. */
   #write(path: string, { certificate, key }: KeyAndCertificate): void {
-    // The folder may be inside a repository, under any name.
+    // The directory may be inside a git repository, and the keys of the authorities must never be committed.
     if (this.#readText(GIT_IGNORE) === null) this.#writeFiles({ path: GIT_IGNORE, text: '*\n' });
     this.#writeFiles(
       { path: `${path}.key`, text: key },
-      { path: `${path}.pem`, text: certificate, mode: 0o644 },
+      { path: `${path}.pem`, text: certificate, mode: PUBLIC_MODE },
     );
   }
 
   #writeFiles(...relative: readonly TextFile[]): void {
     const files = relative.map((file) => ({ ...file, path: join(this.#directory, file.path) }));
-    for (const { path } of files) mkdirSync(join(path, '..'), { recursive: true, mode: 0o700 });
+    for (const { path } of files)
+      mkdirSync(join(path, '..'), { recursive: true, mode: DIRECTORY_MODE });
     writeAtomically(...files);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The rotation of a folder's authorities, without an outage. For some time, all processes trust both the old and the
- * new authority, and a certificate may be of either. `authorities/rotation.json` stores the last step.
+ * Tracks the three steps in which `relevo certs` replaces the authorities of a cluster without an outage. In between, all
+ * processes trust both the old and the new authority. `authorities/rotation.json` stores the last step, so that a step in the
+ * wrong order can be refused.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,6 +36,7 @@ export function readLastStep(directory: string): RotationStep | null {
   return lastStep;
 }
 
+/** Returns the file that records `step`. Its path is relative to the cluster's directory. */
 export function rotationFile(step: RotationStep): { readonly path: string; readonly text: string } {
   return { path: STATE_FILE, text: `${JSON.stringify({ step })}\n` };
 }
@@ -54,13 +56,13 @@ export function checkStepOrder(step: RotationStep, lastStep: RotationStep | null
   if (step === 'issue' && lastStep !== 'trust' && lastStep !== 'issue') {
     throw new OutOfOrder(
       lastStep === null
-        ? `no new authority is trusted yet; run ${rotationCommand('trust')} first, and copy each folder to its host`
+        ? `no new authority is trusted yet; run ${rotationCommand('trust')} first, and copy each directory to its host`
         : `the rotation has already reached the step drop; run ${rotationCommand('drop')} again to finish it`,
     );
   }
   if (step === 'drop' && lastStep === 'trust') {
     throw new OutOfOrder(
-      `the old authority still signs the certificates; run ${rotationCommand('issue')} first, and copy each folder to its host`,
+      `the old authority still signs the certificates; run ${rotationCommand('issue')} first, and copy each directory to its host`,
     );
   }
 }

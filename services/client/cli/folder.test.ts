@@ -39,7 +39,7 @@ test.each([
 ])('%s', async (line) => {
   const { exit, err } = await world.run(...line.split(' '));
 
-  expect(err).toMatch(/the cluster of this folder .* is not running; start it with npm start/);
+  expect(err).toMatch(/the cluster of this directory .* is not running; start it with npm start/);
   expect(exit).toBe(ExitCode.unavailable);
   expect(world.dialled).toEqual([]);
 });

@@ -18,7 +18,7 @@ test('no command writes a file or a stream by itself', () => {
     );
   expect(writers.sort()).toEqual([
     // It carries out the operations of the storage, which has its own rules.
-    'services/client/cli/files/directory.ts',
+    'services/client/cli/files/disk-operations.ts',
     // It measures the disk with a file that it removes.
     'services/client/cli/doctor/disk.ts',
     'services/client/cli/output/standard-stream.ts',

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
 import { type LocalCluster } from '../../runtime/config/index.js';
-import { toTlsProfile } from '../../services/client/library/security.js';
+import { toTlsProfile } from '../../services/client/library/tls.js';
 import { StatusClient, findLeader, type ClusterView } from '../../services/client/cli/index.js';
 import { Relevo, type ConnectOptions } from '../../services/client/index.js';
 import { ensureCertificates, certificateDirectory } from './certificates.js';

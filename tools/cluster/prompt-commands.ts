@@ -16,7 +16,7 @@ import {
 } from '../../services/client/cli/index.js';
 import type { Cluster } from './cluster.js';
 import { ClusterError } from './error.js';
-import { rejoin, describeRejoin } from './comeback.js';
+import { rejoin, describeRejoin } from './rejoin.js';
 import { describeEnd, endNode, type StopSignal } from './failover.js';
 import { addMember, promote, removeMember } from './members.js';
 import type { ProcessState } from './process.js';

@@ -16,7 +16,7 @@ import {
   UsageError,
 } from './exit-code.js';
 import { refuseUnusedOptions } from './option-scopes.js';
-import { OutageMonitor } from './cluster/outage-watch.js';
+import { OutageMonitor } from './cluster/outage-monitor.js';
 import { addGlobalOptions, loadSettings, type OutputFormat } from './settings.js';
 import { mayHavePassword, shellQuote } from './prompt/shell-words.js';
 import { formatExamples, optionalArgument, findCommand, type Command } from './command.js';

@@ -6,7 +6,7 @@
 import type { Welcome } from '../../../core/session/frames.js';
 import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
 import type { SessionConfig, SessionPorts } from './session-types.js';
-import { backoffMs } from './session-answers.js';
+import { backoffMs } from './retry-policy.js';
 
 /** In the phase `idle`, no connection is needed yet. In `pausing`, the dialer waits until `dueAt`. */
 export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';

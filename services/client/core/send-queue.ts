@@ -5,7 +5,7 @@
  */
 import { RequestKind } from '../../../core/session/frames.js';
 import type { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
-import { buildRequest, createSessionRequest, type PendingCall } from './call.js';
+import { buildRequest, createSessionRequest, type PendingCall } from './pending-call.js';
 import type { SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';
 

@@ -25,7 +25,7 @@ import {
   mayBeApplied,
   getRequestId,
   recordMessage,
-} from './call.js';
+} from './pending-call.js';
 import { Dialer } from './dialer.js';
 import { Pings } from './pings.js';
 import {
@@ -38,7 +38,7 @@ import {
   provesQuorum,
   describeOpenFailure,
   type FailureOutcome,
-} from './session-answers.js';
+} from './retry-policy.js';
 import { SESSION_RULES, type SessionRules } from './session-rules.js';
 import type {
   NewCall,

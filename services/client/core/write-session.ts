@@ -4,7 +4,7 @@
  * and forgotten when it has expired.
  */
 import { Outcome, RequestKind, type Caller, type Reply } from '../../../core/session/frames.js';
-import type { PendingCall } from './call.js';
+import type { PendingCall } from './pending-call.js';
 import type { SessionRules } from './session-rules.js';
 
 /** With three keep-alives in each timeout, one may be lost without harm. */

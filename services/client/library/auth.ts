@@ -5,7 +5,7 @@ import {
 } from '../../../proto/generated/messages.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
-import { checkArguments } from './checks.js';
+import { checkArguments } from './argument-checks.js';
 import { toKeyRange } from './requests.js';
 import { AUTH_SIGNATURES } from './signatures.js';
 import type {

@@ -29,7 +29,7 @@ import {
   type SessionEvent,
   type Settlement,
 } from '../core/session-types.js';
-import { hasSlept } from './sleep-watch.js';
+import { hasSlept } from './sleep-detection.js';
 import type { Link, Transport } from './transport.js';
 import type { Peer } from './types.js';
 

@@ -2,7 +2,7 @@
  * Implements `client.election`, with which applications elect a leader among themselves. It has nothing to do with
  * Raft's elections: it is a lock (`ownership.ts`) whose owner publishes a value, such as its address.
  */
-import { checkArguments } from './checks.js';
+import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
 import {

@@ -2,7 +2,7 @@
  * The base class of `Relevo` and `Namespace`. It builds JSON values, locks and elections on their basic methods
  * (`Keys`), so that these work in the same way inside a namespace.
  */
-import { checkArguments } from './checks.js';
+import { checkArguments } from './argument-checks.js';
 import { Election } from './election.js';
 import type { Leases } from './leases.js';
 import { tryAcquire, acquire, type LockOptions, type Ownership } from './ownership.js';

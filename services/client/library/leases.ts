@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseDescription } from '../../../proto/generated/messages.js';
 import { callMethod, createReader } from './call-method.js';
 import { type Calls, TIMER_MS_MAX } from './calls.js';
-import { checkArguments } from './checks.js';
+import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import { keysOfLease } from './large-responses.js';
 import { normalizeLeaseId } from './requests.js';

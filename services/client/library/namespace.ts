@@ -2,7 +2,7 @@
  * Implements `client.namespace`, a view of the keys with one prefix, so that applications can share a cluster without
  * name clashes. It adds the prefix to requests, and removes it from results.
  */
-import { checkArguments } from './checks.js';
+import { checkArguments } from './argument-checks.js';
 import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
 import { toWireBytes, endOfPrefix, toKeyRange, toSelector } from './requests.js';

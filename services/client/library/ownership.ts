@@ -5,7 +5,7 @@
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '../../../core/api/errors.js';
-import { checkArguments } from './checks.js';
+import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
 import { OWNERSHIP_SIGNATURES } from './signatures.js';

@@ -6,7 +6,7 @@ import { RangeResponse } from '../../../proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
 import { callAndRead, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
-import { checkArguments } from './checks.js';
+import { checkArguments } from './argument-checks.js';
 import { SESSION_DEFAULTS } from '../core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
 import { RelevoError } from './error.js';
@@ -34,7 +34,7 @@ import {
   putWithPrevious,
   rangePart,
 } from './results.js';
-import { chooseIdentity } from './security.js';
+import { chooseIdentity } from './tls.js';
 import { CLIENT_SIGNATURES, CONNECT_SIGNATURES } from './signatures.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {

@@ -1,5 +1,5 @@
 /** No method of the library accepts an argument that it understands only in part. */
-import { isObject } from './checks.js';
+import { isObject } from './argument-checks.js';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { Relevo } from '../index.js';
 

@@ -16,7 +16,7 @@ import {
   variants,
   type Check,
   type Checks,
-} from './checks.js';
+} from './argument-checks.js';
 import type * as Api from './types.js';
 
 const isText = (value: unknown): value is string => typeof value === 'string';

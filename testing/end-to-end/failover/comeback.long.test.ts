@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { followersOf, leaderOf, untilRecorded, withCluster } from '../temporary.js';
-import { rejoin, describeRejoin } from '../../../tools/cluster/comeback.js';
+import { rejoin, describeRejoin } from '../../../tools/cluster/rejoin.js';
 
 const NEVER = new AbortController().signal;
 /** Far below the 20 s after which it would give up. */

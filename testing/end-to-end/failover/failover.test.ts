@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { leaderOf, withCluster } from '../temporary.js';
-import { rejoin } from '../../../tools/cluster/comeback.js';
+import { rejoin } from '../../../tools/cluster/rejoin.js';
 import { describeEnd, endNode, type EndReport } from '../../../tools/cluster/failover.js';
 import { IS_POSIX } from '../../jest/needs.js';
 

@@ -21,10 +21,10 @@ import {
   type Inspection,
 } from '../../../../core/storage/index.js';
 import { BackupReader } from './backup-reader.js';
-import { readDirectory } from '../files/directory.js';
+import { readDirectory } from '../files/disk-operations.js';
 import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
-import { inspectDirectory } from '../inspect/data-directory.js';
+import { inspectDirectory } from '../files/data-directory.js';
 
 /** The state after all entries of the log. */
 interface State extends BackupTables {

@@ -11,7 +11,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import type { Profile, TlsIdentity } from '../../../../runtime/tls/index.js';
-import { loadIdentity } from '../../library/security.js';
+import { loadIdentity } from '../../library/tls.js';
 import {
   adminClient,
   evaluateHealth,

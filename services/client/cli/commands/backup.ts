@@ -12,7 +12,7 @@ import {
   type RangeResult,
 } from '../../index.js';
 import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
-import { BackupStream, BackupWriter } from '../backup/backup-output.js';
+import { BackupStream, BackupWriter } from '../backup/backup-writer.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { Progress } from '../output/progress.js';

@@ -15,7 +15,7 @@ import {
   type Options,
   type Command,
 } from '../command.js';
-import { pairJson, reportWritten } from './missing.js';
+import { pairJson, reportWritten } from '../output/results.js';
 
 const USAGE =
   'expected cas KEY OLD NEW, or cas KEY NEW --absent (if the key does not exist), or cas KEY NEW --rev N ' +

@@ -3,7 +3,7 @@ import type { KeySelector } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { optionalArgument, type Options, type Command } from '../command.js';
-import { reportWritten, reportMissing } from './missing.js';
+import { reportWritten, reportMissing } from '../output/results.js';
 
 export const del: Command = {
   name: 'del',

@@ -32,7 +32,7 @@ import {
   okFinding,
   type Finding,
 } from '../doctor/finding.js';
-import { checkReachability, type Target } from '../doctor/reach.js';
+import { checkReachability, type Target } from '../doctor/reachability.js';
 import { ExitCode, exitCodeForHealth, UsageError } from '../exit-code.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import type { Options, Command } from '../command.js';

@@ -7,7 +7,7 @@ import type { Invocation } from '../invocation.js';
 import { findLeader } from '../cluster/status-client.js';
 import { listDataFiles, type DataFile } from '../files/data-files.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { checkReadable } from '../inspect/data-directory.js';
+import { checkReadable } from '../files/data-directory.js';
 import { requiredArgument, type Command } from '../command.js';
 
 const SHA256_DIGITS = 16;

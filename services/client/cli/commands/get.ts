@@ -5,7 +5,7 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { parseWholeNumber } from '../option-values.js';
 import { numberOption, requiredArgument, type Command } from '../command.js';
-import { pairJson, reportMissing } from './missing.js';
+import { pairJson, reportMissing } from '../output/results.js';
 
 export const get: Command = {
   name: 'get',

@@ -7,7 +7,7 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { parseWholeNumber } from '../option-values.js';
 import { numberOption, requiredArgument, type Command } from '../command.js';
-import { changeJson } from './missing.js';
+import { changeJson } from '../output/results.js';
 
 const DEFAULT_LIMIT = 100;
 

@@ -16,13 +16,13 @@ import {
   type Standing,
 } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
-import { readDirectory } from '../files/directory.js';
+import { readDirectory } from '../files/disk-operations.js';
 import { compareNodes } from '../inspect/compare-nodes.js';
 import {
   inspectDirectory,
   describeKeysFile,
   findLocalDirectories,
-} from '../inspect/data-directory.js';
+} from '../files/data-directory.js';
 import { describeEntry } from '../inspect/entry-description.js';
 import { followLog } from '../inspect/follow-log.js';
 import { ExitCode, UsageError } from '../exit-code.js';

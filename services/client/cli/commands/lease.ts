@@ -6,8 +6,8 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 import { parseLeaseId, parseSeconds } from '../option-values.js';
 import { leaseOption, type Options } from '../command.js';
-import { withSubcommands, type Actions } from './subcommands.js';
-import { reportWritten } from './missing.js';
+import { withSubcommands, type Actions } from '../subcommands.js';
+import { reportWritten } from '../output/results.js';
 
 type Action = (invocation: Invocation, argument: string, options: Options) => Promise<ExitCode>;
 

@@ -9,7 +9,7 @@ import { printableLine } from '../../../../core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { Job } from '../lock/job.js';
-import { pairJson } from './missing.js';
+import { pairJson } from '../output/results.js';
 import { parseSeconds } from '../option-values.js';
 import {
   variadicArgument,

@@ -7,9 +7,9 @@ import type { Pair, RangeOptions } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { readPages } from '../pages.js';
+import { readPages } from '../paged-range.js';
 import { bytesJson } from '../../library/results.js';
-import { pairJson } from './missing.js';
+import { pairJson } from '../output/results.js';
 import { parseWholeNumber } from '../option-values.js';
 import { numberOption, optionalArgument, type Options, type Command } from '../command.js';
 

@@ -15,7 +15,7 @@ import { joinInstructions, resolveNewMember } from '../cluster/new-member.js';
 import { parseDurationMs } from '../option-values.js';
 import { findLeader, StatusUnavailable } from '../cluster/status-client.js';
 import { numberOption } from '../command.js';
-import { withSubcommands, type Actions } from './subcommands.js';
+import { withSubcommands, type Actions } from '../subcommands.js';
 
 const DEFAULT_WAIT_MS = 600_000;
 const RETRY_INTERVAL_MS = 200;

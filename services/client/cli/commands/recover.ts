@@ -14,11 +14,11 @@ import {
   syncDirectory,
   WriteFailed,
 } from '../../../../runtime/lifecycle/atomic-file.js';
-import { BackupWriter } from '../backup/backup-output.js';
+import { BackupWriter } from '../backup/backup-writer.js';
 import type { Invocation } from '../invocation.js';
-import { copyOwner, makeDirectory } from '../files/directory.js';
+import { copyOwner, makeDirectory } from '../files/disk-operations.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { checkReadable } from '../inspect/data-directory.js';
+import { checkReadable } from '../files/data-directory.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { Progress } from '../output/progress.js';
 import { readSurvivor, type Survivor } from '../backup/survivor.js';

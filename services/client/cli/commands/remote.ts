@@ -18,7 +18,7 @@ import { member } from './member.js';
 import { probe } from './probe.js';
 import { set } from './set.js';
 import { transfer } from './transfer.js';
-import { auth, role, user } from './users.js';
+import { auth, role, user } from './auth.js';
 import { watch } from './watch.js';
 
 /** Returns the remote commands followed by `others`, in the order of the help. */

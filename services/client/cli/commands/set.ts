@@ -8,7 +8,7 @@ import {
   VALUES_HELP,
   type Command,
 } from '../command.js';
-import { reportWritten } from './missing.js';
+import { reportWritten } from '../output/results.js';
 
 export const set: Command = {
   name: 'set',

@@ -6,7 +6,7 @@ import type { Change } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { changeJson } from './missing.js';
+import { changeJson } from '../output/results.js';
 import { parseWholeNumber } from '../option-values.js';
 import { numberOption, optionalArgument, type Command } from '../command.js';
 

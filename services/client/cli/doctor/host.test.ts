@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { explainWriteError } from './disk.js';
-import { checkReachability } from './reach.js';
+import { checkReachability } from './reachability.js';
 
 test('the time to connect does not include a slow start of the doctor', async () => {
   const SLOW_START_MS = 400;

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { LogFollower, type LogEvent } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { checkReadable, readOrRefuse } from './data-directory.js';
+import { checkReadable, readOrRefuse } from '../files/data-directory.js';
 import { describeEntry } from './entry-description.js';
 
 const POLL_MS = 100;

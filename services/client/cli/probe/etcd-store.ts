@@ -13,7 +13,7 @@ import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { KeyState } from './core/events.js';
 import { RelevoError, type User } from '../../index.js';
 import { toKeyRange } from '../../library/requests.js';
-import { loadIdentity } from '../../library/security.js';
+import { loadIdentity } from '../../library/tls.js';
 import type { Settings } from '../settings.js';
 import type { CallLimits, ProbeStore } from './store.js';
 

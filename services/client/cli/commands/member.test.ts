@@ -6,7 +6,7 @@ import {
   type MemberList,
 } from '../../../../proto/generated/relevo/v1/admin.js';
 import { unheardState } from '../../../../runtime/rpc/admin/admin.js';
-import { AdminRefused, StatusUnavailable } from './status-client.js';
+import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 import { TestWorld } from '../testing/test-world.js';
 
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;

@@ -1,4 +1,4 @@
-import { TestWorld } from './testing/test-world.js';
+import { TestWorld } from '../testing/test-world.js';
 
 let world: TestWorld;
 

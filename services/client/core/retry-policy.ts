@@ -3,7 +3,7 @@
  * outcome the caller gets when the session gives up.
  */
 import { Outcome, RequestKind, type Reply } from '../../../core/session/frames.js';
-import { mayBeApplied, type PendingCall } from './call.js';
+import { mayBeApplied, type PendingCall } from './pending-call.js';
 import type { SessionConfig, Settlement } from './session-types.js';
 
 /**

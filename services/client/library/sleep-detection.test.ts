@@ -1,4 +1,4 @@
-import { hasSlept } from './sleep-watch.js';
+import { hasSlept } from './sleep-detection.js';
 
 const HOUR_MS = 3_600_000;
 

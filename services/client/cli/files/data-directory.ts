@@ -16,7 +16,7 @@ import {
   type Steps,
 } from '../../../../core/storage/index.js';
 import { DATA_ROOT, dataDirectorySetting } from '../../../../runtime/config/index.js';
-import { readDirectory } from '../files/directory.js';
+import { readDirectory } from './disk-operations.js';
 import type { CliEnvironment } from '../environment.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
 

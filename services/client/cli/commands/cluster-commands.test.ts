@@ -2,12 +2,12 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ReportedNode } from '../../../runtime/rpc/admin/admin.js';
-import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
-import { AdminRefused } from './cluster/status-client.js';
-import { TestWorld, type HeardCluster } from './testing/test-world.js';
-import { clusterCommand } from './commands/cluster.js';
-import { needs } from '../../../testing/jest/needs.js';
+import type { ReportedNode } from '../../../../runtime/rpc/admin/admin.js';
+import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
+import { AdminRefused } from '../cluster/status-client.js';
+import { TestWorld, type HeardCluster } from '../testing/test-world.js';
+import { clusterCommand } from './cluster.js';
+import { needs } from '../../../../testing/jest/needs.js';
 
 let world: TestWorld;
 

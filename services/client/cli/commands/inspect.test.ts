@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
-import { BackupWriter } from '../backup/backup-output.js';
-import { readDirectory } from '../files/directory.js';
+import { BackupWriter } from '../backup/backup-writer.js';
+import { readDirectory } from '../files/disk-operations.js';
 import { TestWorld } from '../testing/test-world.js';
 
 let folder: string;

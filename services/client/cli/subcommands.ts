@@ -4,9 +4,9 @@
  * neither.
  */
 import type { Command as Parser } from 'commander';
-import type { Invocation } from '../invocation.js';
-import { UsageError, type ExitCode } from '../exit-code.js';
-import { variadicArgument, requiredArgument, type Options, type Command } from '../command.js';
+import type { Invocation } from './invocation.js';
+import { UsageError, type ExitCode } from './exit-code.js';
+import { variadicArgument, requiredArgument, type Options, type Command } from './command.js';
 
 /** What the user has typed after the action. */
 export interface ActionInput {

@@ -7,7 +7,7 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Options } from '../command.js';
-import { withSubcommands, type Actions, type ActionInput } from './subcommands.js';
+import { withSubcommands, type Actions, type ActionInput } from '../subcommands.js';
 
 /** An action resolves with true if it has printed its own output. Otherwise `runAction` prints OK. */
 type Action = (auth: Auth, input: ActionInput, writeOptions: WriteOptions) => Promise<unknown>;

@@ -23,7 +23,7 @@ const REPLICA = ['services/node/core', 'services/leader/core', 'services/followe
 /** The files of the node that a role may import: its ports, its configuration, and the handling of single requests. */
 const FOR_ROLES = [
   'ports',
-  'replica-config',
+  'replica-(config|counters)',
   'rules',
   'recent-revisions',
   'health/problems',

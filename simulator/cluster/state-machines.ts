@@ -4,7 +4,7 @@ import type { ReplicaRules } from '../../services/node/core/replica.js';
 import { Router } from '../../services/proxy/core/router.js';
 
 export {
-  formatOfDirectory,
+  highestFormatLevel,
   named,
   Replica,
   describeReport,

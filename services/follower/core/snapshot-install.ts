@@ -6,9 +6,10 @@
  */
 import type { SnapshotRestorer } from '../../../core/kv/index.js';
 import type { LogIndex, RaftEvent, SnapshotMeta } from '../../../core/raft/index.js';
-import { formatFailure, type Failure } from '../../node/core/health/problems.js';
+import { checkFormatLevel, type Failure } from '../../node/core/health/problems.js';
 import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig, ReplicaCounters } from '../../node/core/replica-config.js';
+import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import type { ReplicaCounters } from '../../node/core/replica-counters.js';
 import { phrase } from '../../../core/events/phrase.js';
 
 interface InstallDependencies {
@@ -37,7 +38,7 @@ export class SnapshotInstall {
   /** Replaces the state, and lets Raft acknowledge the snapshot. Returns a failure if its format needs a newer release. */
   install(snapshot: SnapshotMeta, now: number): Failure | null {
     const { config, driver, snapshots, counters, ports } = this.#dependencies;
-    const failure = formatFailure(config, this.#incoming.formatLevel);
+    const failure = checkFormatLevel(config, this.#incoming.formatLevel);
     if (failure !== null) return failure;
     counters.snapshotsInstalled++;
     snapshots.replaceState(snapshot, this.#incoming);
@@ -51,6 +52,9 @@ export class SnapshotInstall {
   reject(index: LogIndex, reason: string, now: number): void {
     const { driver, ports } = this.#dependencies;
     driver.step({ type: 'snapshot-rejected', index }, now);
-    ports.report({ type: 'decision', phrase: phrase('snapshot-damaged', { index, detail: reason }) });
+    ports.report({
+      type: 'decision',
+      phrase: phrase('snapshot-damaged', { index, detail: reason }),
+    });
   }
 }

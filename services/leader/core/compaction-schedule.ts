@@ -1,14 +1,18 @@
-/** Decides when the leader compacts the history by itself. docs/decisions/history.md has the reasons. */
+/**
+ * Decides when the leader compacts the history of old versions by itself, so that it cannot fill the memory.
+ * `LeaderDuties` proposes the compaction. Three limits apply: the number of revisions, their size, and the room
+ * that the data leaves. docs/decisions/history.md has the reasons.
+ */
 import { RecentRevisions } from '../../node/core/recent-revisions.js';
 
 export interface HistoryLimits {
-  /** The number of past revisions that stay readable; Infinity: there is no such limit. */
+  /** The number of past revisions that stay readable. It may be Infinity. */
   readonly revisions: number;
-  /** `revisions` does not apply to those of this time, in ms. So a watch whose node was lost can go on at another. */
+  /** Revisions younger than this are exempt from `revisions`, so that a watch can resume after a failover. */
   readonly sparedMs: number;
   /** The maximum size of old versions, in bytes. */
   readonly bytesMax: number;
-  /** `bytesMax` does not apply to the versions of this time, in ms. */
+  /** Versions younger than this are exempt from `bytesMax`. */
   readonly recentMs: number;
 }
 
@@ -18,9 +22,9 @@ export interface HistoryView {
   readonly compactedRevision: number;
   /** The size of old versions. */
   readonly bytes: number;
-  /** What the compacted revision still takes. The next compaction frees it. */
+  /** The memory that the compacted revision still takes. The next compaction frees it. */
   readonly compactedBytes: number;
-  /** How much the old versions and new data may take together; Infinity: any amount. */
+  /** The memory that old versions and new data may take together. It is Infinity without a quota. */
   readonly room: number;
   /** The lowest revision whose compaction leaves at most this size of old versions. */
   readonly revisionLeaving: (bytes: number) => number;
@@ -31,48 +35,49 @@ const SLACK = 1.25;
 
 export class CompactionSchedule {
   readonly #limits: HistoryLimits;
-  readonly #spared: RecentRevisions;
-  readonly #recent: RecentRevisions;
+  readonly #exemptFromCount: RecentRevisions;
+  readonly #exemptFromSize: RecentRevisions;
   /** The revision of the last proposed compaction, so that it is not proposed twice. */
-  #proposed = 0;
+  #proposedRevision = 0;
 
   constructor(limits: HistoryLimits) {
     this.#limits = limits;
-    this.#spared = new RecentRevisions(limits.sparedMs);
-    this.#recent = new RecentRevisions(limits.recentMs);
+    this.#exemptFromCount = new RecentRevisions(limits.sparedMs);
+    this.#exemptFromSize = new RecentRevisions(limits.recentMs);
   }
 
-  /** The revision to compact now, or null. Call it regularly. */
+  /** Returns the revision to compact now, or null. Call it regularly. */
   due(history: HistoryView, now: number): number | null {
     const { revision, compactedRevision } = history;
-    const to = Math.max(
-      Math.min(this.#forCount(history), this.#spared.before(revision, now)),
-      Math.min(this.#forSize(history), this.#recent.before(revision, now)),
-      forRoom(history),
+    // Each limit gives the revision up to which it needs a compaction, or 0.
+    const target = Math.max(
+      Math.min(this.#targetForCount(history), this.#exemptFromCount.before(revision, now)),
+      Math.min(this.#targetForSize(history), this.#exemptFromSize.before(revision, now)),
+      targetForRoom(history),
     );
-    if (to <= Math.max(this.#proposed, compactedRevision)) return null;
-    this.#proposed = to;
-    return to;
+    if (target <= Math.max(this.#proposedRevision, compactedRevision)) return null;
+    this.#proposedRevision = target;
+    return target;
   }
 
-  /** The proposal was rejected. */
+  /** Call it when Raft has refused the proposal, so that the compaction is due again. */
   refused(): void {
-    this.#proposed = 0;
+    this.#proposedRevision = 0;
   }
 
-  #forCount({ revision, compactedRevision }: HistoryView): number {
+  #targetForCount({ revision, compactedRevision }: HistoryView): number {
     const { revisions } = this.#limits;
     return revision - compactedRevision > revisions * SLACK ? revision - revisions : 0;
   }
 
-  #forSize({ bytes, revisionLeaving }: HistoryView): number {
+  #targetForSize({ bytes, revisionLeaving }: HistoryView): number {
     const { bytesMax } = this.#limits;
     return bytes > bytesMax ? revisionLeaving(bytesMax / SLACK) : 0;
   }
 }
 
-/** The fuller the state is, the less history it keeps. So the history gives way before a write is refused, and deletes make room. */
-function forRoom(history: HistoryView): number {
+/** The history may take half of the room. So it shrinks before a write is refused, and deletes make room. */
+function targetForRoom(history: HistoryView): number {
   const { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving } = history;
   if (bytes + compactedBytes <= room / 2) return 0;
   return Math.min(revision, Math.max(compactedRevision + 1, revisionLeaving(room / 2 / SLACK)));

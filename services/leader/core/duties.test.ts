@@ -42,19 +42,19 @@ test('an idle session is closed by one entry, however long that takes to be appl
   const duties = new LeaderDuties(CONFIG, 0);
   const proposed: number[] = [];
   for (let now = 50; now <= 10_000; now += 50) {
-    const { commands } = duties.look(viewOf(10, 11 + proposed.length), now);
+    const { commands } = duties.check(viewOf(10, 11 + proposed.length), now);
     proposed.push(...commands.map(() => now));
   }
   expect(proposed).toHaveLength(1);
   // The entry is applied, but the session is still there: the proposal was refused.
-  const { commands } = duties.look(viewOf(20, 20), 10_050);
+  const { commands } = duties.check(viewOf(20, 20), 10_050);
   expect(commands.map(({ kind }) => kind)).toEqual(['expire-session']);
 });
 
 test('after a pause the leader first reads its keep-alives, but pauses cannot postpone its duties for ever', () => {
   const duties = new LeaderDuties(CONFIG, 0);
-  expect(duties.postponeAfterPause(duties.lookAt + 10)).toBe(false);
+  expect(duties.postponeAfterPause(duties.deadline + 10)).toBe(false);
   expect(duties.postponeAfterPause(3_000)).toBe(true);
-  expect(duties.lookAt).toBe(3_250);
+  expect(duties.deadline).toBe(3_250);
   expect(duties.postponeAfterPause(6_000)).toBe(false);
 });

@@ -1,3 +1,9 @@
+/**
+ * The periodic duties of a leader: it expires idle sessions, leases and logins, compacts the history, and starts
+ * snapshots. The replicated state has no clock, because all nodes must compute the same state. So the leader
+ * watches the time, and turns its decisions into ordinary log entries. `Leadership` creates a new instance for
+ * each term that it leads.
+ */
 import {
   compaction,
   type Command,
@@ -9,13 +15,16 @@ import { CompactionSchedule, type HistoryLimits, type HistoryView } from './comp
 import { SnapshotSchedule, type SnapshotLimits, type LogGrowth } from './snapshot-schedule.js';
 import {
   Expiry,
-  leasesFor,
-  loginsFor,
-  sessionsFor,
+  leaseExpiry,
+  loginExpiry,
+  sessionExpiry,
   type LeaseTable,
   type Logins,
   type SessionTable,
 } from './expiry.js';
+
+const LOGIN_TIMEOUT_MS = 5 * 60_000;
+const REPORTS_PER_LOGIN_TIMEOUT = 10;
 
 export interface LeaderConfig {
   readonly snapshot: SnapshotLimits;
@@ -26,12 +35,12 @@ export interface LeaderConfig {
 }
 
 /**
- * `reportMs`: how often a node tells the leader that a login is in use. `termMs`: how long the login lives after such a
- * report. It is longer than the timeout, because the last use may be that much later than the last report.
+ * Returns how often a follower reports that a login is in use (`reportMs`), and how long the login lives after a
+ * report (`lifetimeMs`). That is longer than the timeout, because the last use may come after the last report.
  */
-export function loginTimesOf({ loginTimeoutMs = 300_000 }: LeaderConfig) {
-  const reportMs = loginTimeoutMs / 10;
-  return { reportMs, termMs: loginTimeoutMs + reportMs };
+export function deriveLoginTimes({ loginTimeoutMs = LOGIN_TIMEOUT_MS }: LeaderConfig) {
+  const reportMs = loginTimeoutMs / REPORTS_PER_LOGIN_TIMEOUT;
+  return { reportMs, lifetimeMs: loginTimeoutMs + reportMs };
 }
 
 /** The facts on which the leader bases its decisions. */
@@ -43,74 +52,74 @@ export interface LeaderView {
     /** The user that compacts; undefined while authentication is not enabled. */
     readonly user?: string | undefined;
   };
+  /** The part of the replicated state that has the sessions, leases and logins. */
   readonly expiring: SessionTable & LeaseTable & Logins;
 }
 
 export interface LeaderDecision {
   readonly commands: readonly Command[];
+  /** Whether to propose a snapshot marker: the entry at which every node writes a snapshot. */
   readonly marker: boolean;
 }
 
 /** How often the leader checks its duties. */
-const LOOK_EVERY_MS = 50;
+const CHECK_EVERY_MS = 50;
 /** A check that is later than this shows a pause of the process. The next one is this much later. */
 const PAUSE_MS = 250;
 
-/**
- * The periodic duties of a leader: it ends idle sessions, leases and logins, compacts the history, and starts snapshots.
- */
 export class LeaderDuties {
   readonly sessions: Expiry<SessionTable, SessionView>;
   readonly leases: Expiry<LeaseTable, LeaseView>;
   readonly logins: Expiry<Logins, Login>;
-  /** When the next check is due, ms. */
-  lookAt: number;
+  #checkAt: number;
   readonly #snapshots: SnapshotSchedule;
   readonly #compactions: CompactionSchedule;
-  /** The last check proposed to end sessions, leases or logins. Then `proposalsAccepted` or `proposalsRefused` must follow. */
+  /** Whether the last check returned expiries. Then `proposalsAccepted` or `proposalsRefused` must follow. */
   #hasProposedExpiries = false;
-  /** The log index of the last such proposal, or a later one. */
-  #endedAt = 0;
+  /** A log index at or after the last proposed expiry. */
+  #lastExpiryIndex = 0;
   #wasPostponed = false;
 
-  /**
-   * `leaseTermMs`: how long a lease lives that this leader has just found, by its time to live and the entry that granted
-   * it.
-   */
+  /** `leaseTermMs` returns the first lifetime of a lease, from its TTL and the index of the entry that granted it. */
   constructor(
     config: LeaderConfig,
     now: number,
     leaseTermMs: (ttlMs: number, granted: number) => number = (ttlMs) => ttlMs,
   ) {
     this.#compactions = new CompactionSchedule(config.history);
-    this.sessions = new Expiry(sessionsFor(config.sessionTimeoutMs));
-    this.leases = new Expiry(leasesFor(leaseTermMs));
-    this.logins = new Expiry(loginsFor(loginTimesOf(config).termMs));
+    this.sessions = new Expiry(sessionExpiry(config.sessionTimeoutMs));
+    this.leases = new Expiry(leaseExpiry(leaseTermMs));
+    this.logins = new Expiry(loginExpiry(deriveLoginTimes(config).lifetimeMs));
     this.#snapshots = new SnapshotSchedule(config.snapshot, now);
-    this.lookAt = now + LOOK_EVERY_MS;
+    this.#checkAt = now + CHECK_EVERY_MS;
+  }
+
+  /** When the next check is due, in ms. */
+  get deadline(): number {
+    return this.#checkAt;
   }
 
   /**
    * After a pause of this process, keep-alives may wait in its sockets. So the check that is due is postponed, but not twice in a row.
-   * Returns whether it is. Call it before `look`.
+   * Returns whether it is. Call it before `check`.
    */
   postponeAfterPause(now: number): boolean {
-    this.#wasPostponed = !this.#wasPostponed && now > this.lookAt + PAUSE_MS;
-    if (this.#wasPostponed) this.lookAt = now + PAUSE_MS;
+    this.#wasPostponed = !this.#wasPostponed && now > this.#checkAt + PAUSE_MS;
+    if (this.#wasPostponed) this.#checkAt = now + PAUSE_MS;
     return this.#wasPostponed;
   }
 
-  /** Returns what to propose now. Call it at `lookAt`. */
-  look(view: LeaderView, now: number): LeaderDecision {
-    this.lookAt = now + LOOK_EVERY_MS;
-    const commands = [...this.#expire(view, now), ...this.#compaction(view, now)];
-    const kept = view.history.revision - view.history.compactedRevision;
-    const marker = this.#snapshots.due(view.growth, now, kept);
+  /** Returns what to propose now. Call it at `deadline`. */
+  check(view: LeaderView, now: number): LeaderDecision {
+    this.#checkAt = now + CHECK_EVERY_MS;
+    const commands = [...this.#expire(view, now), ...this.#compact(view, now)];
+    const revisions = view.history.revision - view.history.compactedRevision;
+    const marker = this.#snapshots.due(view.growth, now, revisions);
     if (marker) this.#snapshots.proposed(view.growth);
     return { commands, marker };
   }
 
-  /** The last proposals are in the log. */
+  /** Call it when Raft has appended the proposals. */
   proposalsAccepted(): void {
     if (!this.#hasProposedExpiries) return;
     this.sessions.proposalsAccepted();
@@ -118,7 +127,7 @@ export class LeaderDuties {
     this.logins.proposalsAccepted();
   }
 
-  /** The last proposals were rejected, so they will be due again. */
+  /** Call it when Raft has refused the proposals, so that they become due again. */
   proposalsRefused(): void {
     this.#snapshots.refused();
     this.#compactions.refused();
@@ -132,9 +141,9 @@ export class LeaderDuties {
    * proposals again and again, and become even slower.
    */
   #expire(view: LeaderView, now: number): Command[] {
-    if (this.#hasProposedExpiries) this.#endedAt = view.lastIndex;
+    if (this.#hasProposedExpiries) this.#lastExpiryIndex = view.lastIndex;
     this.#hasProposedExpiries = false;
-    if (view.growth.appliedIndex < this.#endedAt) return [];
+    if (view.growth.appliedIndex < this.#lastExpiryIndex) return [];
     const { expiring } = view;
     const commands = [
       ...this.sessions.due(expiring, now),
@@ -145,7 +154,7 @@ export class LeaderDuties {
     return commands;
   }
 
-  #compaction({ history }: LeaderView, now: number): Command[] {
+  #compact({ history }: LeaderView, now: number): Command[] {
     const revision = this.#compactions.due(history, now);
     return revision === null ? [] : [compaction(revision, history.user)];
   }

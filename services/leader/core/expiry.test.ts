@@ -2,8 +2,8 @@ import type { LeaseView, SessionView } from '../../../core/kv/index.js';
 import {
   EXPIRIES_MAX,
   Expiry,
-  leasesFor,
-  sessionsFor,
+  leaseExpiry,
+  sessionExpiry,
   type LeaseTable,
   type SessionTable,
 } from './expiry.js';
@@ -46,7 +46,7 @@ function dueAt(
 
 test('what is renewed gets a full term; the rest is named, and again until it has ended', () => {
   const table = tableOf(2);
-  const sessions = new Expiry(sessionsFor(TERM_MS));
+  const sessions = new Expiry(sessionExpiry(TERM_MS));
   expect(dueAt(sessions, table, 0)).toEqual([]);
   sessions.renew(2, TERM_MS, 600);
   sessions.renew(99, TERM_MS, 600);
@@ -61,7 +61,7 @@ test('what is renewed gets a full term; the rest is named, and again until it ha
 
 test('no look is at more than it may be', () => {
   const table = tableOf(0);
-  const sessions = new Expiry(sessionsFor(TERM_MS));
+  const sessions = new Expiry(sessionExpiry(TERM_MS));
   const count = 2.5 * EXPIRIES_MAX;
   for (; table.count < count; table.count += 1) dueAt(sessions, table, table.count);
   dueAt(sessions, table, count);
@@ -77,7 +77,7 @@ test('no look is at more than it may be', () => {
 
 test('a new leader grants everybody a full term, and looks at each session once, a thousand at a time', () => {
   const table = tableOf(2_500);
-  const sessions = new Expiry(sessionsFor(TERM_MS));
+  const sessions = new Expiry(sessionExpiry(TERM_MS));
   const read = [0, 50, 100, 150].map((now) => {
     expect(sessions.due(table, now)).toEqual([]);
     return table.read;
@@ -89,7 +89,7 @@ test('a new leader grants everybody a full term, and looks at each session once,
 
 test('of many that are idle, few end at a time; those that did something, or have ended, are left alone', () => {
   const table = tableOf(500);
-  const sessions = new Expiry(sessionsFor(TERM_MS));
+  const sessions = new Expiry(sessionExpiry(TERM_MS));
   sessions.due(table, 0);
   for (let id = 1; id <= 100; id++) sessions.renew(id, TERM_MS, 500);
   for (let id = 101; id <= 150; id++) sessions.remove(id);
@@ -120,7 +120,7 @@ describe('leases', () => {
 
   test('each lives for its own time, and for a full term after it was renewed', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 }, { lease: 5, ttl: 20, granted: 4 });
-    const leases = new Expiry(leasesFor((ttlMs) => ttlMs));
+    const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
     expect(leases.leftMs(7, 0)).toBeNull();
     expect(leases.due(table, 0)).toEqual([]);
     expect([leases.leftMs(7, 4_000), leases.leftMs(5, 4_000)]).toEqual([6_000, 16_000]);
@@ -132,7 +132,7 @@ describe('leases', () => {
 
   test('one whose end was rejected goes on, and its end is proposed again', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 });
-    const leases = new Expiry(leasesFor((ttlMs) => ttlMs));
+    const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
     leases.due(table, 0);
     expect(leases.due(table, 10_000)).toHaveLength(1);
     leases.proposalsRefused();
@@ -143,7 +143,7 @@ describe('leases', () => {
 
   test('one that is granted again under its old id gets a full term', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 });
-    const leases = new Expiry(leasesFor((ttlMs) => ttlMs));
+    const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
     leases.due(table, 0);
     table.leases_ = [{ lease: 7, ttl: 10, granted: 9 }];
     expect(leases.due(table, 10_000)).toEqual([]);

@@ -1,7 +1,10 @@
 /**
- * Finds the sessions, leases and logins that nobody has used for longer than their time. All times come from the leader's own
- * monotonic clock, so a new leader grants each a full term. Renewing is cheap, and the cost of a check does not depend
- * on their number.
+ * Finds the sessions, leases and logins that were not renewed in time, for `LeaderDuties`, which proposes their
+ * end. One class serves all three kinds.
+ *
+ * The deadlines are on the leader's monotonic clock, in ms, and are not replicated. So a new leader gives each
+ * item its full lifetime again: after a failover it may expire late, but never early. A renewal only changes a
+ * number, and each check does a limited amount of work, however many items there are.
  */
 import type {
   Command,
@@ -16,13 +19,16 @@ import { Heap, type HeapEntry } from '../../../core/collections/heap.js';
 /** The id of a session, a lease or a login. Only that of a lease can be a bigint. */
 type Id = number | bigint;
 
-/** What expires, and where it is in the replicated state. */
-export interface Kind<State, Item> {
+/** Describes one kind of item that expires, and how to find it in the replicated state. */
+export interface ExpiryKind<State, Item> {
   idOf(item: Item): Id;
-  termMs(item: Item): number;
-  /** At most `max` items that were created after `last`, in the order of their creation; null: from the first on. */
+  lifetimeMs(item: Item): number;
+  /**
+   * Returns at most `max` items that were created after `last`, in that order. If `last` is null, it begins with
+   * the first.
+   */
   following(state: State, last: Item | null, max: number): readonly Item[];
-  /** The command that ends the item; null if it has ended. */
+  /** Returns the command that ends the item, or null if the item no longer exists. */
   end(state: State, item: Item): Command | null;
 }
 
@@ -33,10 +39,13 @@ export interface SessionTable {
   sessionOf(session: number): SessionView | undefined;
 }
 
-/** The state ignores the end of a session that has written since. */
-export const sessionsFor = (timeoutMs: number): Kind<SessionTable, SessionView> => ({
+/**
+ * Describes sessions. The command has the last activity, so that the state ignores it if the session has written
+ * since.
+ */
+export const sessionExpiry = (timeoutMs: number): ExpiryKind<SessionTable, SessionView> => ({
   idOf: ({ session }) => session,
-  termMs: () => timeoutMs,
+  lifetimeMs: () => timeoutMs,
   following: (table, last, max) => table.sessions(last?.opened ?? 0, max),
   end: (table, { session }) => {
     const view = table.sessionOf(session);
@@ -51,12 +60,12 @@ export interface LeaseTable {
   leaseOf(lease: LeaseId): LeaseView | undefined;
 }
 
-/** `termMs`: how long a lease lives that this leader has just found. */
-export const leasesFor = (
-  termMs: (ttlMs: number, granted: number) => number,
-): Kind<LeaseTable, LeaseView> => ({
+/** Describes leases. An id can be granted again, so the command also has the index of the grant. */
+export const leaseExpiry = (
+  lifetimeMs: (ttlMs: number, granted: number) => number,
+): ExpiryKind<LeaseTable, LeaseView> => ({
   idOf: ({ lease }) => lease,
-  termMs: ({ ttl, granted }) => termMs(ttl * 1_000, granted),
+  lifetimeMs: ({ ttl, granted }) => lifetimeMs(ttl * 1_000, granted),
   following: (table, last, max) => table.leases(last ?? undefined, max),
   end: (table, { lease, granted }) => {
     const isSame = table.leaseOf(lease)?.granted === granted;
@@ -69,76 +78,78 @@ export interface Logins {
   readonly auth: { readonly logins: Pick<LoginTable, 'following' | 'withIndex'> };
 }
 
-export const loginsFor = (termMs: number): Kind<Logins, Login> => ({
+/** Describes logins. The id of a login is the index of its entry. */
+export const loginExpiry = (lifetimeMs: number): ExpiryKind<Logins, Login> => ({
   idOf: ({ index }) => index,
-  termMs: () => termMs,
+  lifetimeMs: () => lifetimeMs,
   following: ({ auth }, last, max) => auth.logins.following(last?.index ?? 0, max),
   end: ({ auth }, { index }) =>
     auth.logins.withIndex(index) === undefined ? null : { kind: 'expire-login', login: index },
 });
 
-interface Term<Item> {
+interface Timer<Item> {
   readonly item: Item;
   endsAt: number;
-  /** Its end was proposed. */
+  /** Whether the leader has proposed the end of the item. */
   isEnding: boolean;
 }
 
-/** How many new items one check adds, and how many it looks at to end idle ones: 20,000 and 4,000 per second. */
-const NEW_MAX = 1_000;
+/** One check starts at most this many timers, and examines at most `EXPIRIES_MAX`: 20,000 and 4,000 per second. */
+const NEW_TIMERS_MAX = 1_000;
 export const EXPIRIES_MAX = 200;
-/** After a rejected proposal, the next one comes after a tenth of the term, but after this time at most. */
-const AGAIN_MS_MAX = 5_000;
+/** An expiry is retried after a tenth of the lifetime, but after this time at most. */
+const RETRY_MS_MAX = 5_000;
 
 export class Expiry<State, Item> {
-  readonly #kind: Kind<State, Item>;
-  readonly #terms = new Map<Id, HeapEntry<Term<Item>>>();
+  readonly #kind: ExpiryKind<State, Item>;
+  readonly #timers = new Map<Id, HeapEntry<Timer<Item>>>();
   /**
-   * Ordered by the time of the next check. Renewing leaves that time as it is; the check then moves the item to its new
-   * end.
+   * The timers by the time of their next check. A renewal leaves that time as it is, and the check then moves the
+   * timer.
    */
-  readonly #checks = new Heap<Term<Item>>();
+  readonly #checks = new Heap<Timer<Item>>();
   /** The last item that this leader knows. All after it are new: after an election these are all items. */
   #newest: Item | null = null;
   /** The items whose end the last check has proposed, until the proposals are accepted or rejected. */
-  #ending: Term<Item>[] = [];
+  #ending: Timer<Item>[] = [];
 
-  constructor(kind: Kind<State, Item>) {
+  constructor(kind: ExpiryKind<State, Item>) {
     this.#kind = kind;
   }
 
-  /** The item was used: it gets another term of this length. */
-  renew(id: Id, termMs: number, now: number): void {
-    const entry = this.#terms.get(id);
-    if (entry !== undefined) entry.item.endsAt = now + termMs;
+  /** Restarts the timer of the item with this lifetime. */
+  renew(id: Id, lifetimeMs: number, now: number): void {
+    const entry = this.#timers.get(id);
+    if (entry !== undefined) entry.item.endsAt = now + lifetimeMs;
   }
 
   /** Whether the end of the item was proposed, so that it may end at any moment. */
   isEnding(id: Id): boolean {
-    return this.#terms.get(id)?.item.isEnding === true;
+    return this.#timers.get(id)?.item.isEnding === true;
   }
 
-  /** How long the item lives if it is not used, ms; null: this leader has not found it yet. */
+  /** Returns the time until the item expires, or null if this leader has no timer for it yet. */
   leftMs(id: Id, now: number): number | null {
-    const entry = this.#terms.get(id);
+    const entry = this.#timers.get(id);
     return entry === undefined ? null : Math.max(0, entry.item.endsAt - now);
   }
 
+  /** Stops the timer of an item that no longer exists. */
   remove(id: Id): void {
-    const entry = this.#terms.get(id);
+    const entry = this.#timers.get(id);
     if (entry === undefined) return;
     this.#checks.remove(entry);
-    this.#terms.delete(id);
+    this.#timers.delete(id);
   }
 
-  /** The last proposals are in the log, so these items end. */
+  /** Call it when Raft has appended the commands of the last check. */
   proposalsAccepted(): void {
     this.#ending = [];
   }
 
-  /** The last proposals were rejected, so these items go on. */
+  /** Call it when Raft has refused them. The items can then be renewed again. */
   proposalsRefused(): void {
-    for (const term of this.#ending) term.isEnding = false;
+    for (const timer of this.#ending) timer.isEnding = false;
     this.#ending = [];
   }
 
@@ -147,10 +158,10 @@ export class Expiry<State, Item> {
    * proposal may be rejected.
    */
   due(state: State, now: number): Command[] {
-    for (const item of this.#kind.following(state, this.#newest, NEW_MAX)) {
-      const endsAt = now + this.#kind.termMs(item);
+    for (const item of this.#kind.following(state, this.#newest, NEW_TIMERS_MAX)) {
+      const endsAt = now + this.#kind.lifetimeMs(item);
       this.remove(this.#kind.idOf(item));
-      this.#put({ item, endsAt, isEnding: false }, endsAt);
+      this.#schedule({ item, endsAt, isEnding: false }, endsAt);
       this.#newest = item;
     }
     const expiries: Command[] = [];
@@ -158,23 +169,23 @@ export class Expiry<State, Item> {
     for (let checked = 0; checked < EXPIRIES_MAX; checked++) {
       const { first } = this.#checks;
       if (first === undefined || first.key > now) break;
-      const term = first.item;
+      const timer = first.item;
       this.#checks.remove(first);
-      term.isEnding = term.endsAt <= now;
-      const againMs = Math.min(AGAIN_MS_MAX, this.#kind.termMs(term.item) / 10);
-      this.#put(term, term.isEnding ? now + againMs : term.endsAt);
-      if (!term.isEnding) continue;
-      const command = this.#kind.end(state, term.item);
-      if (command === null) this.remove(this.#kind.idOf(term.item));
+      timer.isEnding = timer.endsAt <= now;
+      const retryMs = Math.min(RETRY_MS_MAX, this.#kind.lifetimeMs(timer.item) / 10);
+      this.#schedule(timer, timer.isEnding ? now + retryMs : timer.endsAt);
+      if (!timer.isEnding) continue;
+      const command = this.#kind.end(state, timer.item);
+      if (command === null) this.remove(this.#kind.idOf(timer.item));
       else {
         expiries.push(command);
-        this.#ending.push(term);
+        this.#ending.push(timer);
       }
     }
     return expiries;
   }
 
-  #put(term: Term<Item>, checkAt: number): void {
-    this.#terms.set(this.#kind.idOf(term.item), this.#checks.add(checkAt, term));
+  #schedule(timer: Timer<Item>, checkAt: number): void {
+    this.#timers.set(this.#kind.idOf(timer.item), this.#checks.add(checkAt, timer));
   }
 }

@@ -9,7 +9,8 @@ import { encodeCommand, epochIdFrom, ROOT, type Store } from '../../../core/kv/i
 import type { Raft, NodeId, EffectOf } from '../../../core/raft/index.js';
 import type { Storage } from '../../../core/storage/index.js';
 import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig, ReplicaCounters } from '../../node/core/replica-config.js';
+import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import type { ReplicaCounters } from '../../node/core/replica-counters.js';
 import { NODE_RULES } from '../../node/core/rules.js';
 import { LeaderDuties, type LeaderView } from './duties.js';
 import type { MemberRecords } from './member-records.js';
@@ -33,7 +34,7 @@ const PROMOTION_HEARTBEATS = 2;
 export class Leadership {
   readonly #dependencies: LeadershipDependencies;
   #duties: LeaderDuties | null = null;
-  /** This node leads, and its epoch is not in the log yet. */
+  /** Whether this node leads, and its epoch is not in the log yet. */
   #needsEpoch = false;
   /** The entry whose commit latency is measured. There is at most one, so the cost does not grow with the load. */
   #timedEntry: { readonly index: number; readonly appendedAt: number } | null = null;
@@ -42,17 +43,17 @@ export class Leadership {
     this.#dependencies = dependencies;
   }
 
-  /** Null unless this node leads. */
+  /** The duties of the current term, or null if this node does not lead. */
   get duties(): LeaderDuties | null {
     return this.#duties;
   }
 
-  /** When `performDuties` is due, ms. */
+  /** When `performDuties` is due, in ms. */
   get deadline(): number {
-    return this.#duties?.lookAt ?? Infinity;
+    return this.#duties?.deadline ?? Infinity;
   }
 
-  /** This node has won an election. */
+  /** Call it when this node has won an election. */
   begin(now: number): void {
     const { config, raft, records, applier, ports } = this.#dependencies;
     const { lastIndex } = raft;
@@ -65,7 +66,7 @@ export class Leadership {
     this.proposeEpochFirst();
   }
 
-  /** This node has stepped down. */
+  /** Call it when this node has stepped down. */
   end(): void {
     const { storage, writes } = this.#dependencies;
     this.#duties = null;
@@ -75,7 +76,7 @@ export class Leadership {
     writes.onLeadershipLost();
   }
 
-  /** This node can no longer write, so it has no duties, whatever its role in Raft is. */
+  /** Ends the duties of a node that can no longer write, whatever its role in Raft is. */
   abandon(): void {
     this.#duties = null;
   }
@@ -85,7 +86,7 @@ export class Leadership {
     if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
     const { raft, applier, records, writes, storage, counters } = this.#dependencies;
     const memberCommands = records.takeCommands(raft.membership, applier.store);
-    const { commands, marker } = this.#duties.look(this.#gatherFacts(), now);
+    const { commands, marker } = this.#duties.check(this.#gatherFacts(), now);
     storage.keepSnapshots(raft.snapshotsInUse());
     for (const command of [...memberCommands, ...commands]) {
       writes.proposals.addOwnCommand(command);
@@ -110,7 +111,7 @@ export class Leadership {
     );
   }
 
-  /** No command of a leader may come before its epoch. Raft may refuse a proposal, so each one begins with it until one is accepted. */
+  /** Puts the epoch before all queued proposals. Raft may refuse a batch, so call it for each batch. */
   proposeEpochFirst(): void {
     if (!this.#needsEpoch) return;
     const { writes, ports } = this.#dependencies;

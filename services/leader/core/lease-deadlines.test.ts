@@ -7,7 +7,7 @@ import {
   Store,
 } from '../../../core/kv/index.js';
 import { decode, encode, type MessageType } from '../../../core/protobuf/index.js';
-import { Expiry, leasesFor } from './expiry.js';
+import { Expiry, leaseExpiry } from './expiry.js';
 import { leaseDeadlines } from './lease-deadlines.js';
 
 const WRITE = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
@@ -24,7 +24,7 @@ function leaderWithLease() {
   ];
   for (const operation of operations)
     store.apply(store.appliedIndex + 1, encodeCommand({ ...WRITE, operation }));
-  const leases = new Expiry(leasesFor((ttlMs) => ttlMs));
+  const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
   /** Null: the request waits. */
   function ask<Name extends 'LeaseKeepAlive' | 'RenewLeases' | 'LeaseTimeToLive' | 'ListLeases'>(
     name: Name,

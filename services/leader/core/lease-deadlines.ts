@@ -1,10 +1,13 @@
+/**
+ * Lets the queries about leases (`core/kv/operations/lease-queries.ts`) read and renew the leader's deadlines.
+ * `ReadHandler` uses it for keep-alives and TimeToLive, which therefore need no log entry.
+ */
 import type { LeaseDeadlines, LeaseView } from '../../../core/kv/index.js';
 import type { Expiry, LeaseTable } from './expiry.js';
 
 /**
- * The leader's deadlines, for the queries about leases (core/kv/operations/lease-queries.ts). Use them only after a majority has
- * confirmed, since the request came, that this node leads. Otherwise another leader might end a lease that was kept alive here.
- * `mayRenew` gets whether the end of the lease is already in the log.
+ * Use the result only if a majority has confirmed this leader since the request arrived. Otherwise another leader
+ * might end a lease that was kept alive here. `mayRenew` is the rule `NodeRules.mayRenewLease`.
  */
 export function leaseDeadlines(
   leases: Expiry<LeaseTable, LeaseView>,

@@ -1,6 +1,8 @@
 /**
- * The leader's work with passwords: it checks them for logins, and hashes new ones. Both take long, so requests wait in a
- * `PasswordQueue`, and another thread does the work. A password stays in the memory of this class, and never enters the log.
+ * Verifies passwords for logins, and hashes new ones, for `Writes`. Only the leader does this, so a password never
+ * enters the log. The log gets a verifier (the bcrypt hash of a password), or the digest of a login's token.
+ *
+ * bcrypt is slow on purpose. So requests wait in a fair queue, and other threads run the jobs (`Ports.passwords`).
  */
 import {
   authDisabled,
@@ -17,7 +19,7 @@ import { AuthenticateResponse } from '../../../proto/generated/messages.js';
 import { loginRecord } from '../../node/core/auth/audit.js';
 import type { ConnectionId, PasswordResult, Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import { admit, misplaced } from '../../node/core/requests/admission.js';
+import { admit, refuseWrongKind } from '../../node/core/requests/admission.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { Proposal, Proposals } from './proposals.js';
 
@@ -28,64 +30,68 @@ interface PasswordDependencies {
   readonly proposals: Proposals;
 }
 
-interface Waiting {
+interface PasswordRequest {
   readonly origin: Origin;
   readonly address: string;
   readonly certificate: string | undefined;
   readonly user: string;
   readonly password: string;
   readonly dueAt: number;
-  /** The write that sets the password; null: a login. */
+  /** The write that sets this password, or null for a login. */
   readonly write: Request | null;
 }
 
-interface Running {
-  readonly waiting: Waiting;
-  /** The revision of the users when the job began. */
+interface RunningJob {
+  readonly waiting: PasswordRequest;
+  /** The revision of the users when the job began. The state refuses the login if the password has changed since. */
   readonly checkedAt: number;
-  /** It has got an answer without the result. */
+  /** Whether the request was rejected while the job ran, for example because the leader stepped down. */
   isAnswered: boolean;
 }
 
 /** How often waiting requests are checked for timeouts. */
 const EXPIRE_EVERY_MS = 250;
-/** New passwords take turns with the logins of their address under this name, which no login has. */
+/** The queue takes turns by address and user. New passwords wait under this user name, which no login has. */
 const NEW_PASSWORDS = '';
 
 export class PasswordChecks {
   readonly #dependencies: PasswordDependencies;
-  readonly #queue: PasswordQueue<Waiting>;
-  /** By the id of the job. */
-  readonly #running = new Map<number, Running>();
+  readonly #queue: PasswordQueue<PasswordRequest>;
+  /** The jobs that the threads work on, by their ids. */
+  readonly #running = new Map<number, RunningJob>();
   /** The tokens of the logins that are proposed. The log has only their digests. */
   readonly #tokens = new WeakMap<LogIn, string>();
   readonly #verifiers = new WeakMap<Request, string>();
-  #lastJob = 0;
+  #lastJobId = 0;
   #expireAt = Infinity;
-  /** When `tick` is due, ms. */
-  deadline = Infinity;
+  #deadline = Infinity;
 
   constructor(dependencies: PasswordDependencies) {
     this.#dependencies = dependencies;
     this.#queue = new PasswordQueue(dependencies.ports.passwords?.parallel ?? 0);
   }
 
+  /** When `tick` is due, in ms. */
+  get deadline(): number {
+    return this.#deadline;
+  }
+
   /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
   logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
     const { config, replies } = this.#dependencies;
     const login = admit(request, config.limits);
-    if (login.kind !== 'login') replies.refused(origin, misplaced(login));
+    if (login.kind !== 'login') replies.refused(origin, refuseWrongKind(login));
     else if (!auth.enabled) replies.refused(origin, authDisabled());
     else if (login.user === '') this.#refuse(origin, '', request.caller?.address, loginFailed());
-    else this.#add(origin, request, { ...login, write: null }, auth, now);
+    else this.#enqueue(origin, request, { ...login, write: null }, auth, now);
   }
 
-  /** Hashes the password of a write, and then passes the write to `PasswordDependencies.request`. */
+  /** Starts to hash the password of a write. `finishJob` returns the write when that is done. */
   hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
-    this.#add(origin, request, { user: NEW_PASSWORDS, password, write: request }, auth, now);
+    this.#enqueue(origin, request, { user: NEW_PASSWORDS, password, write: request }, auth, now);
   }
 
-  /** The hash of the password in this write; undefined: it is not computed yet. */
+  /** Returns the hash of the password in this write, or undefined if it is not computed yet. */
   verifierOf(request: Request): string | undefined {
     return this.#verifiers.get(request);
   }
@@ -116,7 +122,7 @@ export class PasswordChecks {
     return { connection: origin.connection, request: write };
   }
 
-  /** The entry of a login is applied: answers its request. */
+  /** Answers a login whose entry is applied, with the token or a refusal. */
   answerLogin(proposal: Proposal, login: LogIn, result: Applied): void {
     if (result.kind === 'refused') this.#refuse(proposal, login.user, proposal.address, result);
     if (result.kind !== 'logged-in') return;
@@ -128,6 +134,7 @@ export class PasswordChecks {
     this.#dependencies.replies.response(proposal, encode(AuthenticateResponse, response), true);
   }
 
+  /** Rejects the requests that have timed out, and starts the jobs that the queue has delayed. */
   tick(auth: Auth, now: number): void {
     if (now >= this.#expireAt) {
       this.#expireAt = Infinity;
@@ -147,22 +154,22 @@ export class PasswordChecks {
   /** Gives up all requests, and returns them. The caller must answer them; none of them was carried out. */
   takeAll(): Origin[] {
     const running = [...this.#running.values()].filter(({ isAnswered }) => !isAnswered);
-    for (const each of running) each.isAnswered = true;
-    this.deadline = Infinity;
+    for (const job of running) job.isAnswered = true;
+    this.#deadline = Infinity;
     const all = [...running.map(({ waiting }) => waiting), ...this.#queue.take(() => true)];
     return all.map(({ origin }) => origin);
   }
 
-  #add(
+  #enqueue(
     origin: Origin,
     request: Request,
-    { user, password, write }: Pick<Waiting, 'user' | 'password' | 'write'>,
+    { user, password, write }: Pick<PasswordRequest, 'user' | 'password' | 'write'>,
     auth: Auth,
     now: number,
   ): void {
     const { ports, replies, config } = this.#dependencies;
     if (ports.passwords === undefined) {
-      const message = 'this node is simulated, and has no passwords; go on without them.';
+      const message = 'this node is simulated, and has no passwords; continue without them.';
       replies.refused(origin, { code: 'invalid', message });
       return;
     }
@@ -189,7 +196,7 @@ export class PasswordChecks {
     const queue = this.#queue;
     for (let waiting = queue.next(now); waiting !== null; waiting = queue.next(now)) {
       const { user, password, write } = waiting;
-      const id = ++this.#lastJob;
+      const id = ++this.#lastJobId;
       this.#running.set(id, { waiting, checkedAt: auth.tables.revision, isAnswered: false });
       const verifier = auth.tables.users.get(user)?.verifier ?? '';
       this.#dependencies.ports.passwords?.submit(
@@ -199,10 +206,10 @@ export class PasswordChecks {
       );
     }
     this.#expireAt = queue.size === 0 ? Infinity : Math.min(this.#expireAt, now + EXPIRE_EVERY_MS);
-    this.deadline = Math.min(this.#expireAt, queue.resumeAt);
+    this.#deadline = Math.min(this.#expireAt, queue.resumeAt);
   }
 
-  #proposeLogin({ origin, user, address }: Waiting, checkedAt: number): void {
+  #proposeLogin({ origin, user, address }: PasswordRequest, checkedAt: number): void {
     const { passwords, digest } = this.#dependencies.ports;
     if (passwords === undefined) throw new Error('a password was checked without a port for it.');
     const token = passwords.newToken();

@@ -11,7 +11,7 @@ import { checkedText, type Command, type Refused } from '../../../core/kv/index.
 import type { EntryBody } from '../../../core/raft/index.js';
 import { auditUnknown } from '../../node/core/auth/audit.js';
 import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaCounters } from '../../node/core/replica-config.js';
+import type { ReplicaCounters } from '../../node/core/replica-counters.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 
 /** The proposal of a client. It keeps the command, so that the leader need not decode its own entry. */

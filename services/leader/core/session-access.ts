@@ -1,9 +1,11 @@
 /**
- * The rights to open and use a session. A session belongs to the user who opened it, or to a proxy, which writes in it for many
- * users. Another caller could take its next numbers, read its answers, or close it.
+ * Decides who may open and use a session, for `Sessions` and `Writes`. A session belongs to the user who opened
+ * it, or to a proxy, which writes in it for many users. Without this check, another caller could take its next
+ * sequence numbers, read its stored results, or close it.
  *
- * With users, its id is also random. Without TLS, that is all that keeps a client from posing as a proxy at a node. Without
- * users, an id ends with the index of the entry that opened it (core/kv/epoch.ts).
+ * With authentication, the id of a session is also random. Without TLS, only that keeps a client from posing as a
+ * proxy at a node. Without authentication, an id ends with the index of the entry that opened it
+ * (`core/kv/epoch.ts`).
  */
 import {
   LOGIN_ENDED,
@@ -22,27 +24,27 @@ import { crc32 } from '../../../core/storage/index.js';
 import type { Ports } from '../../node/core/ports.js';
 
 type Secrets = Pick<Ports, 'secret'>;
-/** Undefined: nobody. `LOGIN_ENDED`: somebody whose login has ended. */
+/** The name of a user, undefined for an anonymous caller, or `LOGIN_ENDED` for an invalid token. */
 type User = string | undefined;
 
-/** The owner of the sessions that this request may open and use; undefined: it has no user. */
-export function ownerOf({ inProxySession }: Request, user: User): string | undefined {
+/** Returns the owner of the sessions that this request may open and use, or undefined if it has no user. */
+export function identifyOwner({ inProxySession }: Request, user: User): string | undefined {
   if (inProxySession === true) return PROXY_OWNER;
   return user === undefined || user === LOGIN_ENDED ? undefined : `user:${user}`;
 }
 
-/** Why the request may neither open nor use a session, or null. */
-export function loginProblem(request: Request, user: User, { auth }: Store): Refused | null {
+/** Returns a refusal if the caller must log in before it opens or uses a session, and otherwise null. */
+export function checkLogin(request: Request, user: User, { auth }: Store): Refused | null {
   if (!auth.enabled || request.inProxySession === true) return null;
   if (user === undefined) return notAuthenticated();
   return user === LOGIN_ENDED ? loginExpired() : null;
 }
 
 /**
- * Why the request may not use its session, or null. The session of another owner looks like one that has ended. With users,
- * `store` must have all entries from before this leader's term.
+ * Returns a refusal if the request may not use its session, and otherwise null. The session of another owner looks
+ * like one that has ended. With authentication, `store` must have all entries from before this leader's term.
  */
-export function accessProblem(
+export function checkSessionAccess(
   request: Request,
   user: User,
   store: Store,
@@ -55,11 +57,17 @@ export function accessProblem(
       : null;
   }
   const isGuessable = secret !== undefined && request.session < SECRET_SESSIONS_FROM;
-  const isOwn = session !== undefined && !isGuessable && session.owner === ownerOf(request, user);
-  return loginProblem(request, user, store) ?? (isOwn ? null : sessionEnded());
+  const isOwn =
+    session !== undefined && !isGuessable && session.owner === identifyOwner(request, user);
+  return checkLogin(request, user, store) ?? (isOwn ? null : sessionEnded());
 }
 
-export function openingFor(owner: string | undefined, { auth }: Store, ports: Secrets): Command {
+/** Returns the command that opens a session for this owner. */
+export function createOpenCommand(
+  owner: string | undefined,
+  { auth }: Store,
+  ports: Secrets,
+): Command {
   const opening: Command =
     owner === undefined ? { kind: 'open-session' } : { kind: 'open-session', owner };
   if (!auth.enabled || ports.secret === undefined) return opening;
@@ -67,11 +75,11 @@ export function openingFor(owner: string | undefined, { auth }: Store, ports: Se
 }
 
 /**
- * A checksum that tells this write from another one with the same number. It guards against a client's mistake. The owner of
- * the session can forge it, so it never replaces a right (`withoutRight` in core/kv/sessions/deduplication.ts).
- * It has 30 bits, which V8 stores without an object.
+ * Returns a checksum that distinguishes this write from another one with the same sequence number. It guards
+ * against a client's mistake. The owner of the session can forge it, so it never replaces a check of rights. It
+ * has 30 bits, which V8 stores without allocating an object.
  */
-export function sumOf(operation: WriteOperation, { method, payload }: Request): number {
+export function computeChecksum(operation: WriteOperation, { method, payload }: Request): number {
   // Requests of two methods can have the same bytes.
   if (operation.kind !== 'auth') return (crc32(payload) >>> 2) ^ method;
   // The sum goes into the log, so it must not depend on a password.

@@ -11,7 +11,12 @@ import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
 import { NODE_RULES } from '../../node/core/rules.js';
 import type { Proposals } from './proposals.js';
-import { accessProblem, loginProblem, openingFor, ownerOf } from './session-access.js';
+import {
+  checkSessionAccess,
+  checkLogin,
+  createOpenCommand,
+  identifyOwner,
+} from './session-access.js';
 
 interface SessionDependencies {
   readonly config: ReplicaConfig;
@@ -44,7 +49,7 @@ export class Sessions {
       this.#open(origin, request, user, context);
       return true;
     }
-    const refusal = accessProblem(request, user, context.store, ports);
+    const refusal = checkSessionAccess(request, user, context.store, ports);
     if (refusal !== null) replies.refused(origin, refusal);
     else if (kind === RequestKind.closeSession) {
       proposals.add({ kind: 'close-session', session }, origin);
@@ -63,7 +68,7 @@ export class Sessions {
 
   #open(origin: Origin, request: Request, user: string | undefined, context: RequestContext): void {
     const { ports, replies, proposals } = this.#dependencies;
-    const refused = loginProblem(request, user, context.store);
+    const refused = checkLogin(request, user, context.store);
     if (refused !== null) {
       const address = request.caller?.address;
       const refusal = refused.code;
@@ -71,11 +76,11 @@ export class Sessions {
       replies.refused(origin, refused);
       return;
     }
-    const owner = ownerOf(request, user);
+    const owner = identifyOwner(request, user);
     // A proxy needs one session for all clients of etcd's API, whatever other clients do.
     const limit = request.inProxySession === true ? null : this.#checkLimits(owner, context);
     if (limit === null) {
-      proposals.add(openingFor(owner, context.store, ports), origin);
+      proposals.add(createOpenCommand(owner, context.store, ports), origin);
       return;
     }
     replies.logRefusal(origin, 'too-many-sessions');

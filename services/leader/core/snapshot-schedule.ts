@@ -1,9 +1,18 @@
+/**
+ * Decides when the cluster takes a snapshot, for `LeaderDuties`. The leader then proposes a marker: a log entry at
+ * which every node writes its state. So the snapshots of one index are equal on all nodes.
+ *
+ * Each snapshot writes the whole state. So the limits grow with the state, and the cost per write stays about the
+ * same.
+ */
+
+/** A snapshot is due when any one of these limits is reached. */
 export interface SnapshotLimits {
-  /** A snapshot is due after this many entries, or half the number of keys if that is more... */
+  /** The number of commands since the last snapshot. Half the number of keys applies if that is more. */
   readonly entriesMax: number;
-  /** ...or after this many bytes of commands, or half the size of the last snapshot if that is more... */
+  /** The bytes of these commands. Half the size of the last snapshot applies if that is more. */
   readonly bytesMax: number;
-  /** ...or when there were no writes for this long, in ms, and the state has changed since the last snapshot. */
+  /** The time without writes, if the state has changed since the last snapshot. */
   readonly quietMs: number;
 }
 
@@ -19,34 +28,28 @@ export interface LogGrowth {
   readonly keys: number;
   /** The size of the newest snapshot in bytes; 0 if there is none. */
   readonly snapshotBytes: number;
-  /** A snapshot is being written on this node. */
+  /** Whether this node is writing a snapshot. */
   readonly writing: boolean;
 }
 
-/**
- * The additional time without writes before a snapshot of a large state, in ms. Each snapshot writes the whole state,
- * so a large one should be rarer.
- */
-function pause(snapshotBytes: number): number {
-  return snapshotBytes / SNAPSHOT_BYTES_PER_MS;
-}
-
-/** Fewer revisions are quick to write, and delay no snapshot. */
+/** From this number of revisions on, the history makes snapshots rarer. */
 const LONG_HISTORY = 50_000;
 
-/** However large the state is. A restart has each entry of the log in the JavaScript heap, with up to 300 bytes. */
+/**
+ * The limit of entries does not grow beyond this. A restart keeps up to 300 bytes of each entry in the JavaScript
+ * heap.
+ */
 const RECOVERED_ENTRIES_MAX = 2_000_000;
 
-/** One more second for each 5 MB. */
+/** The quiet time grows by one second for each 5 MB of the last snapshot. */
 const SNAPSHOT_BYTES_PER_MS = 5_000;
 
-/** Decides when the leader proposes the next snapshot marker. */
 export class SnapshotSchedule {
   readonly #limits: SnapshotLimits;
   #lastApplied = 0;
   #quietSince: number;
   /**
-   * The newest applied marker when the last one was proposed; -1: none. The next proposal waits until that one is
+   * The newest applied marker at the time of the last proposal, or -1. No proposal follows until a newer one is
    * applied.
    */
   #proposedAfter = -1;
@@ -56,37 +59,38 @@ export class SnapshotSchedule {
     this.#quietSince = now;
   }
 
-  /**
-   * `revisions`: how many the history has. A snapshot has a line for each. So with a long history it waits for twice as many
-   * entries, or until the log is as large as the last snapshot. Otherwise a busy cluster would write each version into several snapshots.
-   */
+  /** Returns whether to propose a marker now. `revisions` is the number of revisions in the history. */
   due(growth: LogGrowth, now: number, revisions = 0): boolean {
     if (growth.appliedIndex !== this.#lastApplied) {
       this.#lastApplied = growth.appliedIndex;
       this.#quietSince = now;
     }
     if (growth.writing || growth.commandsSinceMarker === 0) return false;
-    if (this.#proposedAfter >= growth.markerIndex && this.#proposedAfter >= 0) return false;
-    const isLong = revisions >= LONG_HISTORY;
-    const forHistory = isLong ? 2 * revisions : 0;
-    const full =
-      growth.commandsSinceMarker >=
-        Math.max(
-          this.#limits.entriesMax,
-          Math.min(RECOVERED_ENTRIES_MAX, Math.max(growth.keys / 2, forHistory)),
-        ) ||
-      growth.bytesSinceMarker >=
-        Math.max(this.#limits.bytesMax, growth.snapshotBytes / (isLong ? 1 : 2));
-    const quiet = now - this.#quietSince >= this.#limits.quietMs + pause(growth.snapshotBytes);
-    return full || quiet;
+    if (this.#proposedAfter >= growth.markerIndex) return false;
+    const quietMs = this.#limits.quietMs + growth.snapshotBytes / SNAPSHOT_BYTES_PER_MS;
+    return this.#isLogFull(growth, revisions) || now - this.#quietSince >= quietMs;
   }
 
+  /** Call it when the marker is proposed. */
   proposed(growth: LogGrowth): void {
     this.#proposedAfter = growth.markerIndex;
   }
 
-  /** The proposal was rejected. */
+  /** Call it when Raft has refused the proposal, so that the marker is due again. */
   refused(): void {
     this.#proposedAfter = -1;
+  }
+
+  /** A snapshot has a line for each revision. Without higher limits for a long history, each would be written many times. */
+  #isLogFull(growth: LogGrowth, revisions: number): boolean {
+    const isLong = revisions >= LONG_HISTORY;
+    const entriesForState = Math.max(growth.keys / 2, isLong ? 2 * revisions : 0);
+    const bytesForState = isLong ? growth.snapshotBytes : growth.snapshotBytes / 2;
+    const entriesMax = Math.max(
+      this.#limits.entriesMax,
+      Math.min(RECOVERED_ENTRIES_MAX, entriesForState),
+    );
+    const bytesMax = Math.max(this.#limits.bytesMax, bytesForState);
+    return growth.commandsSinceMarker >= entriesMax || growth.bytesSinceMarker >= bytesMax;
   }
 }

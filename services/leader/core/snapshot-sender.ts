@@ -1,26 +1,36 @@
-/** Sends a snapshot to a follower (paper, section 7). Raft says which chunk; this reads it from the disk and sends it. */
+/**
+ * Sends a snapshot to a follower that needs entries which the leader no longer has (Raft paper, section 7). Raft
+ * decides which chunk is next, but has no access to the file. So `RaftDriver` lets this class read the chunk and
+ * send it.
+ */
 import type { EffectOf, RaftEvent, Raft } from '../../../core/raft/index.js';
 import type { Storage, StorageEvent } from '../../../core/storage/index.js';
-import type { Ports } from '../../node/core/ports.js';
+import type { Network } from '../../node/core/ports.js';
 
 const CHUNK_BYTES = 256 * 1024;
 
 export class SnapshotSender {
-  readonly #raft: Raft;
-  readonly #storage: Storage;
-  readonly #network: Ports['network'];
+  readonly #raft: Pick<Raft, 'role' | 'term'>;
+  readonly #storage: Pick<Storage, 'readSnapshot'>;
+  readonly #network: Pick<Network, 'send'>;
   readonly #chunkBytes: number;
   /** The chunks that are being read, by the token of the disk request. */
   readonly #reading = new Map<number, EffectOf<'send-snapshot'>>();
   #nextToken = 1;
 
-  constructor(raft: Raft, storage: Storage, network: Ports['network'], chunkBytes = CHUNK_BYTES) {
+  constructor(
+    raft: Pick<Raft, 'role' | 'term'>,
+    storage: Pick<Storage, 'readSnapshot'>,
+    network: Pick<Network, 'send'>,
+    chunkBytes = CHUNK_BYTES,
+  ) {
     this.#raft = raft;
     this.#storage = storage;
     this.#network = network;
     this.#chunkBytes = chunkBytes;
   }
 
+  /** Starts to read the chunk. The storage answers with the event `snapshot-read`, which must be passed to `send`. */
   read(chunk: EffectOf<'send-snapshot'>): void {
     const token = this.#nextToken++;
     this.#reading.set(token, chunk);

@@ -22,17 +22,18 @@ import {
 import type { NodeId } from '../../../core/raft/index.js';
 import { ANONYMOUS, RequestKind, sizeOf, type Request } from '../../../core/session/frames.js';
 import { auditWrite } from '../../node/core/auth/audit.js';
-import { userOf } from '../../node/core/auth/users.js';
+import { findUser } from '../../node/core/auth/users.js';
 import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig, ReplicaCounters } from '../../node/core/replica-config.js';
-import { admit, misplaced } from '../../node/core/requests/admission.js';
+import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import type { ReplicaCounters } from '../../node/core/replica-counters.js';
+import { admit, refuseWrongKind } from '../../node/core/requests/admission.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
 import { NODE_RULES } from '../../node/core/rules.js';
 import type { LeaderDuties } from './duties.js';
 import { PasswordChecks } from './password-checks.js';
 import { Proposals } from './proposals.js';
-import { accessProblem, sumOf } from './session-access.js';
+import { checkSessionAccess, computeChecksum } from './session-access.js';
 import { Sessions } from './sessions.js';
 
 interface PostponedRequest {
@@ -175,7 +176,7 @@ export class Writes {
   #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
     const parsed = admit(request, this.#limits);
     if (parsed.kind === 'refused' || !(parsed.kind === 'new-password' || isWrite(parsed))) {
-      const refusal = misplaced(parsed);
+      const refusal = refuseWrongKind(parsed);
       this.#replies.logRefusal(origin, refusal.code);
       this.#replies.refused(origin, refusal);
       return;
@@ -202,7 +203,7 @@ export class Writes {
     const { store } = context;
     const { session, caller } = request;
     const write = createCommand(request, operation, user);
-    let denial = session === 0 ? null : accessProblem(request, user, store, this.#ports);
+    let denial = session === 0 ? null : checkSessionAccess(request, user, store, this.#ports);
     if (denial === null) this.#sessions.renew(session, context, now);
     // The store checks the rights when it applies the write. An early check only saves an entry, and is skipped while an
     // unapplied entry may change the rights, or be an earlier attempt of this write. But a password is never hashed
@@ -229,7 +230,7 @@ export class Writes {
     if (!hasToken && !auth.enabled && context.completeness.knowsRights) return undefined;
     if (!context.caughtUp) return null;
     return (
-      userOf(caller, auth, this.#ports) ?? (auth.enabled && hasToken ? LOGIN_ENDED : undefined)
+      findUser(caller, auth, this.#ports) ?? (auth.enabled && hasToken ? LOGIN_ENDED : undefined)
     );
   }
 
@@ -278,7 +279,7 @@ function createCommand(
     sequence: session === 0 ? 0 : sequence,
     lowestAwaited: session === 0 ? 0 : lowestAwaited,
     operation,
-    sum: session === 0 ? undefined : sumOf(operation, request),
+    sum: session === 0 ? undefined : computeChecksum(operation, request),
   } as const;
   return user === undefined ? write : Object.assign(write, { user });
 }

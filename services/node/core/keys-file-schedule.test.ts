@@ -11,7 +11,7 @@ const at = (revision: number, mebibytes = 0) => ({
 /** The file of revision 5 was begun at time 0. */
 function afterWrite(mebibytes: number): KeysFileSchedule {
   const schedule = new KeysFileSchedule(0);
-  schedule.began(at(5, mebibytes), 0);
+  schedule.onWriteBegun(at(5, mebibytes), 0);
   return schedule;
 }
 
@@ -43,7 +43,7 @@ test('a store that grows does not put its file off, and one that shrinks gets it
 
 test('a write that failed is tried again after ten seconds, also without a change', () => {
   const schedule = afterWrite(1);
-  schedule.failed(50);
+  schedule.onWriteFailed(50);
   expect(schedule.dueAt(at(5, 1))).toBe(10_050);
 });
 
@@ -60,9 +60,9 @@ test('it leaves room for a snapshot and a log, however far it is written', () =>
 
 test('the writing rests for a moment after the leader is lost, however long there is none', () => {
   const schedule = afterWrite(1);
-  schedule.follow(1, 0);
-  expect(schedule.restsUntil).toBe(-Infinity);
-  schedule.follow(null, 1_000);
-  schedule.follow(null, 9_000);
-  expect(schedule.restsUntil).toBe(1_500);
+  schedule.trackLeader(1, 0);
+  expect(schedule.pausedUntil).toBe(-Infinity);
+  schedule.trackLeader(null, 1_000);
+  schedule.trackLeader(null, 9_000);
+  expect(schedule.pausedUntil).toBe(1_500);
 });

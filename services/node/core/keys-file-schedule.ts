@@ -1,80 +1,95 @@
-/** Decides when a node writes keys.txt, and how much of the disk it must leave free. Times are ms of a monotonic clock. */
+/**
+ * Decides when `KeysFile` writes keys.txt, the list of all keys for people, and how much of the disk it must leave
+ * free. Each write replaces the whole file, so it must not take the time or the space that the log needs. All
+ * times are in ms of a monotonic clock.
+ */
 import type { Store } from '../../../core/kv/index.js';
 
 const MIB = 1024 * 1024;
-/** From the start of one write to the start of the next. The other half of two seconds is for the write itself. */
+/** The time between the starts of two writes. With the write itself, a small file is at most about two seconds old. */
 const INTERVAL_MS = 1_000;
 /** Up to this size of keys and values, the interval does not grow. */
 const SMALL_BYTES = 5 * MIB;
-/** Beyond that size. So a large store writes about 1 MiB for each second, however large it is. */
+/** The interval grows by this much for each further MiB. So a large store writes about 1 MiB per second on average. */
 const MS_PER_MIB = 1_000;
 const RETRY_MS = 10_000;
-/** Enough for an election, and for the requests that have waited. */
+/**
+ * Writing pauses for this time when the leader is lost: enough for an election, and for the requests that have
+ * waited.
+ */
 const FAILOVER_MS = 500;
 
 type Progress = Pick<Store, 'revision' | 'appliedIndex' | 'pairBytes'>;
 
 export class KeysFileSchedule {
   readonly #recoveredIndex: number;
-  /** The revision of the file; 0: it must be written, whatever it contains. */
+  /** The revision of the file, or 0 if the file must be written whatever it contains. */
   #revision = 0;
-  #began = { at: -Infinity, bytes: 0 };
+  #lastWrite = { at: -Infinity, bytes: 0 };
   #retryAt = -Infinity;
   #leader: number | null = null;
-  #restsUntil = -Infinity;
+  #pausedUntil = -Infinity;
 
-  /** `recoveredIndex`: the commit index at the start. Before the node has applied it, the keys are those of the past. */
+  /** `recoveredIndex` is the commit index at the start. Until the node has applied it, the keys are outdated. */
   constructor(recoveredIndex: number) {
     this.#recoveredIndex = recoveredIndex;
   }
 
-  /** When the next write may begin; Infinity: there is nothing to write. */
+  /** Returns when the next write may begin, or Infinity if there is nothing to write. */
   dueAt(store: Progress): number {
     if (store.revision === this.#revision) return Infinity;
     if (store.appliedIndex < this.#recoveredIndex) return Infinity;
-    // The smaller size counts. Otherwise a store that grows fast would put its file off for ever.
-    const bytes = Math.min(this.#began.bytes, store.pairBytes);
+    // The smaller size counts. Otherwise a store that grows fast would postpone its file for ever.
+    const bytes = Math.min(this.#lastWrite.bytes, store.pairBytes);
     const intervalMs = INTERVAL_MS + (Math.max(0, bytes - SMALL_BYTES) / MIB) * MS_PER_MIB;
-    return Math.max(this.#began.at + intervalMs, this.#retryAt);
+    return Math.max(this.#lastWrite.at + intervalMs, this.#retryAt);
   }
 
-  /** Until then no slice may be written. A vote reaches the disk in ten steps, and each of them would wait for one. */
-  get restsUntil(): number {
-    return this.#restsUntil;
+  /**
+   * Nothing may be written before this time. Saving a vote takes several disk operations, and each would wait for
+   * keys.txt.
+   */
+  get pausedUntil(): number {
+    return this.#pausedUntil;
   }
 
-  /** `leader`: the one that the node knows now. */
-  follow(leader: number | null, now: number): void {
-    if (this.#leader !== null && leader !== this.#leader) this.#restsUntil = now + FAILOVER_MS;
+  /** Starts that pause if the known leader has changed. Call it after each event. */
+  trackLeader(leader: number | null, now: number): void {
+    if (this.#leader !== null && leader !== this.#leader) this.#pausedUntil = now + FAILOVER_MS;
     this.#leader = leader;
   }
 
-  began(store: Progress, now: number): void {
+  /** Call it when a write begins. */
+  onWriteBegun(store: Progress, now: number): void {
     this.#revision = store.revision;
-    this.#began = { at: now, bytes: store.pairBytes };
+    this.#lastWrite = { at: now, bytes: store.pairBytes };
   }
 
-  /** The file must be written even at the same revision: a snapshot replaced the store, or another program the file. */
-  abandoned(): void {
+  /**
+   * Makes a write due even at the same revision, because a snapshot replaced the store, or another program changed
+   * the file.
+   */
+  invalidate(): void {
     this.#revision = 0;
   }
 
-  failed(now: number): void {
+  /** Plans the retry of a failed write. */
+  onWriteFailed(now: number): void {
     this.#revision = 0;
     this.#retryAt = now + RETRY_MS;
   }
 
-  /** The log found the disk full. The next write is due at once: it finds no room either, and so removes the file. */
+  /** Makes a write due at once when the disk is full. That write finds no room, and so removes the file. */
   diskFull(): void {
     this.#revision = 0;
-    this.#began = { at: -Infinity, bytes: 0 };
+    this.#lastWrite = { at: -Infinity, bytes: 0 };
   }
 }
 
 /**
  * The spare bytes that the disk must have before the rest of keys.txt is written. The log is only shortened after a
  * snapshot, so the next snapshot and the log until then must still fit. Each is at most about as large as the state in
- * memory. `writtenBytes`: the part of the new file that is on disk.
+ * memory. `writtenBytes` is the part of the new file that is on disk.
  */
 export function bytesNeeded(
   { memory, pairBytes }: Pick<Store, 'memory' | 'pairBytes'>,

@@ -29,36 +29,34 @@ import type { ReplicaConfig } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 
 /** An entry of the log that records a data directory, or that removes members. */
-type Logged = { readonly index: LogIndex } & (
+type MemberEntry = { readonly index: LogIndex } & (
   { readonly node: NodeId; readonly storeId: string } | { readonly kept: readonly NodeId[] }
 );
 
 /** What the greeting of a node says about its data directory. */
 export interface Directory {
   readonly storeId: string;
-  /** An index of the log at which this was the recorded directory; 0: none is known. */
+  /** A log index at which this was the recorded directory of the node, or 0 if none is known. */
   readonly recordedAt: number;
   /** The directories of all members at that index. */
   readonly recordedStores: string[];
-  /** The first epoch of its data; 0: it has none yet. */
+  /** The id of the first epoch of its data (`core/kv/epoch.ts`), or 0 if it has none yet. */
   readonly origin: number;
 }
 
 /** The text of each record in the log begins with this. */
-const RECORD = '"member":';
+const RECORD_PREFIX = '"member":';
 
 export class Members {
   readonly #config: ReplicaConfig;
   readonly #rules: NodeRules;
   /** The id of this node's data directory. */
   readonly #storeId: string;
-  /** The peers that have sent a greeting since this process started. */
   readonly #greeted = new Map<NodeId, Member>();
   readonly #connected = new Map<NodeId, ConnectedPeer>();
-  /** In the order of the log. Those that are applied are in the replicated state as well. */
-  #logged: Logged[] = [];
+  /** The entries about members, in the order of the log. Only those that are not applied yet matter. */
+  #entries: MemberEntry[] = [];
 
-  /** `storeId`: the id of this node's data directory. */
   constructor(config: ReplicaConfig, storeId: string) {
     this.#config = config;
     this.#rules = config.rules?.node ?? NODE_RULES;
@@ -81,36 +79,36 @@ export class Members {
     this.#connected.set(peer, { member, formatMax });
   }
 
-  /** The peer may return with another release, so its format level no longer counts. */
+  /** Call it when a stream to or from the peer has broken. */
   disconnected(peer: NodeId): void {
     this.#connected.delete(peer);
   }
 
-  /** These entries were appended to the log. */
+  /** Call it for all entries that are appended to the log. */
   appended(entries: readonly Entry[], appliedIndex: number): void {
     if (!entries.some(isAboutMembers)) return;
-    this.#logged = this.#logged.filter(({ index }) => index > appliedIndex);
+    this.#entries = this.#entries.filter(({ index }) => index > appliedIndex);
     for (const entry of entries.filter(isAboutMembers)) {
       const { index, body } = entry;
       if (body.kind === 'membership') {
         const kept = allMembers(body.membership);
-        this.#logged.push({ index, kept });
+        this.#entries.push({ index, kept });
         this.#forgetAllBut(kept);
         continue;
       }
-      const record = recordOf(entry);
+      const record = decodeRecord(entry);
       if (record !== null && record.storeId !== '') {
-        this.#logged.push({ index, node: nodeId(record.node), storeId: record.storeId });
+        this.#entries.push({ index, node: nodeId(record.node), storeId: record.storeId });
       }
     }
   }
 
-  /** The log was truncated: the entries from `from` on are gone. */
+  /** Call it when the entries from `from` on are removed from the log. */
   truncated(from: LogIndex): void {
-    this.#logged = this.#logged.filter(({ index }) => index < from);
+    this.#entries = this.#entries.filter(({ index }) => index < from);
   }
 
-  /** What this node says about its data directory in a greeting. Only committed records count. */
+  /** Describes the data directory of this node for its greeting. Only committed records count. */
   ownDirectory(store: Store, membership: Membership): Directory {
     const storeId = this.#storeId;
     const recorded = (node: NodeId): string => store.memberOf(node)?.storeId ?? '';
@@ -119,11 +117,11 @@ export class Members {
     return { storeId, recordedAt, recordedStores, origin: store.epochs.origin };
   }
 
-  /** Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer. */
+  /** Returns why this node must reject a peer with this data directory, or null if it accepts the peer. */
   checkDirectory(store: Store, peer: NodeId, directory: Directory): string | null {
     const { storeId, recordedAt, recordedStores } = directory;
-    const known = this.#knownDirectory(store, peer);
-    if (known.storeId === '' || !this.#rules.isStranger(known.storeId, storeId)) return null;
+    const known = this.#findRecordedDirectory(store, peer);
+    if (known.storeId === '' || !this.#rules.isOtherDirectory(known.storeId, storeId)) return null;
     // The peer was replaced while this node was away. If it leads now, nobody else sends the new record.
     // Two clusters may have the same id, so the peer must also know this node's directory.
     if (recordedAt > known.recordedAt && recordedStores.includes(this.#storeId)) return null;
@@ -134,20 +132,21 @@ export class Members {
   }
 
   /**
-   * Whether this node's log ends before it joined with its present directory. Then it can't tell whose records are old: even
-   * the leader may have been replaced since. `takesPart`: by its own log, it votes or leads.
+   * Whether this node's log ends before it joined with its current directory. It then cannot know which records
+   * are outdated: even the leader may have been replaced since. `takesPart` says that, by its own log, it votes or
+   * leads.
    */
   isReplaying(store: Store, takesPart: boolean): boolean {
     const self = this.#config.nodeId;
-    const known = this.#knownDirectory(store, self).storeId;
+    const known = this.#findRecordedDirectory(store, self).storeId;
     if (known !== '') return known !== this.#storeId;
     // The state still has its record while its removal is not committed.
     return !takesPart && store.memberOf(self)?.storeId !== this.#storeId;
   }
 
   /**
-   * The addresses where a node may answer, as in NODES. The first is the newest: what the node said itself, then what the
-   * cluster has recorded, then NODES.
+   * Returns the known addresses of a node in the form of NODES, the newest first: from its greeting, its record,
+   * and NODES.
    */
   addressesOf(store: Store, node: NodeId): string[] {
     const all = [
@@ -185,10 +184,10 @@ export class Members {
   }
 
   /** The data directory that is recorded for the node; its id is empty if none is. */
-  #knownDirectory(store: Store, node: NodeId): Pick<Directory, 'storeId' | 'recordedAt'> {
+  #findRecordedDirectory(store: Store, node: NodeId): Pick<Directory, 'storeId' | 'recordedAt'> {
     let storeId = store.memberOf(node)?.storeId ?? '';
     let recordedAt = store.appliedIndex;
-    for (const item of this.#logged) {
+    for (const item of this.#entries) {
       if (item.index <= store.appliedIndex) continue;
       if ('kept' in item) storeId = item.kept.includes(node) ? storeId : '';
       else if (item.node === node && storeId === '')
@@ -198,7 +197,10 @@ export class Members {
   }
 }
 
-/** Why this node must reject a peer whose data has another origin, or null. Their logs may have the same indexes and terms. */
+/**
+ * Returns why this node must reject a peer whose data has another origin, or null. Raft would not notice, because
+ * both logs may have the same indexes and terms.
+ */
 export function checkOrigin({ epochs }: Store, peer: NodeId, { origin }: Directory): string | null {
   if (origin === epochs.origin || origin === 0 || epochs.origin === 0) return null;
   return (
@@ -207,7 +209,7 @@ export function checkOrigin({ epochs }: Store, peer: NodeId, { origin }: Directo
   );
 }
 
-/** Why a leader turns away a node that is no member. A member that gets this answer has been removed. */
+/** Returns the message with which a leader rejects a node that is not a member. */
 export function notMemberText(node: NodeId, address: string): string {
   const where = address === '' ? '' : `=${address}`;
   return `node ${node} is not a member of this cluster; to add it, run: relevo member add ${node}${where}`;
@@ -215,10 +217,10 @@ export function notMemberText(node: NodeId, address: string): string {
 
 function isAboutMembers({ body }: Entry): boolean {
   if (body.kind !== 'command') return body.kind === 'membership';
-  return body.startsWith?.(RECORD) ?? body.text.startsWith(RECORD);
+  return body.startsWith?.(RECORD_PREFIX) ?? body.text.startsWith(RECORD_PREFIX);
 }
 
-function recordOf({ body }: Entry): (Command & { readonly kind: 'member' }) | null {
+function decodeRecord({ body }: Entry): (Command & { readonly kind: 'member' }) | null {
   if (body.kind !== 'command') return null;
   try {
     const command = decodeCommand(body.text);

@@ -1,4 +1,8 @@
-/** The ports of a replica, and the events that it handles. The node process and the simulator implement them. */
+/**
+ * The boundary of `Replica`, the state machine of a node: the events that it receives, and the ports through which
+ * it does all I/O. The node process implements them with real disks and sockets, and the simulator with its own.
+ * So both run the same code.
+ */
 import type { Member } from '../../../core/kv/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
 import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
@@ -22,7 +26,7 @@ export type PeerMessage =
   | { readonly type: 'forward-reply'; readonly id: number; readonly reply: Reply }
   /** Asks the leader to hand over. A node with `asksToLead` sends it on its first start. */
   | { readonly type: 'leadership-request' }
-  /** Those of the sender's newest snapshots, the newest first (`state-check.ts`). */
+  /** Has the hashes of the sender's newest snapshots, the newest first (`health/state-check.ts`). */
   | { readonly type: 'state-hashes'; readonly hashes: readonly SnapshotHash[] };
 
 export interface Network {
@@ -43,7 +47,7 @@ export type PasswordJob = { readonly id: number; readonly password: string } & (
   | { readonly kind: 'hash' }
   | {
       readonly kind: 'check';
-      /** Empty: there is no such user, or it has no password. */
+      /** The bcrypt hash of the right password. It is empty if the user does not exist or has no password. */
       readonly verifier: string;
       /** Every wrong password must take as long as a hash of this cost. So the time does not show which users exist. */
       readonly failureCost: number;
@@ -52,9 +56,9 @@ export type PasswordJob = { readonly id: number; readonly password: string } & (
 
 export interface PasswordResult {
   readonly id: number;
-  /** The new hash, or the one that matches; null: the password is wrong, or the job has failed. */
+  /** The new hash, or the one that matches. It is null if the password is wrong, or the job has failed. */
   readonly verifier: string | null;
-  /** Why the job could not be done; null: it was done. */
+  /** Why the job has failed, or null. */
   readonly failure: string | null;
 }
 
@@ -62,7 +66,7 @@ export interface PasswordResult {
 export interface Passwords {
   /** How many jobs may run at the same time. */
   readonly parallel: number;
-  /** Exactly one event `password` follows. */
+  /** Starts the job. Its result arrives as exactly one event `password`. */
   submit(job: PasswordJob): void;
   /** A random text that nobody can guess. */
   newToken(): string;
@@ -70,15 +74,15 @@ export interface Passwords {
 
 /** A line of the audit log. */
 export interface AuditRecord {
-  /** What was asked for, such as `delete` or `add-user`. */
+  /** The requested action, such as `delete` or `add-user`. */
   readonly act: string;
   /** Which keys, users or roles it is about. */
   readonly subject: string;
-  /** Undefined: nobody who is logged in. */
+  /** The user, if the caller is logged in. */
   readonly user: string | undefined;
-  /** The address of the client; undefined: unknown. */
+  /** The address of the client, if it is known. */
   readonly address: string | undefined;
-  /** Why it was refused; undefined: it was done. */
+  /** The error code, if the request was refused. */
   readonly refusal: string | undefined;
   /** The node lost the leadership before it knew the outcome. */
   readonly isUnknown?: true;
@@ -140,13 +144,16 @@ export interface Ports {
   readonly network: Network;
   /** A hash of a token. With it, the state recognises a token without storing it. */
   readonly digest: (token: string) => string;
-  /** A random number below 2^48 that nobody can guess. Absent, as in lessons: leaders begin no epochs, and ids are log indexes. */
+  /**
+   * Returns a secure random number below 2^48. Without it, as in lessons, leaders begin no epochs, and ids are log
+   * indexes.
+   */
   secret?(): number;
-  /** Absent: nobody can set a password, or log in. */
+  /** Without this port, nobody can set a password or log in. */
   readonly passwords?: Passwords;
-  /** Milliseconds since 1970. A restored cluster takes its first revision from it (`core/kv/epoch.ts`). Absent: there is no such clock. */
+  /** Returns the milliseconds since 1970. A restored cluster takes its first revision from it (`core/kv/epoch.ts`). */
   wallClockMs?(): number;
-  /** Absent: there is no audit log. */
+  /** Writes to the audit log, if the node has one. */
   audit?(record: AuditRecord): void;
   report(report: Report): void;
 }
@@ -160,28 +167,29 @@ export type ReplicaEvent =
       readonly connection: ConnectionId;
       /** True for a proxy, which limits the sessions of its clients itself. */
       readonly isProxy?: boolean;
-      /** The IP address of the client. Absent: a client that shares no limit with others. */
+      /** The IP address of the client. Without one, the client shares no limit with others. */
       readonly address?: string;
       readonly requests: readonly Request[];
     }
   | { readonly type: 'password'; readonly result: PasswordResult }
-  /** A call for operators has this token. */
+  /** Renews the login of a token that was used in a call for operators. */
   | { readonly type: 'login-used'; readonly token: string }
   | { readonly type: 'connection-closed'; readonly connection: ConnectionId }
-  /** A peer has sent its greeting. `hasHistory`: its log is not empty. */
+  /** A peer has opened a stream with its greeting. */
   | {
       readonly type: 'peer-greeted';
       readonly peer: NodeId;
       readonly storeId: string;
       readonly name: string;
-      /** As in NODES. */
+      /** The address of the peer, in the form of NODES. */
       readonly address: string;
       readonly capacity: number;
+      /** Whether the log of the peer has entries. */
       readonly hasHistory: boolean;
-      /** The highest format level that the peer can read; 0 if it did not send one. */
+      /** The highest format level that the peer can read. */
       readonly formatMax: number;
     }
-  /** The peer's answer when this node connected to it. `refusal`: null if it accepted this node. */
+  /** A peer has answered this node's connection. `refusal` is null if it accepted this node. */
   | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: string | null }
   /** A stream to or from this peer broke. The last messages, or the replies to them, may be lost. */
   | { readonly type: 'peer-broken'; readonly peer: NodeId }
@@ -191,12 +199,12 @@ export type ReplicaEvent =
   | { readonly type: 'peer-lost'; readonly peer: NodeId }
   /** A long message of the peer is arriving slowly. */
   | { readonly type: 'peer-receiving'; readonly peer: NodeId }
-  /** Hand over the leadership and finish the pending work. `stopped()` tells when that is done. */
+  /** Hands over the leadership and finishes the pending work. `Replica.stopped` returns true when that is done. */
   | { readonly type: 'stop' }
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /** Adds or removes one server. A refusal is reported as a `decision`, success as `membership`. */
   | { readonly type: 'change-membership'; readonly change: MembershipChange }
-  /** Leader only: records what an operator says about a member. */
+  /** Makes the leader record the name and address that an operator has given for a member. */
   | {
       readonly type: 'record-member';
       readonly node: NodeId;

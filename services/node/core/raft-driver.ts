@@ -1,10 +1,12 @@
 /**
- * Steps Raft, and carries out its effects in their order: messages go to the network, entries and votes to the storage,
- * confirmed reads and changes of the leader to the request handler.
+ * Connects the consensus core to the rest of the node. `Raft.step` does no I/O, and only returns effects. This
+ * class carries them out in their order: messages go to the network, entries and votes to the storage, and
+ * confirmed reads to the read handler. It is also the place where a node changes its role (`#roleChanged`).
+ * `Replica` steps Raft only through it.
  */
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
 import type { Storage, StorageEvent } from '../../../core/storage/index.js';
-import { OWN_READ } from '../../follower/core/leader-contact.js';
+import { PROBE_ID } from '../../follower/core/leader-contact.js';
 import type { Leadership } from '../../leader/core/leadership.js';
 import { SnapshotSender } from '../../leader/core/snapshot-sender.js';
 import type { Applier } from './apply/applier.js';
@@ -12,7 +14,8 @@ import type { EventWork } from './apply/event-work.js';
 import type { NodeHealth } from './health/node-health.js';
 import type { Members } from './members.js';
 import type { Ports } from './ports.js';
-import type { ReplicaConfig, ReplicaCounters } from './replica-config.js';
+import type { ReplicaConfig } from './replica-config.js';
+import type { ReplicaCounters } from './replica-counters.js';
 import type { RequestHandler } from './requests/request-handler.js';
 import { phrase } from '../../../core/events/phrase.js';
 
@@ -41,11 +44,12 @@ export class RaftDriver {
     this.#snapshotSender = new SnapshotSender(raft, storage, ports.network, config.chunkBytes);
   }
 
+  /** Passes one event to Raft, and carries out its effects. */
   step(event: RaftEvent, now: number): void {
     this.#carryOutAll(this.#dependencies.raft.step(event, now), now);
   }
 
-  /** Proposes the pending entries of the request handler. */
+  /** Passes the leader's queued proposals to Raft as one batch. */
   propose(now: number): void {
     const { raft, requests, counters, leadership } = this.#dependencies;
     leadership.proposeEpochFirst();
@@ -57,11 +61,11 @@ export class RaftDriver {
     this.#carryOutAll(effects, now);
   }
 
-  /** The storage has read a chunk of a snapshot for a follower. */
+  /** Sends a chunk of a snapshot that the storage has read for a follower. */
   sendChunk(chunk: StorageEvent & { readonly type: 'snapshot-read' }, now: number): void {
     this.#dependencies.work.countBytes(chunk.data.length);
-    const gone = this.#snapshotSender.send(chunk);
-    if (gone !== null) this.step(gone, now);
+    const event = this.#snapshotSender.send(chunk);
+    if (event !== null) this.step(event, now);
   }
 
   /** A leader that can no longer write hands over to another node. Only the messages are carried out: they need no disk. */
@@ -89,7 +93,7 @@ export class RaftDriver {
         }
         ports.network.send(effect.to, {
           type: 'raft',
-          message: this.#withCommitWish(effect.message),
+          message: this.#requestPromptCommit(effect.message),
         });
         return;
       case 'append-log':
@@ -109,11 +113,11 @@ export class RaftDriver {
         storage.noteCommit(effect.index);
         return;
       case 'read-ready':
-        if (effect.id === OWN_READ) health.contact.readConfirmed(effect.index);
+        if (effect.id === PROBE_ID) health.contact.onProbeReply(effect.index);
         else requests.reads.confirmed(effect.id, effect.index);
         return;
       case 'read-failed':
-        if (effect.id === OWN_READ) health.contact.readFailed(now);
+        if (effect.id === PROBE_ID) health.contact.onProbeFailed(now);
         else requests.reads.failed(effect.id, effect.reason, raft.leader);
         return;
       case 'proposal-refused':
@@ -123,7 +127,7 @@ export class RaftDriver {
         this.#snapshotSender.read(effect);
         return;
       case 'store-snapshot':
-        health.completeness.receivesSnapshot(effect.snapshot.index);
+        health.completeness.onSnapshotChunk(effect.snapshot.index);
         storage.storeSnapshot(effect.snapshot, effect.offset, effect.data);
         return;
       case 'role-changed':
@@ -140,12 +144,15 @@ export class RaftDriver {
         ports.report({ type: 'membership', ...effect.membership });
         return;
       case 'change-refused':
-        ports.report({ type: 'decision', phrase: phrase('membership-refused', { detail: effect.reason }) });
+        ports.report({
+          type: 'decision',
+          phrase: phrase('membership-refused', { detail: effect.reason }),
+        });
     }
   }
 
-  /** The events of a watch can only leave when this node knows that their entry is committed. */
-  #withCommitWish(message: Message): Message {
+  /** A follower with watches asks for the commit index without delay, because their events wait for it. */
+  #requestPromptCommit(message: Message): Message {
     const hasWatches = this.#dependencies.requests.reads.watches.size > 0;
     return hasWatches && message.type === 'append-reply' && message.success
       ? { ...message, awaitsCommit: true }

@@ -1,27 +1,34 @@
-/** Knows which revisions are younger than a period. At first, all are. */
+/**
+ * Finds the revisions that are younger than a given period. Revisions have no timestamps, so it samples the newest
+ * revision on the local clock. Until one period has passed, all revisions count as young. `CompactionSchedule` and
+ * `Watches` use it to keep recent history.
+ */
 
-/** How many times in its period it notes the newest revision. */
-const MARKS = 10;
+/** The number of samples in each period. */
+const SAMPLES_PER_PERIOD = 10;
 
 export class RecentRevisions {
   readonly #periodMs: number;
-  /** The newest revision at some times, the oldest first. */
-  readonly #marks: { readonly at: number; readonly revision: number }[] = [];
+  /** The samples, the oldest first. */
+  readonly #samples: { readonly at: number; readonly revision: number }[] = [];
 
   constructor(periodMs: number) {
     this.#periodMs = periodMs;
   }
 
-  /** A revision that was the newest one at least a period ago; 0 if none is known. `revision`: the newest one now. */
+  /**
+   * Takes the current revision as a sample. Returns one that was the newest at least a period ago, or 0 if none is
+   * known.
+   */
   before(revision: number, now: number): number {
     if (this.#periodMs === 0) return revision;
-    const last = this.#marks.at(-1);
-    if (last === undefined || now >= last.at + this.#periodMs / MARKS) {
-      this.#marks.push({ at: now, revision });
+    const last = this.#samples.at(-1);
+    if (last === undefined || now >= last.at + this.#periodMs / SAMPLES_PER_PERIOD) {
+      this.#samples.push({ at: now, revision });
     }
     const start = now - this.#periodMs;
-    while ((this.#marks[1]?.at ?? Infinity) <= start) this.#marks.shift();
-    const [oldest] = this.#marks;
+    while ((this.#samples[1]?.at ?? Infinity) <= start) this.#samples.shift();
+    const [oldest] = this.#samples;
     return oldest !== undefined && oldest.at <= start ? oldest.revision : 0;
   }
 }

@@ -1,4 +1,7 @@
-/** What a replica finds in its data directory, and how Raft, the storage and the replicated state start from it. */
+/**
+ * Builds Raft, the storage and the replicated state from what a node has found in its data directory. The
+ * constructor of `Replica` uses it at each start. `core/storage/recovery/` has read and verified the files before.
+ */
 import {
   formatRaisedBy,
   productionRules,
@@ -9,7 +12,7 @@ import {
 import { Raft, type Membership } from '../../../core/raft/index.js';
 import { Storage, type Recovered } from '../../../core/storage/index.js';
 import type { Ports } from './ports.js';
-import { sliceUnitsOf, type ReplicaConfig } from './replica-config.js';
+import { unitsPerSlice, type ReplicaConfig } from './replica-config.js';
 
 /**
  * How long the leader may delay a new commit index for idle followers. A client that writes again after each answer
@@ -23,24 +26,31 @@ export interface RecoveredReplica extends Recovered {
   readonly state: SnapshotRestorer;
 }
 
-export function recoveredRaft(config: ReplicaConfig, recovered: Recovered): Raft {
-  return new Raft(coreConfig(config), startOf(config, recovered));
+/** Creates the consensus core with the recovered vote, log and snapshot. */
+export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
+  return new Raft(toRaftConfig(config), toRaftState(config, recovered));
 }
 
-/** `incoming` gets the lines of a snapshot from another node while they arrive, one slice of work in each event. */
-export function recoveredStorage(
+/**
+ * Creates the storage. `incoming` gets the lines of the leader's snapshot while they arrive, one slice in each
+ * event.
+ */
+export function restoreStorage(
   config: ReplicaConfig,
   recovered: RecoveredReplica,
   disk: Ports['disk'],
 ): { storage: Storage; incoming: SnapshotRestorer } {
   const { state = productionRules, storage: rules } = config.rules ?? {};
-  const reader = new SnapshotRestorer(recovered.state.work, state.sliceOf(sliceUnitsOf(config)));
+  const reader = new SnapshotRestorer(recovered.state.work, state.sliceOf(unitsPerSlice(config)));
   const options = rules === undefined ? { reader } : { reader, rules };
   return { storage: new Storage(disk, recovered, options), incoming: reader };
 }
 
-/** The state at the snapshot, or an empty one. The entries after it are applied when they are known to be committed. */
-export function recoveredStore(
+/**
+ * Creates the state of the snapshot, or an empty one. Later entries are applied when they are known to be
+ * committed.
+ */
+export function restoreStore(
   { rules }: ReplicaConfig,
   { snapshot, state }: RecoveredReplica,
 ): Store {
@@ -50,7 +60,7 @@ export function recoveredStore(
 }
 
 /** The highest format level in a data directory: the level of its snapshot, or a higher one from its log. */
-export function formatOfDirectory({ state, entries }: RecoveredReplica): number {
+export function highestFormatLevel({ state, entries }: RecoveredReplica): number {
   let level = state.formatLevel;
   for (const { body } of entries) {
     if (body.kind !== 'command' || body.startsWith?.(RAISE_FORMAT) === false) continue;
@@ -60,11 +70,11 @@ export function formatOfDirectory({ state, entries }: RecoveredReplica): number 
 }
 
 /** The membership in the snapshot, or the initial one. Later changes come from the log. */
-export function membershipOf({ snapshot, identity }: Recovered): Membership {
+export function initialMembership({ snapshot, identity }: Recovered): Membership {
   return snapshot?.membership ?? { voters: identity.voters, learners: [] };
 }
 
-function coreConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>[0] {
+function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>[0] {
   return {
     id: config.nodeId,
     electionTimeoutMsMin: config.electionTimeoutMsMin,
@@ -83,22 +93,22 @@ function coreConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>[0
   };
 }
 
-function startOf(
+function toRaftState(
   config: ReplicaConfig,
   recovered: Recovered,
 ): ConstructorParameters<typeof Raft>[1] {
   const { vote, base, entries, commitIndex, snapshot } = recovered;
   const isEmpty = entries.length === 0 && snapshot === null;
-  // An empty node with a term above 0 may have taken part in the first election, without a winner, so it may campaign.
-  // Only a node that was muted stays muted.
-  const isBlank = vote.muted === true || (vote.term === 0 && !config.clusterIsNew);
+  // An empty node that joins an existing cluster is muted: it does not campaign, also after a restart. Any other
+  // empty node with a term above 0 may have taken part in a first election without a winner, so it may campaign.
+  const isMuted = vote.muted === true || (vote.term === 0 && !config.clusterIsNew);
   return {
     vote,
     base,
     entries,
     commitIndex,
     snapshot,
-    membership: membershipOf(recovered),
-    mayCampaign: !isEmpty || !isBlank,
+    membership: initialMembership(recovered),
+    mayCampaign: !isEmpty || !isMuted,
   };
 }

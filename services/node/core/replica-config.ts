@@ -1,3 +1,8 @@
+/**
+ * The configuration of `Replica`, the state machine of a node. The process derives it from the settings
+ * (`process/replica-settings.ts`). The simulator also sets the optional sizes, so that small runs reach every
+ * limit.
+ */
 import type { DetectorRules } from '../../../core/failure-detector/index.js';
 import type { StateRules, RequestLimits } from '../../../core/kv/index.js';
 import type { NodeId, Rules } from '../../../core/raft/index.js';
@@ -26,7 +31,7 @@ export interface ClientBounds {
   readonly waitingReadBytesMax: number;
   /** Open watches on this node. */
   readonly watchesMax: number;
-  /** The same limits for one connection. They equal those that the client got in the greeting. */
+  /** The pending requests of one connection, and their bytes. The client learns these limits in the greeting. */
   readonly requestsPerConnection: number;
   readonly bytesPerConnection: number;
 }
@@ -53,14 +58,14 @@ export interface ReplicaConfig {
   readonly incarnation: string;
   /** The addresses in NODES: `host:port`, or `host:port/peerPort`. The cluster may know newer ones. */
   readonly nodes: ReadonlyMap<NodeId, string>;
-  /** How much data this node can hold, in bytes of memory; 0: any amount. */
+  /** How much data this node can hold, in bytes of memory. 0 means that there is no limit. */
   readonly capacity: number;
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
   readonly heartbeatMs: number;
-  /** See `RaftConfig`. */
+  /** Whether the timeout for a silent leader adapts to the measured delays (`RaftConfig`). */
   readonly adaptive?: boolean;
-  /** See `RaftConfig`. Only the playground sets it. */
+  /** Stretches the pauses before an early election by this factor (`RaftConfig`). Only the playground sets it. */
   readonly hintPauses?: number;
   readonly seed: number;
   /** True for CLUSTER_STATE=new: a node with an empty directory may vote and campaign. */
@@ -73,7 +78,7 @@ export interface ReplicaConfig {
   readonly limits: RequestLimits;
   /** Default: `CLIENT_BOUNDS`. */
   readonly bounds?: ClientBounds;
-  /** How long a read may wait if its request sets no timeout, ms. */
+  /** How long a read may wait if its request sets no timeout, in ms. */
   readonly readTimeoutMs: number;
   /** The number of entries before a snapshot that stay in the log, for followers that are a little behind. */
   readonly trailingEntries: number;
@@ -89,21 +94,21 @@ export interface ReplicaConfig {
   readonly sliceUnits?: number;
   /** The number of keys in one part of a long answer. Default: that of the state. */
   readonly partKeys?: number;
-  /** The pause after each such part, ms. Default: none. In the simulator work takes no time, and this stands for it. */
+  /** The pause after each such part, in ms. Default: none. In the simulator work takes no time, and this stands for it. */
   readonly partPauseMs?: number;
   /** The work to read the changes for one message of a watch, in units. Default: 500. */
   readonly watchUnits?: number;
-  /** The changes of this time, in ms, stay in memory through a compaction (`Watches.hold`). Absent: 0. */
+  /** Changes younger than this, in ms, stay in memory through a compaction (`Watches.hold`). Default: 0. */
   readonly heldMs?: number;
   readonly rules?: ReplicaRules;
   /** The protocol versions and format levels of this node. Default: those of this release. */
   readonly program?: Program;
 }
 
-/** Takes 1 to 2 ms. */
+/** A slice is the work on the state that one event may do. This many units take 1 to 2 ms. */
 const SLICE_UNITS = 1_000;
 
-export function sliceUnitsOf({ sliceUnits = SLICE_UNITS }: ReplicaConfig): number {
+export function unitsPerSlice({ sliceUnits = SLICE_UNITS }: ReplicaConfig): number {
   return sliceUnits;
 }
 
@@ -111,46 +116,6 @@ export function sliceUnitsOf({ sliceUnits = SLICE_UNITS }: ReplicaConfig): numbe
 const CLIENT_SLICES = 8;
 
 /** The maximum work for clients in one event, in units. The last request or answer may exceed it. */
-export function clientUnitsOf(config: ReplicaConfig): number {
-  return CLIENT_SLICES * sliceUnitsOf(config);
-}
-
-/** Counters since the start, for metrics. */
-export class ReplicaCounters {
-  elections = 0;
-  leaderChanges = 0;
-  /** Like `leaderChanges`, but the loss of a leader does not count. */
-  leadersSeen = 0;
-  proposed = 0;
-  /** Proposals for clients that Raft refused, or whose leader was replaced before their commit. */
-  proposalsFailed = 0;
-  applied = 0;
-  /** The most units of work that one event did. */
-  workOfEventMax = 0;
-  /** Entries whose commit time was measured on the leader, and the sum of these times in ms. */
-  commits = 0;
-  commitMs = 0;
-  readsServed = 0;
-  staleReadsServed = 0;
-  forwarded = 0;
-  snapshotsSaved = 0;
-  /** How long writing the newest one took. */
-  snapshotMs = 0;
-  snapshotsInstalled = 0;
-  /** Snapshots that were given up, and commands that were refused, because they could not have been read. */
-  snapshotsFailed = 0;
-  commandsRefused = 0;
-  /** Idle sessions that this node proposed to close as leader. */
-  sessionsExpired = 0;
-  /** Leases that this node proposed to end as leader, because nobody kept them alive. */
-  leasesExpired = 0;
-}
-
-/** The resources of a node that clients use now. */
-export interface ReplicaLoad {
-  readonly sessions: number;
-  readonly waitingReads: number;
-  /** Ranges that are being read. Each keeps the old versions of the keys that it shows. */
-  readonly openRanges: number;
-  readonly watches: number;
+export function clientUnitsPerEvent(config: ReplicaConfig): number {
+  return CLIENT_SLICES * unitsPerSlice(config);
 }

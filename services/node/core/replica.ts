@@ -1,7 +1,10 @@
 /**
- * A node as one deterministic state machine: it combines consensus, the replicated state, the storage and the request
- * handler, and does all I/O through ports. `handle` processes one event completely: it carries out what Raft asks for,
- * in that order, applies committed entries (in slices), and sends the replies in batches.
+ * A node as one deterministic state machine. It combines Raft, the replicated state, the storage, and the modules
+ * of both roles, and does all I/O through `Ports`. The node process, the simulator and the dashboard's playground
+ * all run it.
+ *
+ * `handle` processes one event completely, in three steps. `#dispatch` passes the event to its module. `#advance`
+ * proposes new entries, applies committed ones, and answers reads. `#endEvent` sends the replies in batches.
  */
 import { SnapshotRestorer, type Store } from '../../../core/kv/index.js';
 import {
@@ -25,13 +28,13 @@ import {
 import type { MemberDescription } from '../../../proto/generated/messages.js';
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { FirstLeadership } from '../../follower/core/first-leadership.js';
-import { OWN_READ } from '../../follower/core/leader-contact.js';
+import { PROBE_ID } from '../../follower/core/leader-contact.js';
 import { SnapshotInstall } from '../../follower/core/snapshot-install.js';
 import { Leadership } from '../../leader/core/leadership.js';
 import { MemberRecords } from '../../leader/core/member-records.js';
 import { Applier } from './apply/applier.js';
 import { ApplyLoop } from './apply/apply-loop.js';
-import { EventWork, totalOf, type WorkDone } from './apply/event-work.js';
+import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
 import { Snapshots } from './apply/snapshots.js';
 import { Completeness } from './health/completeness.js';
 import { DivergenceGuard } from './health/divergence-guard.js';
@@ -42,32 +45,27 @@ import { checkOrigin, Members, type Directory } from './members.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
 import { RaftDriver } from './raft-driver.js';
 import {
-  membershipOf,
-  recoveredRaft,
-  recoveredStorage,
-  recoveredStore,
+  initialMembership,
+  restoreRaft,
+  restoreStorage,
+  restoreStore,
   type RecoveredReplica,
 } from './recovery.js';
-import {
-  clientUnitsOf,
-  ReplicaCounters,
-  sliceUnitsOf,
-  type ReplicaConfig,
-  type ReplicaLoad,
-} from './replica-config.js';
-import { Backlog, unitsToRead } from './requests/backlog.js';
+import { clientUnitsPerEvent, unitsPerSlice, type ReplicaConfig } from './replica-config.js';
+import { ReplicaCounters, type ReplicaLoad } from './replica-counters.js';
+import { Backlog, unitsToParse } from './requests/backlog.js';
 import type { RequestContext } from './requests/request-context.js';
 import { RequestHandler } from './requests/request-handler.js';
-import { stateOf, statusOf, type StatusView } from './status/status.js';
+import { buildState, buildStatus, type StatusView } from './status/status.js';
 
 export { named, describeReport, type ReportDescription } from './status/report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
-export { formatOfDirectory, type RecoveredReplica } from './recovery.js';
+export { highestFormatLevel, type RecoveredReplica } from './recovery.js';
 export type { PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
 
 /** After a storage failure a node handles only these events: it answers stale reads, rejects other requests, and stops. */
-const HEARD_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
+const HANDLED_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
   'requests',
   'connection-closed',
   'stop',
@@ -76,10 +74,9 @@ const HEARD_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
 export class Replica {
   /** The voters with which the cluster formed. */
   readonly firstVoters: readonly NodeId[];
-  /** The consensus core. Read only. */
+  /** The consensus core. Other code may read it, but must not step it. */
   readonly raft: Raft;
   readonly storage: Storage;
-  /** Since the start. */
   readonly counters = new ReplicaCounters();
   readonly #config: ReplicaConfig;
   readonly #ports: Ports;
@@ -102,15 +99,15 @@ export class Replica {
   /** The commit index when the stop began. The next start must find it on the disk, or it would serve an older state. */
   #commitAtStop = 0;
   #now = 0;
-  #moreWork = false;
+  #hasMoreWork = false;
 
   constructor(config: ReplicaConfig, recovered: RecoveredReplica, ports: Ports) {
     const { counters } = this;
     const { identity, snapshotHash, entries, state } = recovered;
-    const { storage, incoming } = recoveredStorage(config, recovered, ports.disk);
-    const store = recoveredStore(config, recovered);
-    const raft = recoveredRaft(config, recovered);
-    const applier = new Applier(config, storage, store, membershipOf(recovered));
+    const { storage, incoming } = restoreStorage(config, recovered, ports.disk);
+    const store = restoreStore(config, recovered);
+    const raft = restoreRaft(config, recovered);
+    const applier = new Applier(config, storage, store, initialMembership(recovered));
     const work = new EventWork(state.work);
     const requests = new RequestHandler(config, ports, counters);
     const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
@@ -152,7 +149,10 @@ export class Replica {
     ports.report({ type: 'recovered', last, applied, remarks: recovered.remarks });
   }
 
-  /** Reads the data directory. The state is restored from the lines of the snapshot while they are read. `disk`: see `Storage.recover`. */
+  /**
+   * Reads the data directory, and restores the state from its snapshot. The parameters are those of
+   * `Storage.recover`.
+   */
   static *recover(
     expect: ExpectedIdentity,
     rules?: StorageRules,
@@ -163,7 +163,7 @@ export class Replica {
     return 'code' in found ? found : { ...found, state };
   }
 
-  /** Processes one event completely, and calls the ports meanwhile. `now`: a monotonic clock, ms. */
+  /** Processes one event completely, and calls the ports meanwhile. `now` is a monotonic clock, in ms. */
   handle(event: ReplicaEvent, now: number): void {
     this.#now = now;
     this.#work.beginEvent();
@@ -171,23 +171,27 @@ export class Replica {
     this.#work.countAs('restored');
     // All entries that this event appends are written to disk in one write.
     this.storage.cork();
-    for (const done of events) this.#stored(done);
-    if (this.#health.failure === null || HEARD_AFTER_FAILURE.has(event.type)) this.#dispatch(event);
-    if (!this.#backlog.isEmpty) this.#workOffBacklog();
+    for (const done of events) this.#onStorageEvent(done);
+    if (this.#health.failure === null || HANDLED_AFTER_FAILURE.has(event.type))
+      this.#dispatch(event);
+    if (!this.#backlog.isEmpty) this.#drainBacklog();
     this.#work.countAs('received');
-    if (this.#health.failure === null) this.#settle();
+    if (this.#health.failure === null) this.#advance();
     else this.#continueStaleRanges();
     this.#endEvent();
     this.storage.uncork();
-    this.counters.workOfEventMax = Math.max(this.counters.workOfEventMax, totalOf(this.#work.done));
+    this.counters.workOfEventMax = Math.max(
+      this.counters.workOfEventMax,
+      totalWork(this.#work.done),
+    );
   }
 
-  /** When the next `tick` is due, ms. At or before now if work is pending. */
+  /** Returns when the next `tick` is due, in ms. That time has already come if work is pending. */
   deadline(): number {
     if (!this.#backlog.isEmpty) return this.#now;
     if (this.#health.failure !== null)
       return Math.min(this.#health.checkAt, this.#requests.deadline);
-    if (this.#moreWork) return this.#now;
+    if (this.#hasMoreWork) return this.#now;
     return Math.min(
       this.raft.deadline(),
       this.storage.deadline(),
@@ -211,15 +215,16 @@ export class Replica {
     return this.raft.role !== 'leader' || this.#health.hasHandedOver;
   }
 
+  /** Returns the summary that proxies get: role, indexes and health. */
   state(): NodeState {
-    return stateOf(this.#statusView());
+    return buildState(this.#statusView());
   }
 
-  /** The complete status, for display. `cells`: the maximum number of log entries in it; the newest are shown. */
+  /** Returns the complete status for the dashboard, with at most `cells` of the newest log entries. */
   status(now: number, cells: number): NodeStatus {
     // Older entries would have to be read from the disk.
     const inMemory = this.raft.lastIndex - this.storage.evictedIndex;
-    return statusOf(this.#statusView(), now, Math.min(cells, inMemory));
+    return buildStatus(this.#statusView(), now, Math.min(cells, inMemory));
   }
 
   /** The work that the last event did. */
@@ -230,8 +235,8 @@ export class Replica {
   /** The resources of this node that clients use now. */
   get load(): ReplicaLoad {
     const { shares, openRanges, watches } = this.#requests.reads;
-    const [waitingReads, sessions] = [shares.reads, this.store.sessionCount];
-    return { sessions, waitingReads, openRanges, watches: watches.size };
+    const sessions = this.store.sessionCount;
+    return { sessions, waitingReads: shares.reads, openRanges, watches: watches.size };
   }
 
   /** The proposals for clients that are in the log, and not applied yet. */
@@ -239,7 +244,7 @@ export class Replica {
     return this.#requests.writes.proposals.countInLog;
   }
 
-  /** The replicated state. Read only. */
+  /** The replicated state. Other code may read it, but must not change it. */
   get store(): Store {
     return this.#applier.store;
   }
@@ -290,7 +295,7 @@ export class Replica {
   }
 
   /** Whether this node is the leader, and a majority confirmed it a moment ago. */
-  get leadsSurely(): boolean {
+  get isConfirmedLeader(): boolean {
     return this.raft.role === 'leader' && this.#health.contactProblem === null;
   }
 
@@ -307,11 +312,11 @@ export class Replica {
       case 'disk':
         for (const completion of event.completions) {
           const events = this.storage.complete(completion, this.#now);
-          for (const done of events) this.#stored(done);
+          for (const done of events) this.#onStorageEvent(done);
         }
         return;
       case 'peer':
-        for (const message of event.messages) this.#peerMessage(event.from, message);
+        for (const message of event.messages) this.#onPeerMessage(event.from, message);
         return;
       case 'requests': {
         const { connection, isProxy = false, address, requests } = event;
@@ -329,7 +334,7 @@ export class Replica {
         this.#requests.logins.recordUse(event.token, this.#requestContext(), this.#now);
         return;
       case 'peer-greeted':
-        this.#greeted(event);
+        this.#onGreeting(event);
         return;
       case 'peer-admission':
         this.#health.setAdmission(event.peer, event.refusal);
@@ -361,14 +366,15 @@ export class Replica {
     }
   }
 
-  #workOffBacklog(): void {
+  #drainBacklog(): void {
     const context = this.#requestContext();
     const { store } = context;
-    const unitsEnd = store.workDone + clientUnitsOf(this.#config);
-    let read = 0;
-    const isFull = (): boolean => store.workDone + this.#requests.replies.units + read >= unitsEnd;
+    const unitsEnd = store.workDone + clientUnitsPerEvent(this.#config);
+    let parseUnits = 0;
+    const isFull = (): boolean =>
+      store.workDone + this.#requests.replies.units + parseUnits >= unitsEnd;
     this.#backlog.drain(isFull, (burst, request) => {
-      read += unitsToRead(request);
+      parseUnits += unitsToParse(request);
       this.#work.countBytes(request.payload.length);
       this.#requests.handleFromClient(burst, request, context, this.#now);
     });
@@ -410,7 +416,7 @@ export class Replica {
     };
   }
 
-  #greeted(event: ReplicaEvent & { type: 'peer-greeted' }): void {
+  #onGreeting(event: ReplicaEvent & { type: 'peer-greeted' }): void {
     const { peer, storeId, name, address, capacity, hasHistory, formatMax } = event;
     this.#members.onGreeting(peer, { storeId, name, address, capacity }, formatMax);
     this.#memberRecords.onGreeting();
@@ -418,10 +424,10 @@ export class Replica {
     if (hasHistory && !this.raft.hasHistory) this.#step({ type: 'peer-has-history' });
   }
 
-  #peerMessage(from: NodeId, message: PeerMessage): void {
+  #onPeerMessage(from: NodeId, message: PeerMessage): void {
     switch (message.type) {
       case 'raft':
-        if (this.#health.contact.heard(from, this.#now)) this.#health.checkSoon(this.#now);
+        if (this.#health.contact.onMessage(from, this.#now)) this.#health.checkSoon(this.#now);
         this.#step({ type: 'message', from, message: message.message });
         return;
       case 'forward-request': {
@@ -434,7 +440,7 @@ export class Replica {
         this.#requests.forwarding.receiveReply(from, message.id, message.reply);
         return;
       case 'state-hashes':
-        this.#stateCheck.heard(from, message.hashes);
+        this.#stateCheck.receiveHashes(from, message.hashes);
         return;
       case 'leadership-request':
         if (this.raft.role === 'leader') this.#step({ type: 'transfer', to: from });
@@ -488,7 +494,7 @@ export class Replica {
   }
 
   /** Handles the completion or the failure of a storage operation. */
-  #stored(event: StorageEvent): void {
+  #onStorageEvent(event: StorageEvent): void {
     switch (event.type) {
       case 'log-durable':
         this.#step(event);
@@ -534,7 +540,7 @@ export class Replica {
   }
 
   /** Completes the work that the event caused: proposes, applies, and answers reads. */
-  #settle(): void {
+  #advance(): void {
     if (this.#firstLeadership?.takeRetry(this.raft, this.#now) === true) this.#askToLead();
     if (this.#requests.writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
     const { origin } = this.store.epochs;
@@ -547,10 +553,10 @@ export class Replica {
     const { store } = this;
     this.#requests.reads.watches.hold(store, this.#now);
     if (this.#snapshotInstall.hasSecondState) store.makeRoomForState();
-    const isCompacting = store.hasWork && store.work(sliceUnitsOf(this.#config));
+    const isCompacting = store.hasWork && store.work(unitsPerSlice(this.#config));
     this.#work.countAs('applied');
     if (this.#requests.reads.shares.reads > 0 || !this.#health.contact.isSettled)
-      this.#askForReads();
+      this.#requestReadIndex();
     const isReading = this.#requests.reads.isActive && this.#answerReads();
     if (this.#now >= this.#applier.deadline) {
       this.#snapshots.writeSlice(this.#now);
@@ -558,7 +564,7 @@ export class Replica {
     }
     const isApplying = this.raft.commitIndex > store.appliedIndex;
     const isProposing = this.#requests.writes.proposals.queued.length > 0;
-    this.#moreWork = isCompacting || isReading || isApplying || isProposing;
+    this.#hasMoreWork = isCompacting || isReading || isApplying || isProposing;
   }
 
   /** After a storage failure, long ranges are still sent in parts, and end if they stall. */
@@ -588,13 +594,15 @@ export class Replica {
     if (isDue || hasCompleted) this.#ports.network.publish(this.state());
   }
 
-  /** Sends one ReadIndex request for all reads that arrived, and one for this node's own check of its leader. */
-  #askForReads(): void {
+  /** Sends one ReadIndex request for all reads that arrived, and a follower's probe of its leader if one is due. */
+  #requestReadIndex(): void {
     const { contact } = this.#health;
-    const question = this.#requests.reads.shares.reads > 0 ? this.#requests.reads.question() : null;
-    if (question !== null) this.#step({ type: 'read', id: question });
-    if (contact.beginRead(question !== null, this.raft.lastIndex, this.#now))
-      this.#step({ type: 'read', id: OWN_READ });
-    if (contact.endRead(this.store.appliedIndex, this.#now)) this.#health.checkSoon(this.#now);
+    const batchId =
+      this.#requests.reads.shares.reads > 0 ? this.#requests.reads.closeBatch() : null;
+    if (batchId !== null) this.#step({ type: 'read', id: batchId });
+    if (contact.beginProbe(batchId !== null, this.raft.lastIndex, this.#now))
+      this.#step({ type: 'read', id: PROBE_ID });
+    if (contact.completeProbe(this.store.appliedIndex, this.#now))
+      this.#health.checkSoon(this.#now);
   }
 }

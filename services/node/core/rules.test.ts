@@ -1,5 +1,5 @@
 import { logIndex } from '../../../core/raft/index.js';
-import { Reads, type WaitingRead } from './reads/pending-reads.js';
+import { PendingReads, type WaitingRead } from './reads/pending-reads.js';
 import { NODE_RULES } from './rules.js';
 
 const read: WaitingRead = {
@@ -28,9 +28,9 @@ test('rule 25: what is committed is applied, and what is only appended is not', 
 
 test('rule 30: a read waits for the index that the leader named; a wrong rule lets it through', () => {
   const answered = (rules: typeof NODE_RULES): number => {
-    const reads = new Reads(rules);
+    const reads = new PendingReads(rules);
     reads.collect(read);
-    reads.confirmed(reads.question() ?? 0, 5);
+    reads.confirmed(reads.closeBatch() ?? 0, 5);
     return reads.next(4, 1) === null ? 0 : 1;
   };
   expect(answered(NODE_RULES)).toBe(0);
@@ -47,8 +47,8 @@ test('a linearizable read asks the leader, a stale one does not, and a seen revi
 });
 
 test('whoever comes with another directory is a stranger; a lost leadership forgets its callers', () => {
-  expect(NODE_RULES.isStranger('one', 'other')).toBe(true);
-  expect(NODE_RULES.isStranger('one', 'one')).toBe(false);
+  expect(NODE_RULES.isOtherDirectory('one', 'other')).toBe(true);
+  expect(NODE_RULES.isOtherDirectory('one', 'one')).toBe(false);
   expect(NODE_RULES.forgetsProposals()).toBe(true);
 });
 

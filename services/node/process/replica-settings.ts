@@ -5,7 +5,7 @@ import { nodeId } from '../../../core/raft/index.js';
 import { endpointText, formatNodeAddress, type NodeConfig } from '../../../runtime/config/index.js';
 import type { ReplicaConfig } from '../core/replica-config.js';
 
-/** How long a watch may need to go on at another node, with much to spare, ms. */
+/** How long a watch may need to go on at another node, with much to spare, in ms. */
 const SPARED_MS = 10_000;
 /** The position of an idle watch may be 5 s old when its node is lost, and an election may take 10 s. */
 const HELD_MS = 20_000;

@@ -46,7 +46,7 @@ import { PasswordThreads } from '../../leader/password-threads.js';
 import type { PeerTraffic } from '../core/status/peer-traffic.js';
 import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent, Report } from '../core/ports.js';
-import { formatOfDirectory, Replica, type RecoveredReplica } from '../core/replica.js';
+import { highestFormatLevel, Replica, type RecoveredReplica } from '../core/replica.js';
 import type { Names } from '../core/status/report-text.js';
 import { prepareDirectory, startRefused } from './refused-start.js';
 import { rememberedNames } from './peers/address-cache.js';
@@ -98,7 +98,7 @@ const PLAIN: Identities = {
   peerClient: null,
 };
 
-/** How long pending requests may take to finish at a stop, ms. */
+/** How long pending requests may take to finish at a stop, in ms. */
 const STOP_MS_MAX = 3_500;
 const STOP_LOOK_MS = 5;
 
@@ -382,7 +382,7 @@ async function recoverDirectory(
     found = await disk.runStart(Replica.recover(expect, undefined, disk));
   }
   if ('code' in found) throw found.code === 'blank' ? new Error(found.message) : new Refused(found);
-  const problem = formatProblem({ who: name, versions: program }, formatOfDirectory(found));
+  const problem = formatProblem({ who: name, versions: program }, highestFormatLevel(found));
   if (problem !== null) throw new StartRefused(`DATA_DIR ${config.dataDirectory}: ${problem}`);
   return found;
 }

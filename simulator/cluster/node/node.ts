@@ -5,7 +5,7 @@ import type { Refusal } from '../../../core/storage/index.js';
 import type { NodeState } from '../../../core/session/frames.js';
 import { formatProblem, PROGRAM, type Program } from '../../../core/session/versions.js';
 import { SimulatedDisk } from '../disk/disk.js';
-import { formatOfDirectory, describeReport } from '../state-machines.js';
+import { highestFormatLevel, describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';
 import type { Stream } from '../network.js';
 import { listed, showReply, showRequest } from './descriptions.js';
@@ -288,7 +288,7 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   private begin(recovered: RecoveredReplica): void {
     this.starting = null;
-    const level = formatOfDirectory(recovered);
+    const level = highestFormatLevel(recovered);
     const problem = formatProblem({ who: this.name, versions: this.program }, level);
     if (problem !== null) {
       this.say(`refuses to start: ${problem}`);

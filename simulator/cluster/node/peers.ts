@@ -112,7 +112,7 @@ export class NodePeers {
     const { node, storeId, name, hasHistory, versions } = greeting;
     const { formatMax } = versions;
     this.greetings.set(node, greeting);
-    if (this.isStranger(node)) return;
+    if (this.isOtherDirectory(node)) return;
     const peer = nodeId(node);
     const said = {
       storeId,
@@ -150,7 +150,7 @@ export class NodePeers {
 
   /** Handles messages from a stream, and those that were delayed separately. */
   hear(from: number, travelling: readonly PeerPayload[]): void {
-    if (this.isStranger(from)) return;
+    if (this.isOtherDirectory(from)) return;
     const { wire } = this.world;
     const messages = travelling.flatMap((one) => {
       const message = one instanceof Uint8Array ? wire?.decodePeer(one) : one;
@@ -165,7 +165,7 @@ export class NodePeers {
   send(to: NodeId, message: PeerMessage): boolean {
     const number = this.links.numberOf(to);
     this.watch.sent(to, message);
-    if (number === null || !this.links.isOpen(number) || this.isStranger(to)) return false;
+    if (number === null || !this.links.isOpen(number) || this.isOtherDirectory(to)) return false;
     const { wire } = this.world;
     const sender = this.owner.replica?.storage;
     const inMemory = wire === null || sender === undefined;
@@ -174,7 +174,7 @@ export class NodePeers {
   }
 
   /** A known node id with another directory. The node ignores its messages, and sends it none. */
-  private isStranger(peer: number): boolean {
+  private isOtherDirectory(peer: number): boolean {
     const greeting = this.greetings.get(peer);
     return (
       greeting !== undefined && this.owner.replica?.checkDirectory(nodeId(peer), greeting) !== null

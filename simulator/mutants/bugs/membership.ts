@@ -39,7 +39,7 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
     source: 'requirements, "a wiped disk under a known id is refused"; reliability, faults',
     hunt: {
       by: 'simulator',
-      rules: worldRules({ node: { isStranger: () => false } }),
+      rules: worldRules({ node: { isOtherDirectory: () => false } }),
       course: { nodes: 3, kinds: ['wipe', 'isolate-leader'], fixed: { spares: 3 } },
     },
   },

@@ -1,6 +1,8 @@
 /**
- * Applies committed entries in order, each once, and starts a snapshot at each snapshot marker in the log. Installing a
- * snapshot from another node replaces the whole state.
+ * Owns the replicated state of a node, and applies the committed entries that `ApplyLoop` passes to it.
+ *
+ * A marker is an entry at which every node takes a snapshot. The applier captures the state at the marker, and
+ * writes it in slices while later entries are applied. So a large snapshot does not stop the node.
  */
 import {
   SnapshotMalformed,
@@ -20,8 +22,8 @@ import type {
   Term,
 } from '../../../../core/raft/index.js';
 import { LineTooLong, type Storage } from '../../../../core/storage/index.js';
-import { bytesOf } from './event-work.js';
-import { sliceUnitsOf, type ReplicaConfig } from '../replica-config.js';
+import { entryBytes } from './event-work.js';
+import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
 
 interface Marker {
   readonly index: LogIndex;
@@ -52,24 +54,24 @@ export class Applier {
   #deadline = Infinity;
   #membership: Membership;
   #sinceMarker: { -readonly [Name in keyof SinceMarker]: number };
-  /** When the next lines of any snapshot may be written, ms. */
+  /** When the next lines of any snapshot may be written, in ms. */
   #sliceAt = 0;
-  /** The applied index at the last slice, and when it had last changed. */
-  #written = { index: 0, at: 0 };
+  /** The applied index at the last slice, and when it last changed. This shows whether clients are writing. */
+  #lastWrite = { index: 0, at: 0 };
   /** The marker of the snapshot that is being written, or that was written last. */
   #markerIndex = 0 as LogIndex;
-  /** When the first lines of the snapshot were written; null: none yet. */
+  /** When the first lines of the snapshot were written, or null before that. */
   #beganAt: number | null = null;
   /** A snapshot that waits until the previous one is written. Only the newest one is kept. */
-  #next: { marker: Marker; cursor: SnapshotCursor } | null = null;
+  #waitingSnapshot: { marker: Marker; cursor: SnapshotCursor } | null = null;
 
   constructor(config: ReplicaConfig, storage: Storage, store: Store, membership: Membership) {
     this.#storage = storage;
     this.#rules = config.rules?.state;
-    this.#sliceUnits = sliceUnitsOf(config);
+    this.#sliceUnits = unitsPerSlice(config);
     this.#store = store;
     this.#membership = membership;
-    this.#sinceMarker = nothingSince(store.appliedIndex);
+    this.#sinceMarker = startCountingAt(store.appliedIndex);
   }
 
   /** The replicated state. A snapshot from another node replaces it. */
@@ -77,12 +79,12 @@ export class Applier {
     return this.#store;
   }
 
-  /** When the next lines of the snapshot are due, ms; infinity if none is being written. */
+  /** When the next lines of the snapshot are due, in ms; infinity if none is being written. */
   get deadline(): number {
     return this.#deadline;
   }
 
-  /** What decides when the next snapshot is due. `snapshotBytes`: the size of the newest one. */
+  /** Returns the facts for the leader's `SnapshotSchedule`. `snapshotBytes` is the size of the newest snapshot. */
   growth(snapshotBytes: number): LogGrowth {
     return {
       appliedIndex: this.#store.appliedIndex,
@@ -94,25 +96,25 @@ export class Applier {
   }
 
   /**
-   * Applies the entry after `appliedIndex`, or its next slice. The entry is complete when `appliedIndex` has reached
-   * it. Returns null if there is no result, or not yet. `known`: the decoded command, if this node proposed the entry;
-   * this saves decoding it. Throws `CommandMalformed`, and then applies nothing.
+   * Applies the entry after `store.appliedIndex`, or its next slice. The entry is complete when that index has
+   * reached it. Returns the result for the client, or null if there is none yet. A node that proposed the entry
+   * passes the `decoded` command, to save work. Throws `CommandMalformed`, and then applies nothing.
    */
-  apply(entry: Entry, known: Command | null): Applied | null {
+  apply(entry: Entry, decoded: Command | null): Applied | null {
     const { body, index } = entry;
     if (this.#store.isUnderway) return this.#store.continueApply();
     switch (body.kind) {
       case 'command':
         this.#sinceMarker.commandsSinceMarker += 1;
-        this.#sinceMarker.bytesSinceMarker += bytesOf(entry);
-        return this.#store.begin(index, body.text, known, this.#sliceUnits);
+        this.#sinceMarker.bytesSinceMarker += entryBytes(entry);
+        return this.#store.begin(index, body.text, decoded, this.#sliceUnits);
       case 'membership':
         this.#membership = body.membership;
         this.#store.keepMembers(index, [...body.membership.voters, ...body.membership.learners]);
         return null;
       case 'snapshot':
         this.#store.skip(index);
-        this.#mark({ index, term: entry.term, membership: this.#membership });
+        this.#takeSnapshot({ index, term: entry.term, membership: this.#membership });
         return null;
       case 'empty':
         this.#store.skip(index);
@@ -124,8 +126,8 @@ export class Applier {
   writeSlice(now: number): SnapshotFailure | null {
     this.#beganAt ??= now;
     const index = this.#store.appliedIndex;
-    if (index !== this.#written.index) this.#written = { index, at: now };
-    const lines = now < this.#written.at + BUSY_MS ? SLICE_LINES / 2 : SLICE_LINES;
+    if (index !== this.#lastWrite.index) this.#lastWrite = { index, at: now };
+    const lines = now < this.#lastWrite.at + BUSY_MS ? SLICE_LINES / 2 : SLICE_LINES;
     this.#sliceAt = now + SLICE_EVERY_MS;
     this.#deadline = this.#sliceAt;
     try {
@@ -145,51 +147,53 @@ export class Applier {
     }
   }
 
-  /** The snapshot of this node is on disk, or was given up. Starts the one that was waiting, if any. Returns how long it took, ms. */
+  /**
+   * Call it when the snapshot is on disk or was given up. Starts the waiting one, if any. Returns the duration in
+   * ms.
+   */
   snapshotEnded(now: number): number {
     const tookMs = now - (this.#beganAt ?? now);
     this.#beganAt = null;
     this.#deadline = Infinity;
-    const next = this.#next;
-    this.#next = null;
-    if (next !== null) this.#begin(next.marker, next.cursor);
+    const next = this.#waitingSnapshot;
+    this.#waitingSnapshot = null;
+    if (next !== null) this.#beginWriting(next.marker, next.cursor);
     return tookMs;
   }
 
   /** Replaces the state with a snapshot from another node. */
   install(snapshot: SnapshotMeta, state: SnapshotRestorer): void {
-    this.#next?.cursor.close();
-    this.#next = null;
+    this.#waitingSnapshot?.cursor.close();
+    this.#waitingSnapshot = null;
     this.#deadline = Infinity;
     this.#beganAt = null;
     this.#store = Store.restored(state, snapshot.index, this.#rules);
     this.#membership = snapshot.membership;
-    this.#sinceMarker = nothingSince(snapshot.index);
+    this.#sinceMarker = startCountingAt(snapshot.index);
   }
 
   get #isWriting(): boolean {
     return this.#deadline !== Infinity;
   }
 
-  #mark(marker: Marker): void {
-    this.#sinceMarker = nothingSince(marker.index);
+  #takeSnapshot(marker: Marker): void {
+    this.#sinceMarker = startCountingAt(marker.index);
     const cursor = this.#store.beginSnapshot();
     if (!this.#isWriting) {
-      this.#begin(marker, cursor);
+      this.#beginWriting(marker, cursor);
       return;
     }
-    this.#next?.cursor.close();
-    this.#next = { marker, cursor };
+    this.#waitingSnapshot?.cursor.close();
+    this.#waitingSnapshot = { marker, cursor };
   }
 
-  #begin(marker: Marker, cursor: SnapshotCursor): void {
+  #beginWriting(marker: Marker, cursor: SnapshotCursor): void {
     this.#deadline = this.#sliceAt;
     this.#markerIndex = marker.index;
     this.#storage.beginSnapshot(marker, cursor);
   }
 }
 
-/** For a state that equals the snapshot at this marker. */
-function nothingSince(markerIndex: number): SinceMarker {
+function startCountingAt(markerIndex: number): SinceMarker {
   return { markerIndex, commandsSinceMarker: 0, bytesSinceMarker: 0 };
 }

@@ -1,18 +1,23 @@
-/** Applies the entries that Raft has committed, a limited amount in each event, and answers the clients that wait for them. */
+/**
+ * Applies the entries that Raft has committed, and lets the leader answer the clients that wait for them.
+ * `Replica` runs it after each event. Each run does a limited amount of work, so that a long backlog delays no
+ * heartbeat.
+ */
 import { CommandMalformed, unitsOf, type Applied } from '../../../../core/kv/index.js';
 import { logIndex, type Entry, type Raft } from '../../../../core/raft/index.js';
 import type { Storage } from '../../../../core/storage/index.js';
 import type { LeaderDuties } from '../../../leader/core/duties.js';
 import type { Writes } from '../../../leader/core/writes.js';
-import { formatFailure, type Failure } from '../health/problems.js';
-import { sliceUnitsOf, type ReplicaConfig, type ReplicaCounters } from '../replica-config.js';
+import { checkFormatLevel, type Failure } from '../health/problems.js';
+import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
+import type { ReplicaCounters } from '../replica-counters.js';
 import { NODE_RULES } from '../rules.js';
 import type { Applier } from './applier.js';
-import { bytesOf } from './event-work.js';
+import { entryBytes } from './event-work.js';
 
 /** The most entries that one event applies, however small they are: about 1 ms of work. */
-const APPLIED_AT_ONCE = 250;
-/** Twice as much as can be on its way to a follower. */
+const ENTRIES_PER_EVENT_MAX = 250;
+/** The newest lines of the log stay in memory up to this size: twice as much as can be in flight to a follower. */
 const CACHED_LOG_BYTES = 16 * 1024 * 1024;
 
 export interface ApplyDependencies {
@@ -39,8 +44,8 @@ export class ApplyLoop {
     const { config, raft, storage, applier, counters } = this.#dependencies;
     const { store } = applier;
     const applied = store.appliedIndex;
-    const known = (config.rules?.node ?? NODE_RULES).applies(raft.commitIndex, raft.lastIndex);
-    const upTo = Math.min(known, applied + APPLIED_AT_ONCE);
+    const committed = (config.rules?.node ?? NODE_RULES).applies(raft.commitIndex, raft.lastIndex);
+    const upTo = Math.min(committed, applied + ENTRIES_PER_EVENT_MAX);
     if (upTo <= applied) return null;
     const failure = this.#applySlice(
       raft.entriesBetween(logIndex(applied), logIndex(upTo)),
@@ -54,9 +59,9 @@ export class ApplyLoop {
   #applySlice(entries: readonly Entry[], duties: LeaderDuties | null): Failure | null {
     const { config, raft, storage, applier, writes } = this.#dependencies;
     const { store } = applier;
-    let unitsLeft = sliceUnitsOf(config);
+    let unitsLeft = unitsPerSlice(config);
     for (const entry of entries) {
-      const before = store.workDone;
+      const workBefore = store.workDone;
       const proposal = writes.proposals.get(entry.index);
       let result: Applied | null;
       try {
@@ -67,13 +72,13 @@ export class ApplyLoop {
       }
       if (store.appliedIndex === entry.index) {
         if (proposal !== undefined) writes.onApplied(entry.index, result, duties, store.isRepeat);
-        // Only a follower that is behind still needs it, and it gets the line.
+        // The entry leaves the heap. A follower that still needs it gets its line from the storage.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }
       // A newer format level may follow, in which this release would misread entries.
-      const failure = formatFailure(config, store.formatLevel);
+      const failure = checkFormatLevel(config, store.formatLevel);
       if (failure !== null) return failure;
-      unitsLeft -= store.workDone - before + unitsOf(bytesOf(entry));
+      unitsLeft -= store.workDone - workBefore + unitsOf(entryBytes(entry));
       if (unitsLeft <= 0 || store.isUnderway) break;
     }
     return null;

@@ -1,12 +1,14 @@
 /**
- * Counts the work of one event, in units (`core/kv/work.ts`), because the node can't handle other events meanwhile.
- * Each kind of work has a limit, which the simulator checks (`simulator/cluster/invariants/bounded-work.ts`).
+ * Counts the work that `Replica` does in one event, in the units of `core/kv/work.ts`. The node cannot handle
+ * other events meanwhile, so too much work would delay heartbeats. Each kind of work has a limit, which the
+ * simulator checks (`simulator/cluster/invariants/bounded-work.ts`).
  */
 import { unitsOf, type WorkCounter } from '../../../../core/kv/index.js';
 import type { Entry } from '../../../../core/raft/index.js';
 
+/** The units of work of one event, by kind. */
 export interface WorkDone {
-  /** Restoring a state that another node sent. */
+  /** Lines restored from the leader's snapshot. */
   restored: number;
   /** Requests received, and snapshot chunks sent or received. */
   received: number;
@@ -35,9 +37,9 @@ export class EventWork {
   /** The counter's total when `countAs` last assigned work to a kind. */
   #counted: number;
   /** The entries of the current step of Raft, in units. */
-  #step = 0;
+  #stepUnits = 0;
 
-  /** `counter`: counts the work on the state, and on snapshots that are being received. */
+  /** `counter` is shared with the state, and with a snapshot that is being received. Both add their work to it. */
   constructor(counter: WorkCounter) {
     this.#counter = counter;
     this.#counted = counter.total;
@@ -54,7 +56,7 @@ export class EventWork {
   }
 
   beginRaftStep(): void {
-    this.#step = 0;
+    this.#stepUnits = 0;
   }
 
   /** Assigns the work counted since the last call to this kind. */
@@ -70,8 +72,8 @@ export class EventWork {
   }
 
   countReplicated(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#step += 1 + unitsOf(bytesOf(entry));
-    this.#done.replicated = Math.max(this.#done.replicated, this.#step);
+    for (const entry of entries) this.#stepUnits += 1 + unitsOf(entryBytes(entry));
+    this.#done.replicated = Math.max(this.#done.replicated, this.#stepUnits);
   }
 
   countReplies(units: number): void {
@@ -79,12 +81,13 @@ export class EventWork {
   }
 }
 
-export function totalOf(done: WorkDone): number {
+export function totalWork(done: WorkDone): number {
   return (
     done.restored + done.received + done.replicated + done.applied + done.answered + done.saved
   );
 }
 
-export function bytesOf({ body }: Entry): number {
+/** Returns the approximate size of the entry's command, without reading its text from the disk. */
+export function entryBytes({ body }: Entry): number {
   return body.kind === 'command' ? (body.length ?? body.text.length) : 0;
 }

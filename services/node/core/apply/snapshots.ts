@@ -1,6 +1,7 @@
 /**
- * The snapshots of this node: its own, and those that it gets from the leader. When one is on disk, the log entries that
- * it replaces are removed (paper, section 7).
+ * Completes the snapshots of this node for `Replica`. When one is on disk, its hash goes to `StateCheck`, and the
+ * log entries that it replaces are removed (Raft paper, section 7). Some entries stay, because a follower catches
+ * up faster from the log than from a snapshot.
  */
 import type { SnapshotRestorer } from '../../../../core/kv/index.js';
 import {
@@ -13,7 +14,8 @@ import type { Storage } from '../../../../core/storage/index.js';
 import type { StateCheck } from '../health/state-check.js';
 import type { Ports } from '../ports.js';
 import type { RaftDriver } from '../raft-driver.js';
-import type { ReplicaConfig, ReplicaCounters } from '../replica-config.js';
+import type { ReplicaConfig } from '../replica-config.js';
+import type { ReplicaCounters } from '../replica-counters.js';
 import type { Applier } from './applier.js';
 
 /** The maximum number of entries that the log keeps for a follower that is still receiving a snapshot. */
@@ -38,7 +40,7 @@ export interface SnapshotDependencies {
 export class Snapshots {
   readonly #dependencies: SnapshotDependencies;
   /** The newest snapshot, if it was on disk before the entries that it covers. The log keeps them until they are durable. */
-  #early: SnapshotMeta | null = null;
+  #aheadOfLog: SnapshotMeta | null = null;
 
   constructor(dependencies: SnapshotDependencies) {
     this.#dependencies = dependencies;
@@ -53,7 +55,7 @@ export class Snapshots {
     ports.report({ type: 'snapshot-failed', ...failure });
   }
 
-  /** This node's snapshot is on disk. */
+  /** Call it when this node's own snapshot is on disk. */
   saved(snapshot: SnapshotMeta, now: number): void {
     const { applier, counters, storage, stateCheck, ports } = this.#dependencies;
     counters.snapshotsSaved++;
@@ -66,14 +68,14 @@ export class Snapshots {
   /** Replaces the state with that of the leader's snapshot, which is now the newest snapshot of this node. */
   replaceState(snapshot: SnapshotMeta, state: SnapshotRestorer): void {
     const { applier, storage, stateCheck } = this.#dependencies;
-    this.#early = null;
+    this.#aheadOfLog = null;
     applier.install(snapshot, state);
     if (storage.snapshotHash !== null) stateCheck.installed(storage.snapshotHash);
   }
 
-  /** More entries are on disk. */
+  /** Call it when more entries are on disk. */
   logDurable(now: number): void {
-    if (this.#early !== null) this.#releaseLog(this.#early, now);
+    if (this.#aheadOfLog !== null) this.#releaseLog(this.#aheadOfLog, now);
   }
 
   /** Removes the durable entries that the snapshot replaces. */
@@ -82,7 +84,7 @@ export class Snapshots {
     const keepAfter = this.#releasableIndex(snapshot);
     driver.step({ type: 'snapshot-saved', snapshot, keepAfter }, now);
     storage.releaseLog(keepAfter);
-    this.#early = raft.durableIndex < keepAfter ? snapshot : null;
+    this.#aheadOfLog = raft.durableIndex < keepAfter ? snapshot : null;
   }
 
   /**
@@ -95,11 +97,11 @@ export class Snapshots {
     const { trailingEntries, trailingBytes } = config;
     const trailing = Math.max(index - trailingEntries, storage.reach(index, trailingBytes));
     const transferBytes = Math.max(trailingBytes, size * TRANSFER_SHARE);
-    const sent = Math.max(
+    const forTransfers = Math.max(
       Math.min(index, ...raft.snapshotsInUse()),
       index - TRANSFER_ENTRIES_MAX,
       storage.reach(index, transferBytes),
     );
-    return logIndex(Math.max(0, Math.min(sent, trailing)));
+    return logIndex(Math.max(0, Math.min(forTransfers, trailing)));
   }
 }

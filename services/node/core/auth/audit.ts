@@ -1,18 +1,23 @@
 /**
- * What the audit log says about requests: acts of administrators, deletions, logins, and refusals for lack of a right. It has keys, but never
- * values. Without users, only their changes are in it.
+ * Decides which requests go into the audit log, and makes their records, for the handlers of reads, writes and
+ * logins. The log has the actions of administrators, deletions, logins, and requests that were denied for a
+ * missing right. It has keys, but never values. While authentication is off, the only writes in it are changes of
+ * users and roles.
  */
 import {
   guardedDefinition,
   isWrite,
   LOGIN_ENDED,
   writeDefinition,
+  type Command,
+  type Guarded,
+  type Refused,
+  type Write,
 } from '../../../../core/kv/index.js';
-import type { Command, Guarded, Refused, Write } from '../../../../core/kv/index.js';
 import type { AuditRecord, Ports } from '../ports.js';
 
-/** Refusals for other reasons, such as a compacted revision, are no matter of rights. */
-const ABOUT_RIGHTS: ReadonlySet<string> = new Set([
+/** The error codes that mean a missing right. Other refusals, such as a compacted revision, are not audited. */
+const DENIAL_CODES: ReadonlySet<string> = new Set([
   'not-authenticated',
   'login-expired',
   'login-failed',
@@ -20,39 +25,39 @@ const ABOUT_RIGHTS: ReadonlySet<string> = new Set([
   'answer-withheld',
 ]);
 
-export const isAboutRights = (code: string): boolean => ABOUT_RIGHTS.has(code);
+export const isDenial = (code: string): boolean => DENIAL_CODES.has(code);
 
-/** `refused`: null if it was done. Returns null if the audit log leaves this request out. */
+/** Returns the record for a request, or null if it is not audited. `refusal` is null if the request was executed. */
 export function auditRecord(
   operation: Guarded,
   user: string | undefined,
   address: string | undefined,
-  refused: Refused | null,
+  refusal: Refused | null,
 ): AuditRecord | null {
-  if (refused !== null && !isAboutRights(refused.code)) return null;
-  if (refused === null && isWrite(operation) && !writeDefinition(operation).isAudited(operation))
+  if (refusal !== null && !isDenial(refusal.code)) return null;
+  if (refusal === null && isWrite(operation) && !writeDefinition(operation).isAudited(operation))
     return null;
   const definition = guardedDefinition(operation);
   const act = definition.act?.(operation) ?? operation.kind;
-  const subject = definition.subject(operation, refused);
-  const known = user === LOGIN_ENDED ? undefined : user;
-  return { act, subject, user: known, address, refusal: refused?.code };
+  const subject = definition.subject(operation, refusal);
+  const userName = user === LOGIN_ENDED ? undefined : user;
+  return { act, subject, user: userName, address, refusal: refusal?.code };
 }
 
-/** Without users, only what is done about users is in the audit log. `refused`: null if the write was done. */
+/** Audits a write if necessary. `refusal` is null if it was executed, and `isRepeat` says that it was deduplicated. */
 export function auditWrite(
   { audit }: Pick<Ports, 'audit'>,
   { operation, user }: Write,
   address: string | undefined,
-  refused: Refused | null,
+  refusal: Refused | null,
   isRepeat = false,
 ): void {
-  if (user === undefined && refused === null && operation.kind !== 'auth') return;
-  const record = auditRecord(operation, user, address, refused);
-  if (record !== null) audit?.(isRepeat && refused === null ? { ...record, isRepeat } : record);
+  if (user === undefined && refusal === null && operation.kind !== 'auth') return;
+  const record = auditRecord(operation, user, address, refusal);
+  if (record !== null) audit?.(isRepeat && refusal === null ? { ...record, isRepeat } : record);
 }
 
-/** A leader has proposed the command, and will not learn whether it is carried out. */
+/** Audits a proposed command whose outcome this node will not learn. */
 export function auditUnknown(
   { audit }: Pick<Ports, 'audit'>,
   command: Command,
@@ -62,12 +67,12 @@ export function auditUnknown(
   auditWrite({ audit: (record) => audit({ ...record, isUnknown: true }) }, command, address, null);
 }
 
-/** `refused`: null if the user has logged in. */
+/** Returns the record for a login. `refusal` is null if it succeeded. */
 export function loginRecord(
   name: string,
   address: string | undefined,
-  refused: Refused | null,
+  refusal: Refused | null,
 ): AuditRecord {
-  const user = refused === null ? name : undefined;
-  return { act: 'login', subject: `user ${name}`, user, address, refusal: refused?.code };
+  const user = refusal === null ? name : undefined;
+  return { act: 'login', subject: `user ${name}`, user, address, refusal: refusal?.code };
 }

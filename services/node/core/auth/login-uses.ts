@@ -1,9 +1,12 @@
 /**
- * Keeps logins alive that are in use. Only the leader has their deadlines (`services/leader/core/expiry.ts`), but every node
- * answers reads. So each node tells the leader about the logins that it sees, at most once in `reportMs` for each.
+ * Keeps the logins alive that are in use. `RequestHandler` passes it the token of each request.
+ *
+ * Only the leader has the deadlines of logins (`services/leader/core/expiry.ts`), but every node answers reads. So
+ * a leader renews a login at each use, and a follower reports it to the leader, at most once in each period of
+ * `reportMs`.
  */
 import { emptyRequest, RequestKind } from '../../../../core/session/frames.js';
-import { loginTimesOf, type LeaderConfig } from '../../../leader/core/duties.js';
+import { deriveLoginTimes, type LeaderConfig } from '../../../leader/core/duties.js';
 import type { Ports } from '../ports.js';
 import type { RequestContext } from '../requests/request-context.js';
 import type { Watches } from '../watches/watches.js';
@@ -14,35 +17,42 @@ type Context = Pick<RequestContext, 'store' | 'duties' | 'leader'>;
 export const USE_REPORT = 0;
 
 export class LoginUses {
-  readonly #times: ReturnType<typeof loginTimesOf>;
+  readonly #times: ReturnType<typeof deriveLoginTimes>;
   readonly #ports: Pick<Ports, 'digest' | 'network'>;
   readonly #watches: Pick<Watches, 'tokens'>;
-  /** The tokens that were reported in this period. Only valid ones, so their number is limited. */
+  /**
+   * The tokens that were reported in this period. They are all valid, so a client cannot make this set grow at
+   * will.
+   */
   readonly #reported = new Set<string>();
   /** The ids of the logins that were used in this period, by token. It saves computing the digest for each request. */
   readonly #ids = new Map<string, number>();
-  /** When the period ends, and `tick` is due, ms; Infinity: no login is in use. */
-  deadline = Infinity;
+  #periodEnd = Infinity;
 
   constructor(
     config: LeaderConfig,
     ports: Pick<Ports, 'digest' | 'network'>,
     watches: Pick<Watches, 'tokens'>,
   ) {
-    this.#times = loginTimesOf(config);
+    this.#times = deriveLoginTimes(config);
     this.#ports = ports;
     this.#watches = watches;
   }
 
-  /** A request has this token. */
+  /** When `tick` is due, in ms. It is Infinity while no login is in use. */
+  get deadline(): number {
+    return this.#periodEnd;
+  }
+
+  /** Renews or reports the login of this token. An unknown token is ignored. */
   recordUse(token: string, { store, duties, leader }: Context, now: number): void {
     // The leader also gets the reports of others. If it skipped some, two periods could pass between a renewal and a use.
     if (duties === null && this.#reported.has(token)) return;
-    if (this.deadline === Infinity) this.deadline = now + this.#times.reportMs;
-    const id = this.#ids.get(token) ?? this.#find(token, store);
+    if (this.#periodEnd === Infinity) this.#periodEnd = now + this.#times.reportMs;
+    const id = this.#ids.get(token) ?? this.#findLoginId(token, store);
     if (id === undefined) return;
     if (duties !== null) {
-      duties.logins.renew(id, this.#times.termMs, now);
+      duties.logins.renew(id, this.#times.lifetimeMs, now);
     } else if (leader !== null) {
       const request = emptyRequest(USE_REPORT, RequestKind.keepAlive);
       request.caller = { token };
@@ -55,11 +65,11 @@ export class LoginUses {
   tick(context: Context, now: number): void {
     this.#reported.clear();
     this.#ids.clear();
-    this.deadline = Infinity;
+    this.#periodEnd = Infinity;
     for (const token of new Set(this.#watches.tokens())) this.recordUse(token, context, now);
   }
 
-  #find(token: string, { auth }: Context['store']): number | undefined {
+  #findLoginId(token: string, { auth }: Context['store']): number | undefined {
     const id = auth.logins.withDigest(this.#ports.digest(token))?.index;
     if (id !== undefined) this.#ids.set(token, id);
     return id;

@@ -1,10 +1,13 @@
-/** Which user sends a request: the one who has logged in, or else the one in the certificate of the client. */
+/**
+ * Finds the user who sends a request. Reads, writes and the services for operators all use it, so that they agree.
+ * A token of a login takes precedence over the name in the client's certificate.
+ */
 import type { Store } from '../../../../core/kv/index.js';
 import type { Caller } from '../../../../core/session/frames.js';
 import type { Ports } from '../ports.js';
 
-/** Undefined: nobody, or somebody whose login has ended. */
-export function userOf(
+/** Returns the name of the user, or undefined if the caller is anonymous or its token is not valid. */
+export function findUser(
   { token, certificate }: Caller,
   auth: Store['auth'],
   { digest }: Pick<Ports, 'digest'>,

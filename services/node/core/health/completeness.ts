@@ -1,8 +1,10 @@
 /**
- * Whether the state of this node may answer stale reads and decide about rights. This is the only definition of it.
+ * Decides whether the state of this node is complete enough to answer stale reads and to check rights.
+ * `NodeHealth` updates it, and every service of the node relies on it.
  *
- * A node that replays its log, joins or receives a snapshot passes through states of the past. They lack keys, and perhaps all
- * users, which looks like a cluster that is open to everybody. docs/decisions/incomplete-state.md lists what depends on this.
+ * A node that replays its log, joins, or receives a snapshot passes through states of the past. They lack keys,
+ * and perhaps all users, which looks like a cluster that is open to everybody. See
+ * docs/decisions/incomplete-state.md.
  */
 import type { Store } from '../../../../core/kv/index.js';
 import type { Entry, NodeId, Raft } from '../../../../core/raft/index.js';
@@ -16,7 +18,10 @@ export const LEADER_WAIT_MS = 3_000;
 /** The text of the command that enables authentication begins with this. */
 const ENABLE_AUTH = '"auth":{"change":"enable"';
 
-/** `current`: the node has applied all that its leader had committed. `behind`: not yet. `none`: no leader answers it. */
+/**
+ * A node is `current` when it has applied all that its leader had committed, and `behind` before that. `none`
+ * means that no leader answers.
+ */
 export type LeaderProgress = 'current' | 'behind' | 'none';
 
 export class Completeness {
@@ -30,11 +35,11 @@ export class Completeness {
   #snapshotIndex = 0;
   /** No entry after this one enables authentication. */
   #enableIndex = 0;
-  /** Since when no leader has answered, ms; null: one does. */
+  /** The time in ms since which no leader has answered, or null while one does. */
   #aloneSince: number | null = null;
   #isComplete = false;
 
-  /** `storeId`: the id of this node's data directory. */
+  /** `storeId` is the id of this node's data directory. */
   constructor(self: NodeId, storeId: string, raft: Raft, applier: { readonly store: Store }) {
     this.#self = self;
     this.#storeId = storeId;
@@ -43,6 +48,7 @@ export class Completeness {
     this.#recoveredIndex = raft.commitIndex;
   }
 
+  /** Whether the node is still applying the committed entries that it found on its disk. */
   get isReplaying(): boolean {
     return this.#applier.store.appliedIndex < this.#recoveredIndex;
   }
@@ -58,15 +64,15 @@ export class Completeness {
   }
 
   /**
-   * Whether the state can say who has which right. A complete state can't either while the log enables authentication and the
-   * state does not: the files then contain what only users may see.
+   * Whether rights may be checked against the state. That is also false while an entry that enables authentication
+   * is not applied yet, because the files may then contain what only users may see.
    */
   get knowsRights(): boolean {
     const { auth, appliedIndex } = this.#applier.store;
     return this.#isComplete && (auth.enabled || appliedIndex >= this.#enableIndex);
   }
 
-  /** These entries were appended to the log. They may replace others. */
+  /** Call it for all entries that are appended to the log. They may replace earlier ones. */
   appended(entries: readonly Entry[]): void {
     for (const { index, body } of entries) {
       const enables =
@@ -76,8 +82,8 @@ export class Completeness {
     }
   }
 
-  /** A leader has sent a part of the snapshot with this index. */
-  receivesSnapshot(index: number): void {
+  /** Call it for each chunk of the leader's snapshot with this index. */
+  onSnapshotChunk(index: number): void {
     this.#snapshotIndex = index;
     this.#aloneSince = null;
     this.#isComplete = false;

@@ -1,31 +1,46 @@
-/** Whether the disk of this node hangs, and whether another node would be a better leader. A disk that hangs reports no error. */
+/**
+ * Detects a disk that hangs, which reports no error. `NodeHealth` checks it periodically. On a leader it also
+ * compares the disk with those of the other voters, to decide whether to hand over. All times are in ms.
+ */
 import type { Raft } from '../../../../core/raft/index.js';
 
-/** A leader whose writes have all been slow waits for this many times their mean. */
-const SLOW_WRITES = 8;
+/**
+ * A leader tolerates this multiple of its mean write time, so that a disk that is always slow does not count as
+ * stalled.
+ */
+const MEAN_MULTIPLE_MAX = 8;
+/** The weight of the newest write in the moving average. */
 const MEAN_WEIGHT = 1 / 4;
 
 export class DiskStall {
-  /** A write has been pending for too long. */
-  isStalled = false;
-  /** Another voter has a much faster disk. If all disks are slow, a new leader would be no better, and would hand over too. */
-  isSlowest = false;
+  #isStalled = false;
+  #isSlowest = false;
   readonly #limitMs: number;
-  /** The oldest pending write; null if none is pending. */
+  /** The number of the oldest pending write, or null if none is pending. */
   #request: number | null = null;
-  /** When it was first seen to be the oldest, and for how long it was at the last check, ms. */
+  /** When that write became the oldest, and its age at the last check. */
   #since = 0;
   #ageMs = 0;
-  /** Of the last writes. It is 0 for those that took less than the time between two checks. */
+  /** The moving average of the write time. A write that only one check has seen counts as 0. */
   #meanMs = 0;
-  /** Since when another voter has had more of the log on disk during this write; null: none has. */
+  /** When another voter first had more of the log on disk during this write, or null. */
   #overtakenAt: number | null = null;
 
   constructor(limitMs: number) {
     this.#limitMs = limitMs;
   }
 
-  /** `request`: the number of the oldest pending write of the log or the vote. */
+  /** Whether a write has been pending for too long. */
+  get isStalled(): boolean {
+    return this.#isStalled;
+  }
+
+  /** Whether another voter has a much faster disk. If all disks are slow, a new leader would be no better. */
+  get isSlowest(): boolean {
+    return this.#isSlowest;
+  }
+
+  /** `request` is the number of the oldest pending write of the log or the vote, or null. */
   check(request: number | null, raft: Raft, now: number): void {
     if (request !== this.#request) {
       if (this.#request !== null) {
@@ -37,9 +52,9 @@ export class DiskStall {
     }
     this.#ageMs = now - this.#since;
     if (request !== null && isOvertaken(raft)) this.#overtakenAt ??= now;
-    const usualMs = raft.role === 'leader' ? SLOW_WRITES * this.#meanMs : 0;
-    this.isStalled = request !== null && this.#ageMs > Math.max(this.#limitMs, usualMs);
-    this.isSlowest = this.isStalled && now - (this.#overtakenAt ?? now) >= this.#limitMs / 2;
+    const toleratedMs = raft.role === 'leader' ? MEAN_MULTIPLE_MAX * this.#meanMs : 0;
+    this.#isStalled = request !== null && this.#ageMs > Math.max(this.#limitMs, toleratedMs);
+    this.#isSlowest = this.#isStalled && now - (this.#overtakenAt ?? now) >= this.#limitMs / 2;
   }
 }
 

@@ -1,10 +1,14 @@
-/** Acts on the comparison of states (`state-check.ts`): a node that differs from the majority neither serves nor leads. */
+/**
+ * Keeps a node whose state differs from that of the majority from serving and leading. Only a bug or damaged
+ * hardware causes such a difference, and it must not reach clients or other nodes. `Replica` runs the guard
+ * periodically, and `StateCheck` does the comparison.
+ */
 import type { NodeId, Raft } from '../../../../core/raft/index.js';
 import type { NodeHealth } from './node-health.js';
 import type { Ports } from '../ports.js';
 import type { RaftDriver } from '../raft-driver.js';
 import type { ReadHandler } from '../reads/read-handler.js';
-import { differenceText, type StateCheck } from './state-check.js';
+import { describeDifference, type StateCheck } from './state-check.js';
 
 export interface DivergenceDependencies {
   readonly ports: Pick<Ports, 'network' | 'report'>;
@@ -25,7 +29,7 @@ export class DivergenceGuard {
   /** Exchanges and compares the hashes of the state, and acts on the result. Call it at each check of the health. */
   check(now: number): void {
     const { stateCheck, raft, health, ports, reads } = this.#dependencies;
-    stateCheck.inform(raft.membership, (to, hashes) =>
+    stateCheck.sendHashes(raft.membership, (to, hashes) =>
       ports.network.send(to, { type: 'state-hashes', hashes }),
     );
     const before = stateCheck.difference;
@@ -37,7 +41,7 @@ export class DivergenceGuard {
       if (isNew) ports.report({ type: 'state-agrees' });
       return;
     }
-    const message = differenceText(difference);
+    const message = describeDifference(difference);
     if (isNew) ports.report({ type: 'state-differs', message });
     health.setDivergence(difference.isOutvoted ? message : null);
     if (!difference.isOutvoted) return;
@@ -50,10 +54,10 @@ export class DivergenceGuard {
   #handOver(majority: readonly NodeId[], now: number): void {
     const { raft, driver } = this.#dependencies;
     const { voters } = raft.membership;
-    const [newest] = raft
+    const [lastActive] = raft
       .progress()
       .filter(({ node }) => majority.includes(node) && voters.includes(node))
-      .sort((one, other) => other.lastHeard - one.lastHeard);
-    driver.step({ type: 'transfer', to: newest?.node ?? null }, now);
+      .sort((a, b) => b.lastHeard - a.lastHeard);
+    driver.step({ type: 'transfer', to: lastActive?.node ?? null }, now);
   }
 }

@@ -1,4 +1,7 @@
-/** The health of a node: which problem it has, if any. This is the only definition of it. */
+/**
+ * Decides whether this node is healthy, or which of the problems in `problems.ts` it has. `Replica` checks it
+ * periodically and publishes the result. Proxies, readiness probes and metrics all use this one definition.
+ */
 import { type NodeId, type Raft, isQuorum } from '../../../../core/raft/index.js';
 import { STATE_EVERY_MS } from '../../../../core/session/frames.js';
 import { LeaderContact } from '../../../follower/core/leader-contact.js';
@@ -53,12 +56,15 @@ export class NodeHealth {
     this.disk = new DiskStall(config.diskStallMs);
   }
 
-  /** Only a new start ends a failure, because recovery has to find out what is on the disk. */
+  /**
+   * Why the node can no longer write, or null. Only a restart ends a failure, because recovery must find out what
+   * is on the disk.
+   */
   get failure(): Failure | null {
     return this.#failure;
   }
 
-  /** Set while a majority agrees on another state than that of this node. */
+  /** The problem of a node whose state differs from that of the majority, or null. */
   get divergence(): Problem | null {
     return this.#divergence;
   }
@@ -72,12 +78,12 @@ export class NodeHealth {
     return this.#isStopping;
   }
 
-  /** While stopping: the attempt to hand over the leadership has ended, with or without success. */
+  /** Whether the attempt of a stopping leader to hand over has ended, with or without success. */
   get hasHandedOver(): boolean {
     return this.#hasHandedOver;
   }
 
-  /** When the health is checked next, ms. The node then publishes its state. */
+  /** When the health is checked next, in ms. The node then publishes its state. */
   get checkAt(): number {
     return this.#checkAt;
   }
@@ -93,17 +99,21 @@ export class NodeHealth {
     }
     if (failure !== null) return failure;
     if (this.#divergence !== null) return this.#divergence;
-    const excluded = exclusionOf(this.#admissions, this.#raft.membership.voters.length);
+    const excluded = checkAdmissions(this.#admissions, this.#raft.membership.voters.length);
     if (excluded !== null) return excluded;
     if (this.#isStopping) return STOPPING;
     if (this.disk.isStalled) return DISK_STALLED;
     const { reason, isReplaying } = this.completeness;
-    const problem = this.contactProblem ?? lossOfEntries(this.#raft);
+    const problem = this.contactProblem ?? checkLostEntries(this.#raft);
+    // An incomplete state is reported as `behind`, unless another problem explains it.
     const hasOtherCause = problem !== null && problem.code !== 'behind' && !isReplaying;
     return reason === null || hasOtherCause ? problem : { code: 'behind', message: reason };
   }
 
-  /** Returns whether the state has become complete. `caughtUp`: the node has applied an entry of its term. */
+  /**
+   * Returns whether the state has just become complete. `caughtUp` says that the node has applied an entry of its
+   * term.
+   */
   checkCompleteness(caughtUp: boolean, now: number): boolean {
     const problem = this.contactProblem;
     const isAnswered = this.#failure === null && (problem === null || problem.code === 'behind');
@@ -111,7 +121,10 @@ export class NodeHealth {
     return this.completeness.update(isAnswered ? progress : 'none', now);
   }
 
-  /** Checks the disk and the contact to the leader. `oldestRequest`: the number of the oldest pending disk request. */
+  /**
+   * Checks the disk and the contact with the other nodes. `oldestRequest` is the number of the oldest pending disk
+   * write.
+   */
   check(oldestRequest: number | null, now: number): void {
     this.disk.check(oldestRequest, this.#raft, now);
     const { timeoutMs = 0, roundTripMs = 0 } = this.#raft.detection ?? {};
@@ -131,12 +144,12 @@ export class NodeHealth {
     this.checkSoon(now);
   }
 
-  /** `message`: how the state differs from that of the majority; null if it does not. */
+  /** `message` says how the state differs from that of the majority. It is null if the state does not differ. */
   setDivergence(message: string | null): void {
     this.#divergence = message === null ? null : { code: 'diverged', message };
   }
 
-  /** `refusal`: why the peer rejected this node's connection; null if it accepted it. */
+  /** Records the peer's answer to this node's connection. `refusal` is null if it accepted the connection. */
   setAdmission(peer: NodeId, refusal: string | null): void {
     this.#admissions.set(peer, refusal);
   }
@@ -146,7 +159,10 @@ export class NodeHealth {
     this.checkSoon(now);
   }
 
-  /** No transfer of the leadership is in progress any more. A leader that no other node can replace stops all the same. */
+  /**
+   * Call it when no leadership transfer is in progress any more. A stopping leader then stops, even without a
+   * successor.
+   */
   handOverEnded(): void {
     if (this.#isStopping) this.#hasHandedOver = true;
   }
@@ -163,10 +179,10 @@ export class NodeHealth {
 }
 
 /**
- * Returns the problem `refused` if peers reject this node, and it has no majority with those that accept it. `voters`:
- * their number.
+ * Returns the problem `refused` if peers reject this node, and it has no majority of the `voters` with those that
+ * accept it.
  */
-export function exclusionOf(
+export function checkAdmissions(
   admissions: ReadonlyMap<NodeId, string | null>,
   voters: number,
 ): Problem | null {
@@ -179,7 +195,7 @@ export function exclusionOf(
 }
 
 /** The problem of a node that lost acknowledged entries, until the leader has sent all of them again. */
-function lossOfEntries({ lost, lastIndex }: Raft): Problem | null {
+function checkLostEntries({ lost, lastIndex }: Raft): Problem | null {
   if (lost === null) return null;
   const message = `its disk lost entries up to ${lost.index}; the log ends at ${lastIndex}, and the leader sends the rest.`;
   return { code: 'entries-lost', message };

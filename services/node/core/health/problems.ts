@@ -43,8 +43,11 @@ export interface Failure extends Problem {
   readonly code: 'disk-full' | 'failed' | 'unreadable-entry';
 }
 
-/** The failure of a node whose release cannot read this format level; null if it can. */
-export function formatFailure(
+/**
+ * Returns a failure if the release of this node cannot read this format level (docs/releases.md), and otherwise
+ * null.
+ */
+export function checkFormatLevel(
   { name, program = PROGRAM }: Pick<ReplicaConfig, 'name' | 'program'>,
   level: number,
 ): Failure | null {

@@ -18,7 +18,7 @@ const hashesOf = (text: string) =>
 function compared(membership: Membership, own: string, ...others: string[]): StateCheck {
   const check = new StateCheck(nodeId(1), null);
   for (const hash of hashesOf(own).reverse()) check.saved(hash);
-  for (const [at, text] of others.entries()) check.heard(nodeId(at + 2), hashesOf(text));
+  for (const [at, text] of others.entries()) check.receiveHashes(nodeId(at + 2), hashesOf(text));
   check.compare(membership);
   return check;
 }
@@ -47,7 +47,7 @@ test('learners are judged, but make no majority', () => {
 
 test('a node stays outvoted without a newer comparison, until it gets the state of another node', () => {
   const check = compared(THREE, 'x', 'a', 'a');
-  for (const peer of [2, 3]) check.heard(nodeId(peer), hashesOf('--c'));
+  for (const peer of [2, 3]) check.receiveHashes(nodeId(peer), hashesOf('--c'));
   check.compare(THREE);
   expect(check.difference).toEqual(outvoted(1, [2, 3]));
   check.installed({ index: 4, hash: 7 });
@@ -66,7 +66,7 @@ test('each member gets the hashes once, and again after a new snapshot or connec
   const check = new StateCheck(nodeId(1), null);
   const informed = (reachable: number[]): number[] => {
     const sent: number[] = [];
-    check.inform(THREE, (to) => reachable.includes(to) && sent.push(to) > 0);
+    check.sendHashes(THREE, (to) => reachable.includes(to) && sent.push(to) > 0);
     return sent;
   };
   expect(informed([2, 3])).toEqual([]);

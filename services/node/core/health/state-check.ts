@@ -1,7 +1,7 @@
 /**
- * Compares the state of this node with that of the others. The snapshots of one index have the same bytes on all nodes, so the
- * checksum of the file is a hash of the state that costs nothing more. Each node sends its newest hashes to all members, and
- * judges only itself. docs/decisions/state-hashes.md has the reasons.
+ * Compares the state of this node with that of the others, for `DivergenceGuard`. The snapshots of one index have
+ * the same bytes on all nodes, so the checksum of the file is a free hash of the state. Each node sends its newest
+ * hashes to all members, and verifies only its own state. docs/decisions/state-hashes.md has the reasons.
  */
 import { type Membership, type NodeId, allMembers } from '../../../../core/raft/index.js';
 import type { SnapshotHash } from '../../../../core/storage/index.js';
@@ -10,7 +10,7 @@ import type { SnapshotHash } from '../../../../core/storage/index.js';
 export interface Difference {
   /** The index of the snapshot that differs. */
   readonly index: number;
-  /** A majority of the voters agree on another hash. False: no majority is known, so nobody knows which state is wrong. */
+  /** Whether a majority of the voters agree on another hash. Without a majority, it is unknown which state is wrong. */
   readonly isOutvoted: boolean;
   /** The nodes of that majority, or else all with another hash. */
   readonly others: readonly NodeId[];
@@ -24,24 +24,24 @@ export class StateCheck {
   /** The hashes of each node, this one too, the newest first. */
   readonly #hashes = new Map<NodeId, readonly SnapshotHash[]>();
   /** The peers that were sent the present hashes of this node. */
-  readonly #informed = new Set<NodeId>();
+  readonly #sentTo = new Set<NodeId>();
   /** The membership of the last comparison; null if there are new hashes. */
   #comparedIn: Membership | null = null;
   #difference: Difference | null = null;
   #agreedIndex = 0;
 
-  /** `snapshot`: the one that the node starts from. */
+  /** `snapshot` is the one from which the node starts, if any. */
   constructor(self: NodeId, snapshot: SnapshotHash | null) {
     this.#self = self;
     if (snapshot !== null) this.saved(snapshot);
   }
 
-  /** As of the last comparison; null: none is known. */
+  /** The difference that the last comparison found, or null. */
   get difference(): Difference | null {
     return this.#difference;
   }
 
-  /** The newest snapshot at which a majority of the voters had the hash of this node; 0: none is known. */
+  /** The index of the newest snapshot at which a majority of the voters had the hash of this node, or 0. */
   get agreedIndex(): number {
     return this.#agreedIndex;
   }
@@ -50,39 +50,39 @@ export class StateCheck {
     return this.#hashes.get(this.#self) ?? [];
   }
 
-  /** This node has written a snapshot of its state. */
+  /** Records the hash of a snapshot that this node has written. */
   saved(snapshot: SnapshotHash): void {
-    this.heard(this.#self, [snapshot, ...this.#own]);
-    this.#informed.clear();
+    this.receiveHashes(this.#self, [snapshot, ...this.#own]);
+    this.#sentTo.clear();
   }
 
-  /** The snapshot of another node has replaced the state, so the earlier hashes say nothing about it. */
+  /** Records the hash of the leader's snapshot. It has replaced the state, so the earlier hashes no longer count. */
   installed(snapshot: SnapshotHash): void {
     this.#hashes.delete(this.#self);
     this.#difference = null;
     this.saved(snapshot);
   }
 
-  /** `hashes`: the newest first. */
-  heard(node: NodeId, hashes: readonly SnapshotHash[]): void {
+  /** Records the hashes of a node, the newest first. */
+  receiveHashes(node: NodeId, hashes: readonly SnapshotHash[]): void {
     this.#hashes.set(node, hashes.slice(0, HASHES_KEPT));
     this.#comparedIn = null;
   }
 
-  /** The peer may have restarted, or missed a message. */
+  /** Makes `sendHashes` send to this peer again, because it may have restarted or missed a message. */
   reconnected(peer: NodeId): void {
-    this.#informed.delete(peer);
+    this.#sentTo.delete(peer);
   }
 
   /** Sends the hashes to each member that lacks them. `send` returns false if it could not. */
-  inform(
+  sendHashes(
     membership: Membership,
     send: (to: NodeId, hashes: readonly SnapshotHash[]) => boolean,
   ): void {
     if (this.#own.length === 0) return;
     for (const peer of allMembers(membership)) {
-      if (peer === this.#self || this.#informed.has(peer)) continue;
-      if (send(peer, this.#own)) this.#informed.add(peer);
+      if (peer === this.#self || this.#sentTo.has(peer)) continue;
+      if (send(peer, this.#own)) this.#sentTo.add(peer);
     }
   }
 
@@ -95,11 +95,11 @@ export class StateCheck {
     for (const node of this.#hashes.keys()) {
       if (node !== this.#self && !members.includes(node)) this.#hashes.delete(node);
     }
-    this.#difference = this.#newestDifference(membership);
+    this.#difference = this.#findNewestDifference(membership);
   }
 
   /** The newest snapshot with a majority decides. After it, any other hash is a difference. */
-  #newestDifference({ voters }: Membership): Difference | null {
+  #findNewestDifference({ voters }: Membership): Difference | null {
     const isMajority = (nodes: readonly NodeId[]): boolean =>
       2 * nodes.filter((node) => voters.includes(node)).length > voters.length;
     let undecided: Difference | null = null;
@@ -129,7 +129,8 @@ export class StateCheck {
   }
 }
 
-export function differenceText({ index, isOutvoted, others }: Difference): string {
+/** Describes the difference for an operator. */
+export function describeDifference({ index, isOutvoted, others }: Difference): string {
   const nodes = [...others].sort((a, b) => a - b).join(', ');
   const from = isOutvoted
     ? `the majority (nodes ${nodes}), so it serves no clients`

@@ -4,7 +4,8 @@ import { nodeId } from '../../../../core/raft/index.js';
 import { encodeRequest } from '../../../client/core/encoded-request.js';
 import { emptyRequest, Outcome, RequestKind, type Reply } from '../../../../core/session/frames.js';
 import type { Ports } from '../ports.js';
-import { ReplicaCounters, type ReplicaConfig } from '../replica-config.js';
+import type { ReplicaConfig } from '../replica-config.js';
+import { ReplicaCounters } from '../replica-counters.js';
 import { RequestHandler } from '../requests/request-handler.js';
 import type { RequestContext } from '../requests/request-context.js';
 import { digest } from '../../process/digest.js';
@@ -130,7 +131,7 @@ test('many large answers asked for at once leave in turns of bounded size, each 
 test('reads that may be answered at the same moment are answered in several turns, in order', () => {
   const bench = new Bench(filled(10, 100));
   for (let id = 1; id <= 8_000; id++) bench.ask(id, keyOf(1), '', 0, RequestKind.read);
-  bench.handler.reads.confirmed(bench.handler.reads.question() ?? 0, 10);
+  bench.handler.reads.confirmed(bench.handler.reads.closeBatch() ?? 0, 10);
   while (bench.settle(0));
   expect(bench.turns.flat().map(({ id }) => id)).toEqual(
     Array.from({ length: 8_000 }, (_, at) => at + 1),

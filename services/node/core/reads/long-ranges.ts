@@ -1,38 +1,42 @@
 /**
- * Long ranges and snapshots for clients, which are answered in parts. Connections take turns, and other events come between the slices. An open range keeps the
- * old versions of the keys that it shows. Therefore only a few ranges are open at a time, and a range whose client does
- * not read its parts is ended. Waiting ranges keep nothing.
+ * Sends large ranges and snapshots to clients in parts, for `ReadHandler`. Each event sends one slice: one part of
+ * a long answer, or several short answers. Connections take turns, so a large read delays neither other clients
+ * nor heartbeats.
+ *
+ * An open range keeps the old versions of its keys in memory. Therefore only a few ranges are open at a time, and
+ * one whose client stops reading is ended. The other ranges wait, and keep nothing.
  */
-import { dataBytesOf } from '../../../../core/kv/index.js';
-import type {
-  DatabaseCursor,
-  DatabasePart,
-  Range,
-  RangeCursor,
-  RangeProgress,
-  RangeResult,
-  Refused,
-  SaveSnapshot,
-  Store,
+import {
+  dataBytesOf,
+  type DatabaseCursor,
+  type DatabasePart,
+  type Range,
+  type RangeCursor,
+  type RangeProgress,
+  type RangeResult,
+  type Refused,
+  type SaveSnapshot,
+  type Store,
 } from '../../../../core/kv/index.js';
 import type { ConnectionId } from '../ports.js';
 import { ReadShares } from './read-shares.js';
 import { type WaitingRead, hasCredit } from './pending-reads.js';
 
-/** Each event sends one slice, which takes up to 2 ms. If no range could go on, the next attempt comes after this time. */
-const BLOCKED_MS = 1;
+/** If no range could continue, the next attempt comes after this time. */
+const BLOCKED_RETRY_MS = 1;
 /** A connection with more unsent bytes gets no further part, because its short replies would have to wait behind them. */
 const UNSENT_BYTES_MAX = 512 * 1024;
+/** These three limits keep one slice at about 2 ms. */
 const SLICE_ANSWERS_MAX = 1_000;
 const SLICE_BYTES_MAX = 1024 * 1024;
-/** A short answer may have taken much work: a count, or the first pair of an order. */
+/** A short answer may take much work, such as a count or the first pair of a sorted range. */
 const SLICE_UNITS_MAX = 10_000;
 /** The maximum number of open ranges, on the node and for one connection. */
 export const OPEN_MAX = 128;
 export const OPEN_PER_CONNECTION_MAX = 32;
 /** A range is ended if no part could be sent for this long. */
 export const STALLED_MS = 15_000;
-/** The same for a snapshot. It can't continue later, and it limits the memory that it holds by itself. */
+/** A snapshot may stall for longer, because it cannot be resumed, and it limits its own memory. */
 const SNAPSHOT_STALLED_MS = 600_000;
 
 export interface LongRead extends WaitingRead {
@@ -44,8 +48,8 @@ interface OpenRange {
   readonly cursor: RangeCursor | DatabaseCursor;
   /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
   credit: number;
-  /** When the last part was sent, ms. */
-  movedAt: number;
+  /** When the last part was sent, in ms. */
+  lastSentAt: number;
 }
 
 /** The ranges of one connection. */
@@ -55,7 +59,7 @@ class RangeQueue {
   waiting: LongRead[] = [];
   /** The next turn starts a waiting range. Open and waiting ranges take turns. */
   beginsNext = true;
-  /** No range of this connection times out before this, ms. */
+  /** No range of this connection times out before this, in ms. */
   expiresAt = Infinity;
 
   constructor(readonly connection: ConnectionId) {}
@@ -73,7 +77,7 @@ export interface Part {
   /** The number of parts before this one. */
   readonly number: number;
   readonly more: boolean;
-  /** With this, another node sends the parts after this one; null after the last part, and for a snapshot. */
+  /** The position from which another node can resume. It is null after the last part, and for a snapshot. */
   readonly position: RangeProgress | null;
 }
 
@@ -82,15 +86,15 @@ export class LongRanges {
   readonly #shares: ReadShares;
   /** The maximum number of keys in one part. */
   readonly #keysMax: number | undefined;
-  /** In the order of their turns. */
+  /** The queues, in the order of their turns. */
   readonly #queues = new Map<ConnectionId, RangeQueue>();
-  #open = 0;
+  #openCount = 0;
   #sliceAt = 0;
   /** The pause after each slice, ms, and the end of the last one. */
   readonly #pauseMs: number;
   #pausesUntil = -Infinity;
 
-  /** `unread`: returns the bytes of replies in the send buffer of a connection. */
+  /** `unread` returns the bytes of replies in the send buffer of a connection. */
   constructor(
     unread: (connection: ConnectionId) => number,
     shares = new ReadShares(),
@@ -104,10 +108,10 @@ export class LongRanges {
   }
 
   get open(): number {
-    return this.#open;
+    return this.#openCount;
   }
 
-  /** When the next slice is due, ms. */
+  /** When the next slice is due, in ms. */
   get deadline(): number {
     return this.#queues.size === 0 ? Infinity : Math.max(this.#sliceAt, this.#pausesUntil);
   }
@@ -133,8 +137,8 @@ export class LongRanges {
 
   /** Cancels the range. Returns its read; null if there is no such range. */
   cancel(connection: ConnectionId, id: number): WaitingRead | null {
-    const [gone] = this.#drop(this.#queues.get(connection), ({ read }) => read.id === id);
-    return gone ?? null;
+    const [dropped] = this.#drop(this.#queues.get(connection), ({ read }) => read.id === id);
+    return dropped ?? null;
   }
 
   /** Returns the next slice if it is due: one part of a long answer, or several short answers. */
@@ -167,8 +171,8 @@ export class LongRanges {
     const expired: WaitingRead[] = [];
     for (const queue of [...this.#queues.values()]) {
       if (now < queue.expiresAt) continue;
-      expired.push(...this.#drop(queue, (range) => endOf(range) <= now));
-      const ends = [...queue.open, ...queue.waiting.map((read) => ({ read }))].map(endOf);
+      expired.push(...this.#drop(queue, (range) => timeoutAt(range) <= now));
+      const ends = [...queue.open, ...queue.waiting.map((read) => ({ read }))].map(timeoutAt);
       queue.expiresAt = ends.reduce((least, end) => Math.min(least, end), Infinity);
     }
     return expired;
@@ -179,18 +183,21 @@ export class LongRanges {
     this.#drop(this.#queues.get(connection), () => true);
   }
 
-  /** A range without credit goes on at the next `grant`. Nothing tells when a connection has room again. */
+  /**
+   * A range without credit continues at the next `grant`. A full connection is polled, because no event says that
+   * it has room.
+   */
   #nextAttemptAt(now: number): number {
-    const mayGoOn = ({ open, waiting }: RangeQueue): boolean =>
+    const mayContinue = ({ open, waiting }: RangeQueue): boolean =>
       waiting.length > 0 || open.some(hasCredit);
-    return [...this.#queues.values()].some(mayGoOn) ? now + BLOCKED_MS : Infinity;
+    return [...this.#queues.values()].some(mayContinue) ? now + BLOCKED_RETRY_MS : Infinity;
   }
 
   /** The next part for this connection, which then moves to the end of the order. Null if it can't have one now. */
   #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
     if (this.#unread(queue.connection) > UNSENT_BYTES_MAX) return null;
     const at = queue.open.findIndex(hasCredit);
-    const hasRoom = this.#open < OPEN_MAX && queue.open.length < OPEN_PER_CONNECTION_MAX;
+    const hasRoom = this.#openCount < OPEN_MAX && queue.open.length < OPEN_PER_CONNECTION_MAX;
     const begins = queue.waiting.length > 0 && hasRoom && (queue.beginsNext || at < 0);
     if (!begins && at < 0) return null;
     queue.beginsNext = !begins;
@@ -205,12 +212,12 @@ export class LongRanges {
   #begin(queue: RangeQueue, store: Store, now: number): Part {
     const read = queue.waiting.shift() as LongRead;
     const { operation } = read;
-    const cursor = orCrash(() =>
+    const cursor = catchError(() =>
       operation.kind === 'range' ? store.beginRange(operation) : store.beginDatabase(),
     );
     if ('kind' in cursor) return { read, result: cursor, number: 0, more: false, position: null };
-    this.#open += 1;
-    queue.open.push({ read, cursor, credit: read.credit, movedAt: now });
+    this.#openCount += 1;
+    queue.open.push({ read, cursor, credit: read.credit, lastSentAt: now });
     queue.expiresAt = Math.min(queue.expiresAt, now + STALLED_MS);
     return this.#continue(queue, queue.open.length - 1, now);
   }
@@ -219,31 +226,31 @@ export class LongRanges {
     const [range] = queue.open.splice(at, 1) as [OpenRange];
     const { read, cursor } = range;
     const number = cursor.parts;
-    const result = orCrash(() => cursor.next(this.#keysMax));
+    const result = catchError(() => cursor.next(this.#keysMax));
     if (result.kind === 'crash') cursor.close();
     range.credit -= 1;
-    range.movedAt = now;
+    range.lastSentAt = now;
     if (cursor.isOpen) queue.open.push(range);
-    else this.#open -= 1;
+    else this.#openCount -= 1;
     const position = cursor.isOpen ? cursor.progress : null;
     return { read, result, number, more: cursor.isOpen, position };
   }
 
   #drop(
     queue: RangeQueue | undefined,
-    goes: (range: Pick<OpenRange, 'read'>) => boolean,
+    shouldDrop: (range: Pick<OpenRange, 'read'>) => boolean,
   ): WaitingRead[] {
     if (queue === undefined) return [];
-    const open = queue.open.filter(goes);
-    const waiting = queue.waiting.filter((read) => goes({ read }));
+    const open = queue.open.filter(shouldDrop);
+    const waiting = queue.waiting.filter((read) => shouldDrop({ read }));
     if (open.length > 0) queue.open = queue.open.filter((range) => !open.includes(range));
-    if (waiting.length > 0) queue.waiting = queue.waiting.filter((read) => !goes({ read }));
+    if (waiting.length > 0) queue.waiting = queue.waiting.filter((read) => !shouldDrop({ read }));
     for (const { cursor } of open) cursor.close();
-    this.#open -= open.length;
+    this.#openCount -= open.length;
     this.#forgetIfEmpty(queue);
-    const gone = [...open.map(({ read }) => read), ...waiting];
-    for (const read of gone) this.#shares.leave(read);
-    return gone;
+    const dropped = [...open.map(({ read }) => read), ...waiting];
+    for (const read of dropped) this.#shares.leave(read);
+    return dropped;
   }
 
   #forgetIfEmpty({ connection, open, waiting }: RangeQueue): void {
@@ -252,7 +259,7 @@ export class LongRanges {
 }
 
 /** The error of one range must not end those that share its slice. */
-function orCrash<Result>(read: () => Result): Result | Crash {
+function catchError<Result>(read: () => Result): Result | Crash {
   try {
     return read();
   } catch (error) {
@@ -260,16 +267,19 @@ function orCrash<Result>(read: () => Result): Result | Crash {
   }
 }
 
-/** When the range times out if no further part is sent, ms. */
-function endOf({ read, movedAt }: Pick<OpenRange, 'read'> & Partial<OpenRange>): number {
-  return movedAt === undefined ? read.dueAt : Math.min(read.dueAt, movedAt + stallMsOf(read));
+/** When the range times out if no further part is sent, in ms. */
+function timeoutAt({ read, lastSentAt }: Pick<OpenRange, 'read'> & Partial<OpenRange>): number {
+  return lastSentAt === undefined
+    ? read.dueAt
+    : Math.min(read.dueAt, lastSentAt + stallTimeoutMs(read));
 }
 
-/** How long the client of this read may take no part. */
-export function stallMsOf({ operation }: WaitingRead): number {
+/** Returns how long the client of this read may leave its parts unread, in ms. */
+export function stallTimeoutMs({ operation }: WaitingRead): number {
   return operation.kind === 'save-snapshot' ? SNAPSHOT_STALLED_MS : STALLED_MS;
 }
 
+/** Returns the size of the keys and values in the result. */
 export function bytesOfPairs({ pairs }: RangeResult): number {
   let bytes = 0;
   for (const pair of pairs) bytes += dataBytesOf(pair);

@@ -1,6 +1,6 @@
 import { ReadShares } from './read-shares.js';
 import { NODE_RULES } from '../rules.js';
-import { Reads, type WaitingRead } from './pending-reads.js';
+import { PendingReads, type WaitingRead } from './pending-reads.js';
 
 const read = (id: number, more: Partial<WaitingRead> = {}): WaitingRead => ({
   connection: 1,
@@ -24,7 +24,7 @@ const read = (id: number, more: Partial<WaitingRead> = {}): WaitingRead => ({
 });
 
 /** All that can be answered now. */
-function answerable(reads: Reads, appliedIndex: number, revision: number): WaitingRead[] {
+function answerable(reads: PendingReads, appliedIndex: number, revision: number): WaitingRead[] {
   const found: WaitingRead[] = [];
   const next = (): WaitingRead | null => reads.next(appliedIndex, revision);
   for (let read = next(); read !== null; read = next()) found.push(read);
@@ -36,11 +36,11 @@ const ids = (reads: readonly WaitingRead[]): number[] => reads.map(({ id }) => i
 describe('rule 30: a read waits until its index is applied', () => {
   test('rule 30: not before, at once then, and once', () => {
     const shares = new ReadShares();
-    const reads = new Reads(NODE_RULES, shares);
+    const reads = new PendingReads(NODE_RULES, shares);
     reads.collect(read(1));
     reads.collect(read(2));
-    const question = reads.question() ?? 0;
-    expect(reads.question()).toBeNull();
+    const question = reads.closeBatch() ?? 0;
+    expect(reads.closeBatch()).toBeNull();
     expect(answerable(reads, 99, 99)).toEqual([]);
     reads.confirmed(question, 7);
     expect(answerable(reads, 6, 99)).toEqual([]);
@@ -50,11 +50,11 @@ describe('rule 30: a read waits until its index is applied', () => {
   });
 
   test('rule 30: each question has an index of its own, and the later one does not hold up the other', () => {
-    const reads = new Reads();
+    const reads = new PendingReads();
     reads.collect(read(1));
-    const first = reads.question() ?? 0;
+    const first = reads.closeBatch() ?? 0;
     reads.collect(read(2));
-    const second = reads.question() ?? 0;
+    const second = reads.closeBatch() ?? 0;
     reads.confirmed(second, 9);
     reads.confirmed(first, 7);
     expect(ids(answerable(reads, 8, 1))).toEqual([1]);
@@ -62,9 +62,9 @@ describe('rule 30: a read waits until its index is applied', () => {
   });
 
   test('rule 30: a least revision is waited for as well', () => {
-    const reads = new Reads();
+    const reads = new PendingReads();
     reads.collect(read(1, { minRevision: 5 }));
-    reads.confirmed(reads.question() ?? 0, 7);
+    reads.confirmed(reads.closeBatch() ?? 0, 7);
     expect(answerable(reads, 7, 4)).toEqual([]);
     expect(ids(answerable(reads, 8, 5))).toEqual([1]);
   });
@@ -72,7 +72,7 @@ describe('rule 30: a read waits until its index is applied', () => {
 
 test('reads that wait for revisions are each looked at when theirs comes, or their time is up', () => {
   const shares = new ReadShares();
-  const reads = new Reads(NODE_RULES, shares);
+  const reads = new PendingReads(NODE_RULES, shares);
   for (const [id, minRevision, dueAt] of [
     [1, 9, 50],
     [2, 5, 900],
@@ -90,14 +90,14 @@ test('reads that wait for revisions are each looked at when theirs comes, or the
 
 test('a connection that is gone is answered nothing, wherever its reads wait', () => {
   const shares = new ReadShares();
-  const reads = new Reads(NODE_RULES, shares);
+  const reads = new PendingReads(NODE_RULES, shares);
   const other = { connection: 2 };
   reads.collect(read(1));
   reads.collect(read(2, other));
-  const asked = reads.question() ?? 0;
+  const asked = reads.closeBatch() ?? 0;
   reads.collect(read(3));
   reads.collect(read(4, other));
-  const failing = reads.question() ?? 0;
+  const failing = reads.closeBatch() ?? 0;
   reads.awaitRevision(read(5, { minRevision: 5 }));
   // The same id again is the client's mistake, and harms nobody.
   reads.awaitRevision(read(5, { minRevision: 6 }));
@@ -111,7 +111,7 @@ test('a connection that is gone is answered nothing, wherever its reads wait', (
 });
 
 test('an event does not check the reads that wait for a later revision', () => {
-  const reads = new Reads();
+  const reads = new PendingReads();
   let checks = 0;
   for (let id = 1; id <= 100; id++) {
     reads.awaitRevision({

@@ -1,7 +1,8 @@
 /**
- * The pending reads of this node. All reads that arrive together share one ReadIndex request to the leader
- * (dissertation, 6.4), and are answered when this node has applied the index that it returns. Reads that wait for a
- * revision are sorted by revision and by timeout, so that no event has to check all of them.
+ * Keeps the reads that cannot be answered yet, for `ReadHandler`. All reads that arrive together form a batch,
+ * which shares one ReadIndex request to the leader (Raft dissertation, section 6.4). They are ready when this node
+ * has applied the returned index. Reads that wait for a revision are in two heaps, by revision and by timeout, so
+ * that no event has to check all of them.
  */
 import type { Operation, Query, SaveSnapshot, Watch } from '../../../../core/kv/index.js';
 import type { Caller } from '../../../../core/session/frames.js';
@@ -20,11 +21,11 @@ export interface WaitingRead {
   /** The size of the request. */
   readonly bytes: number;
   readonly linearizable: boolean;
-  /** The minimum revision of the state that may answer; 0: any. */
+  /** The state must have at least this revision to answer. */
   readonly minRevision: number;
-  /** When the read times out, ms. */
+  /** When the read times out, in ms. */
   readonly dueAt: number;
-  /** The number of messages that may be sent before the client allows more; 0: no limit. */
+  /** The number of messages that may be sent before the client allows more. 0 turns this flow control off. */
   readonly credit: number;
 }
 
@@ -34,30 +35,30 @@ interface Batch {
   dueAt: number;
 }
 
-interface Confirmed extends Batch {
+interface ConfirmedBatch extends Batch {
   readonly index: number;
   /** The number of its reads that were already taken out. */
   taken: number;
 }
 
 /** The places of a read in the two heaps, for its removal. */
-interface Places {
+interface HeapEntries {
   readonly byRevision: HeapEntry<WaitingRead>;
   readonly byTime: HeapEntry<WaitingRead>;
 }
 
-export class Reads {
+export class PendingReads {
   readonly #rules: NodeRules;
   /** Reads that arrived after the last ReadIndex request. */
   #collected: Batch = emptyBatch();
   /** Reads whose ReadIndex request is pending, by the id of the request. */
-  readonly #asked = new IdMap<Batch>();
+  readonly #unconfirmed = new IdMap<Batch>();
   /** Reads whose index the leader has returned, but this node had not applied yet, in ascending order of that index. */
-  #confirmed: Confirmed[] = [];
+  #confirmed: ConfirmedBatch[] = [];
   /** Reads that only wait for a revision. */
   readonly #byRevision = new Heap<WaitingRead>();
   readonly #byTime = new Heap<WaitingRead>();
-  readonly #revisionWaiters = new Map<ConnectionId, Map<WaitingRead, Places>>();
+  readonly #revisionWaiters = new Map<ConnectionId, Map<WaitingRead, HeapEntries>>();
   readonly #shares: ReadShares;
   #nextReadIndexId = 1;
 
@@ -66,32 +67,33 @@ export class Reads {
     this.#shares = shares;
   }
 
+  /** Adds the read to the next batch. */
   collect(read: WaitingRead): void {
     this.#enter(this.#collected, read);
   }
 
-  /** Starts a ReadIndex request for all collected reads, and returns its id; null if there are none. */
-  question(): number | null {
+  /** Closes the batch of collected reads. Returns the id for its ReadIndex request, or null if it is empty. */
+  closeBatch(): number | null {
     if (this.#collected.reads.length === 0) return null;
     const id = this.#nextReadIndexId++;
-    this.#asked.set(id, this.#collected);
+    this.#unconfirmed.set(id, this.#collected);
     this.#collected = emptyBatch();
     return id;
   }
 
-  /** The leader has returned the index. `next` returns the reads when it is applied. */
-  confirmed(question: number, index: number): void {
-    const batch = this.#asked.get(question);
+  /** Records the index that the leader returned for the batch. `next` returns its reads when that index is applied. */
+  confirmed(batchId: number, index: number): void {
+    const batch = this.#unconfirmed.get(batchId);
     if (batch === undefined) return;
-    this.#asked.delete(question);
+    this.#unconfirmed.delete(batchId);
     this.#confirmed.push({ index, taken: 0, reads: batch.reads, dueAt: batch.dueAt });
   }
 
-  /** The ReadIndex request failed. Removes and returns its reads. */
-  failed(question: number): WaitingRead[] {
-    const batch = this.#asked.get(question);
+  /** Removes and returns the reads of a batch whose ReadIndex request has failed. */
+  failed(batchId: number): WaitingRead[] {
+    const batch = this.#unconfirmed.get(batchId);
     if (batch === undefined) return [];
-    this.#asked.delete(question);
+    this.#unconfirmed.delete(batchId);
     return this.#leave(batch.reads);
   }
 
@@ -99,7 +101,7 @@ export class Reads {
   awaitRevision(read: WaitingRead): void {
     this.#shares.enter(read);
     const { connection, minRevision, dueAt } = read;
-    const waiters = this.#revisionWaiters.get(connection) ?? new Map<WaitingRead, Places>();
+    const waiters = this.#revisionWaiters.get(connection) ?? new Map<WaitingRead, HeapEntries>();
     this.#revisionWaiters.set(connection, waiters);
     const byRevision = this.#byRevision.add(minRevision, read);
     waiters.set(read, { byRevision, byTime: this.#byTime.add(dueAt, read) });
@@ -110,10 +112,10 @@ export class Reads {
     const { first } = this.#byRevision;
     if (first !== undefined && first.key <= revision) return this.#takeWaiter(first.item);
     for (let at = 0; at < this.#confirmed.length;) {
-      const batch = this.#confirmed[at] as Confirmed;
+      const batch = this.#confirmed[at] as ConfirmedBatch;
       if (!this.#rules.mayAnswerRead(batch.index, appliedIndex)) at++;
       else {
-        const read = this.#nextOf(batch, revision);
+        const read = this.#takeFromBatch(batch, revision);
         if (read !== null) return read;
         this.#confirmed.splice(at, 1);
       }
@@ -122,7 +124,7 @@ export class Reads {
   }
 
   /** Returns the next read of the batch. Reads whose revision does not exist here yet are moved to `awaitRevision`. */
-  #nextOf(batch: Confirmed, revision: number): WaitingRead | null {
+  #takeFromBatch(batch: ConfirmedBatch, revision: number): WaitingRead | null {
     while (batch.taken < batch.reads.length) {
       const read = batch.reads[batch.taken++] as WaitingRead;
       if (!this.#shares.leave(read)) continue;
@@ -161,7 +163,7 @@ export class Reads {
       if (batch.taken > 0) batch.reads = batch.reads.slice(batch.taken);
       batch.taken = 0;
     }
-    return [this.#collected, ...this.#asked.values(), ...this.#confirmed];
+    return [this.#collected, ...this.#unconfirmed.values(), ...this.#confirmed];
   }
 
   #enter(batch: Batch, read: WaitingRead): void {
@@ -178,12 +180,12 @@ export class Reads {
   #takeWaiter(read: WaitingRead): WaitingRead {
     const { connection } = read;
     const waiters = this.#revisionWaiters.get(connection);
-    const places = waiters?.get(read);
-    if (waiters === undefined || places === undefined) {
+    const entries = waiters?.get(read);
+    if (waiters === undefined || entries === undefined) {
       throw new Error('a read waits for a revision on no connection');
     }
-    this.#byRevision.remove(places.byRevision);
-    this.#byTime.remove(places.byTime);
+    this.#byRevision.remove(entries.byRevision);
+    this.#byTime.remove(entries.byTime);
     waiters.delete(read);
     if (waiters.size === 0) this.#revisionWaiters.delete(connection);
     this.#shares.leave(read);
@@ -198,7 +200,7 @@ function emptyBatch(): Batch {
 /** A connection with more unsent bytes of replies than this gets no further message of a range or a watch. */
 export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Whether the client allows another message. `credit`: what is left. A read without any credit has no limit. */
+/** Whether the client allows another message. `open.credit` is the remaining credit. */
 export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {
   return open.read.credit === 0 || open.credit > 0;
 }

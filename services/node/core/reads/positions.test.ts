@@ -1,7 +1,7 @@
 import type { AnyOperation, Range, Watch } from '../../../../core/kv/index.js';
 import {
   encodePosition,
-  isOfOtherHistory,
+  isFromOtherHistory,
   positionOfWatch,
   resume,
   seenAt,
@@ -95,6 +95,6 @@ test.each([
   const position = encodePosition(HONEST, seenAt(old, old.revision));
   for (const operation of [RANGE, WATCH]) {
     const moved = resume(operation, position) as AnyOperation;
-    expect(isOfOtherHistory(storeAfter(after), moved)).toBe(ends);
+    expect(isFromOtherHistory(storeAfter(after), moved)).toBe(ends);
   }
 });

@@ -1,17 +1,23 @@
 /**
- * Positions: how far a long range or a watch was sent. They come back from the client, which may have changed them. So they
- * are validated like any other input, and can only move a request within what its payload asks for.
+ * Encodes and validates positions, for `ReadHandler`. A position says how far a long range or a watch was sent, so
+ * that another node can resume it after a failover. It also has the newest revision that the client has seen, with
+ * its epoch, so that a node notices when the cluster was replaced meanwhile.
+ *
+ * Positions come back from the client, which may have changed them. So they are validated like any other input,
+ * and can only move a request within the keys that it asks for.
  */
-import { epochOf, inRange, refused } from '../../../../core/kv/index.js';
-import type {
-  AnyOperation,
-  HistoryPosition,
-  Range,
-  RangeProgress,
-  Refused,
-  SeenRevision,
-  Store,
-  Watch,
+import {
+  epochOf,
+  inRange,
+  refused,
+  type AnyOperation,
+  type HistoryPosition,
+  type Range,
+  type RangeProgress,
+  type Refused,
+  type SeenRevision,
+  type Store,
+  type Watch,
 } from '../../../../core/kv/index.js';
 import { decode, encode, MalformedMessage } from '../../../../core/protobuf/index.js';
 import { Position as PositionMessage } from '../../../../proto/generated/messages.js';
@@ -19,7 +25,10 @@ import { Position as PositionMessage } from '../../../../proto/generated/message
 /** A watch uses only `revision`, `nextKey`, and `counted` for the sub-revision. */
 export type Position = RangeProgress;
 
-/** More than any answer has of messages or keys. The node counts on from them, and `Reply.number` has 32 bits. */
+/**
+ * No answer has this many messages or keys. The node continues to count from a position, and `Reply.number` has 32
+ * bits.
+ */
 const COUNT_MAX = 2 ** 31;
 
 export function positionOfWatch({ revision, sub, key }: HistoryPosition): Position {
@@ -28,16 +37,17 @@ export function positionOfWatch({ revision, sub, key }: HistoryPosition): Positi
 
 type History = Pick<Store, 'revision' | 'epochs'>;
 
-/** `seenRevision`: the store must have reached it. */
+/** Pairs a revision that the store has reached with its epoch. */
 export function seenAt({ epochs }: History, seenRevision: number): SeenRevision {
   return { seenRevision, seenEpoch: epochOf(epochs, seenRevision) };
 }
 
 /**
- * Whether the request began in a history that this store does not have. The store must have reached the revision that was seen, or
- * have applied everything that the leader had committed when the request arrived. So a node that only lags never says yes.
+ * Whether the request began in a history that this store does not have. Call it only when the store has reached
+ * the seen revision, or has applied all that was committed when the request arrived. Otherwise it would mistake
+ * lag for another history.
  */
-export function isOfOtherHistory(store: History, operation: AnyOperation): boolean {
+export function isFromOtherHistory(store: History, operation: AnyOperation): boolean {
   const seen = 'seen' in operation ? operation.seen : undefined;
   if (seen === undefined) return false;
   if (seen.seenRevision > store.revision) return true;
@@ -75,9 +85,10 @@ export function resume(
     if (!(error instanceof MalformedMessage)) throw error;
     return refused('malformed', `the position can't be read: ${error.message}.`);
   }
+  // A new watch has no place in the history yet, but its client may have seen a revision.
   const isNewWatch = operation.kind === 'watch' && position.revision === 0 && seen.seenRevision > 0;
   if (isNewWatch) return { ...operation, seen };
-  if (!isPositionOf(operation, position)) {
+  if (!fitsOperation(operation, position)) {
     const message = 'the position does not fit the request; send a position as you got it.';
     return refused('invalid', message);
   }
@@ -86,7 +97,7 @@ export function resume(
   return { ...operation, from, isResumed: true, seen };
 }
 
-function isPositionOf(operation: Range | Watch, position: Position): boolean {
+function fitsOperation(operation: Range | Watch, position: Position): boolean {
   const { revision, nextKey, messages, sent, counted, count } = position;
   if (revision < 1) return false;
   if (operation.kind === 'watch')

@@ -1,6 +1,10 @@
 /**
- * Answers reads. A linearizable read waits for its ReadIndex request and until this node has applied that index. Long
- * answers are sent in parts. Each read gets exactly one answer, unless its connection is closed.
+ * Answers reads and watches from the state of this node, in every role, for `RequestHandler`.
+ *
+ * A linearizable read waits until the leader has confirmed its commit index, and this node has applied that index
+ * (ReadIndex: Raft dissertation, section 6.4). A stale read needs no leader. `PendingReads` keeps the waiting
+ * reads, `LongRanges` sends large answers in parts, and `Watches` sends changes. Each read gets exactly one final
+ * answer, unless its connection is closed.
  */
 import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
 import { TOO_MANY_LONG_WATCHES } from '../../../../core/api/sizes.js';
@@ -18,6 +22,7 @@ import {
   type RangeResult,
   type Refused,
   type Store,
+  type AnyOperation,
 } from '../../../../core/kv/index.js';
 import type { NodeId } from '../../../../core/raft/index.js';
 import {
@@ -25,38 +30,32 @@ import {
   NO_BYTES,
   sizeOf,
   timeoutOf,
-  type Caller,
   type Request,
 } from '../../../../core/session/frames.js';
 import { leaseDeadlines } from '../../../leader/core/lease-deadlines.js';
 import { auditRecord } from '../auth/audit.js';
-import { userOf } from '../auth/users.js';
+import { findUser } from '../auth/users.js';
 import type { ConnectionId, Ports } from '../ports.js';
-import {
-  CLIENT_BOUNDS,
-  clientUnitsOf,
-  type ReplicaConfig,
-  type ReplicaCounters,
-} from '../replica-config.js';
-import { admit, misplaced } from '../requests/admission.js';
+import { CLIENT_BOUNDS, clientUnitsPerEvent, type ReplicaConfig } from '../replica-config.js';
+import type { ReplicaCounters } from '../replica-counters.js';
+import { admit, refuseWrongKind } from '../requests/admission.js';
 import { SMALL_BYTES_MAX, type Replies } from '../requests/replies.js';
 import type { RequestContext } from '../requests/request-context.js';
 import { type NodeRules, NODE_RULES } from '../rules.js';
 import type { WatchMessage, WatchRead } from '../watches/watch-feed.js';
 import { Watches } from '../watches/watches.js';
-import { bytesOfPairs, isRange, LongRanges, stallMsOf, type LongRead } from './long-ranges.js';
-import { Reads, UNREAD_BYTES_MAX, type WaitingRead } from './pending-reads.js';
-import { encodePosition, isOfOtherHistory, resume, seenAt } from './positions.js';
+import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
+import { PendingReads, UNREAD_BYTES_MAX, type WaitingRead } from './pending-reads.js';
+import { encodePosition, isFromOtherHistory, resume, seenAt } from './positions.js';
 import { ReadShares } from './read-shares.js';
 
-const ASK_AGAIN_MS = 20;
+const RETRY_MS = 20;
 /** A larger answer is sent in parts, in turn with others. */
 const ANSWER_BYTES_MAX = 256 * 1024;
 /** After this much work for replies in one event, further ranges are also sent in parts. */
-const TURN_UNITS_MAX = unitsOf(8 * 1024 * 1024);
+const EVENT_UNITS_MAX = unitsOf(8 * 1024 * 1024);
 
-/** What answers depend on. `duties`: null unless this node leads. */
-type Answering = Pick<RequestContext, 'store' | 'duties' | 'caughtUp' | 'members'>;
+type AnswerContext = Pick<RequestContext, 'store' | 'duties' | 'caughtUp' | 'members'>;
 
 export class ReadHandler {
   readonly #config: ReplicaConfig;
@@ -66,30 +65,30 @@ export class ReadHandler {
   readonly #rules: NodeRules;
   /** Counts all pending reads, in total and for each connection. */
   readonly shares = new ReadShares();
-  readonly #reads: Reads;
+  readonly #pending: PendingReads;
   readonly #longRanges: LongRanges;
   readonly watches: Watches;
-  /** Reads whose ReadIndex request failed. It is repeated at `#resumeAt`. */
+  /** Reads whose ReadIndex request failed. It is repeated at `#retryAt`. */
   #postponed: WaitingRead[] = [];
-  #resumeAt = Infinity;
+  #retryAt = Infinity;
   /** The approximate maximum work of one call of `answer`, in units. */
   readonly #unitsMax: number;
 
   constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters, replies: Replies) {
     const rules = config.rules?.node ?? NODE_RULES;
     this.#config = config;
-    this.#unitsMax = clientUnitsOf(config);
+    this.#unitsMax = clientUnitsPerEvent(config);
     this.#ports = ports;
     this.#counters = counters;
     this.#replies = replies;
     this.#rules = rules;
-    this.#reads = new Reads(rules, this.shares);
+    this.#pending = new PendingReads(rules, this.shares);
     const unread = (connection: ConnectionId): number => ports.network.unread(connection);
     this.#longRanges = new LongRanges(unread, this.shares, config.partKeys, config.partPauseMs);
     this.watches = new Watches(unread, rules, config.watchUnits, config.heldMs);
   }
 
-  /** Ranges that are being read. Each keeps the old versions of the keys that it shows. */
+  /** The number of long ranges that are being sent. */
   get openRanges(): number {
     return this.#longRanges.open;
   }
@@ -100,9 +99,10 @@ export class ReadHandler {
   }
 
   get deadline(): number {
-    return Math.min(this.#resumeAt, this.#longRanges.deadline, this.watches.deadline);
+    return Math.min(this.#retryAt, this.#longRanges.deadline, this.watches.deadline);
   }
 
+  /** Accepts a range, a read-only transaction, a query or a request for a snapshot. */
   read(
     connection: ConnectionId,
     request: Request,
@@ -112,66 +112,59 @@ export class ReadHandler {
   ): void {
     const { store, failure } = context;
     const operation = resume(admit(request, this.#config.limits), request.position);
-    if (
-      operation.kind === 'refused' ||
-      !(
-        operation.kind === 'range' ||
-        operation.kind === 'txn' ||
-        operation.kind === 'save-snapshot' ||
-        isQuery(operation)
-      )
-    ) {
-      this.#replies.refused({ connection, id: request.id }, misplaced(operation));
+    if (!isRead(operation)) {
+      this.#replies.refused({ connection, id: request.id }, refuseWrongKind(operation));
       return;
     }
     const { revision = 0, progress } = operation.kind === 'range' ? operation : {};
     // A linearizable read of a revision that does not exist yet is refused; a stale one waits. A range that another node
     // began continues when this node has its revision.
-    const began = Math.max(linearizable ? 0 : revision, progress?.revision ?? 0);
-    const minRevision = Math.max(request.minRevision, began);
-    const read = this.#waiting(connection, request, operation, now, linearizable, minRevision);
-    if (!this.#mayWait(read)) return;
-    const isNew = this.#rules.hasRevision(read.minRevision, store.revision);
+    const neededRevision = Math.max(linearizable ? 0 : revision, progress?.revision ?? 0);
+    const minRevision = Math.max(request.minRevision, neededRevision);
+    const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
+    if (!this.#checkLimits(read)) return;
+    const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
     const { auth } = store;
     // A login that this node does not know may be newer than its state.
-    const isUnknown = auth.enabled && this.#userOf(read.caller, auth) === undefined;
-    const denied = linearizable || isUnknown ? null : this.#denied(read, store);
-    if (denied !== null) this.#refuse(read, denied, store);
-    else if (failure !== null && (isUnknown || !isNew)) {
+    const isUserUnknown = auth.enabled && findUser(read.caller, auth, this.#ports) === undefined;
+    const denial = linearizable || isUserUnknown ? null : this.#checkRights(read, store);
+    if (denial !== null) this.#refuse(read, denial, store);
+    else if (failure !== null && (isUserUnknown || !hasRevision)) {
       const message = `this node is at revision ${store.revision} and applies no more entries; ask another node.`;
       this.#replies.notDone({ connection, id: request.id }, 'no-follower', message);
-    } else if (this.#rules.asksLeader(linearizable) || isUnknown) this.#reads.collect(read);
-    else if (isNew) this.#answer(read, context, now);
-    else this.#reads.awaitRevision(read);
+    } else if (this.#rules.asksLeader(linearizable) || isUserUnknown) this.#pending.collect(read);
+    else if (hasRevision) this.#answer(read, context, now);
+    else this.#pending.awaitRevision(read);
   }
 
   /**
-   * On the leader: a query that only it can answer. It waits like a read until a majority has confirmed the leader. A deposed leader
-   * could otherwise promise time that the new one does not grant.
+   * Accepts a query that only the leader can answer, such as the keep-alive of a lease. It waits like a read until
+   * a majority has confirmed the leader. A deposed leader could otherwise promise time that the new one does not
+   * grant.
    */
   leaderRead(connection: ConnectionId, request: Request, now: number): void {
     const operation = admit(request, this.#config.limits);
     if (operation.kind === 'refused' || !isQuery(operation)) {
-      this.#replies.refused({ connection, id: request.id }, misplaced(operation));
+      this.#replies.refused({ connection, id: request.id }, refuseWrongKind(operation));
       return;
     }
-    const read = this.#waiting(connection, request, operation, now);
-    if (this.#mayWait(read)) this.#reads.collect(read);
+    const read = this.#createRead(connection, request, operation, now);
+    if (this.#checkLimits(read)) this.#pending.collect(read);
   }
 
   /**
-   * Begins a watch, or goes on with one of another node. It waits like a linearizable read, so that it misses nothing that
+   * Begins a watch, or resumes one of another node. It waits like a linearizable read, so that it misses nothing that
    * was acknowledged before, and does not begin on a node that has lost the leader. With `minRevision` it begins at once.
    */
   watch(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     const { store, completeness } = context;
     const operation = resume(admit(request, this.#config.limits), request.position);
     if (operation.kind !== 'watch') {
-      this.#replies.refused({ connection, id: request.id }, misplaced(operation));
+      this.#replies.refused({ connection, id: request.id }, refuseWrongKind(operation));
       return;
     }
     // From an incomplete state, it would send old changes as new ones, and check them against old rights.
-    const isComplete = completeness.reason === null && readableIndexOf(store) > 0;
+    const isComplete = completeness.reason === null && readableIndex(store) > 0;
     const skipsLeader = request.minRevision > 0 && isComplete;
     const newest = Math.max(store.revision, request.minRevision);
     const from = operation.from ?? (skipsLeader ? startOf(newest + 1) : null);
@@ -181,7 +174,7 @@ export class ReadHandler {
       skipsLeader && operation.seen?.seenEpoch === 0 && this.#counters.leadersSeen > 0;
     const seen = isUnchecked ? undefined : operation.seen;
     const minRevision = skipsLeader ? seen?.seenRevision : 0;
-    const read = this.#waiting(
+    const read = this.#createRead(
       connection,
       request,
       { ...operation, from, seen },
@@ -189,12 +182,12 @@ export class ReadHandler {
       true,
       minRevision,
     );
-    if (!this.#mayWait(read)) return;
-    if (!skipsLeader && this.#rules.watchAsksLeader()) this.#reads.collect(read);
-    else this.#reads.awaitRevision(read);
+    if (!this.#checkLimits(read)) return;
+    if (!skipsLeader && this.#rules.watchAsksLeader()) this.#pending.collect(read);
+    else this.#pending.awaitRevision(read);
   }
 
-  #waiting(
+  #createRead(
     connection: ConnectionId,
     request: Request,
     operation: WaitingRead['operation'],
@@ -209,10 +202,10 @@ export class ReadHandler {
   }
 
   /** Rejects the read if too many wait already. */
-  #mayWait(read: WaitingRead): boolean {
-    const bound = this.shares.refusal(read, this.#config.bounds ?? CLIENT_BOUNDS, this.#rules);
-    if (bound === null) return true;
-    const message = `${bound}, and accepts no more until some are answered.`;
+  #checkLimits(read: WaitingRead): boolean {
+    const limit = this.shares.checkLimits(read, this.#config.bounds ?? CLIENT_BOUNDS, this.#rules);
+    if (limit === null) return true;
+    const message = `${limit}, and accepts no more until some are answered.`;
     this.#replies.notDone(read, 'overloaded', message);
     return false;
   }
@@ -231,20 +224,21 @@ export class ReadHandler {
     this.#replies.notDone({ connection, id }, 'cancelled', 'the client cancelled the request.');
   }
 
-  /** Starts a ReadIndex request for all reads since the last one, and returns its id; null if there are none. */
-  question(): number | null {
-    return this.#reads.question();
+  /** Returns the id for one ReadIndex request for all reads since the last one, or null if there are none. */
+  closeBatch(): number | null {
+    return this.#pending.closeBatch();
   }
 
-  confirmed(question: number, index: number): void {
-    this.#reads.confirmed(question, index);
+  confirmed(batchId: number, index: number): void {
+    this.#pending.confirmed(batchId, index);
   }
 
   /** Repeats the ReadIndex request later if there is a new leader; otherwise rejects the reads. */
-  failed(question: number, reason: 'no-leader' | 'leader-changed', leader: NodeId | null): void {
-    for (const read of this.#reads.failed(question)) {
+  failed(batchId: number, reason: 'no-leader' | 'leader-changed', leader: NodeId | null): void {
+    for (const read of this.#pending.failed(batchId)) {
       if (reason === 'leader-changed' && leader !== null) {
-        // After a pause: otherwise a leader that can't confirm reads yet would get requests in a tight loop.
+        // The retry comes after a pause. Otherwise a leader that cannot confirm reads yet would get requests in a
+        // tight loop.
         this.#postponed.push(read);
         this.shares.enter(read);
         continue;
@@ -257,49 +251,50 @@ export class ReadHandler {
   /**
    * Answers the reads that the state can answer now, up to the limit for one event. Returns whether more may be ready.
    */
-  answer(context: Answering, now: number): boolean {
+  answer(context: AnswerContext, now: number): boolean {
     const { store } = context;
     const unitsEnd = store.workDone + this.#unitsMax;
-    const applied = readableIndexOf(store);
-    let read = this.#reads.next(applied, store.revision);
+    const applied = readableIndex(store);
+    let read = this.#pending.next(applied, store.revision);
     while (read !== null) {
       try {
-        this.#answerAny(read, context, now);
+        this.#answerIfAllowed(read, context, now);
       } catch (error) {
-        this.#crashed(read, error);
+        this.#failUnexpectedly(read, error);
       }
       if (store.workDone + this.#replies.units >= unitsEnd) break;
-      read = this.#reads.next(applied, store.revision);
+      read = this.#pending.next(applied, store.revision);
     }
     this.#answerParts(store, now);
     for (const message of this.watches.next(store, now)) {
       try {
-        this.#watched(message, store);
+        this.#sendWatchMessage(message, store);
       } catch (error) {
-        for (const each of message.reads) this.#crashed(each, error);
+        for (const each of message.reads) this.#failUnexpectedly(each, error);
       }
     }
-    if (this.#postponed.length === 0) this.#resumeAt = Infinity;
-    else if (this.#resumeAt === Infinity) this.#resumeAt = now + ASK_AGAIN_MS;
+    if (this.#postponed.length === 0) this.#retryAt = Infinity;
+    else if (this.#retryAt === Infinity) this.#retryAt = now + RETRY_MS;
     return read !== null;
   }
 
+  /** Retries the postponed reads when their pause is over. */
   tick(now: number): void {
-    if (now < this.#resumeAt) return;
+    if (now < this.#retryAt) return;
     // A read may be postponed again in this same event, and then needs a new pause.
-    this.#resumeAt = Infinity;
+    this.#retryAt = Infinity;
     for (const read of this.#postponed.splice(0)) {
       this.shares.leave(read);
-      this.#reads.collect(read);
+      this.#pending.collect(read);
     }
   }
 
   /** Rejects the reads that have timed out. */
   expire(now: number): void {
-    for (const read of [...this.#reads.expire(now), ...this.#longRanges.expire(now)]) {
+    for (const read of [...this.#pending.expire(now), ...this.#longRanges.expire(now)]) {
       const message =
         read.dueAt > now
-          ? `the client has not read the answer for ${stallMsOf(read) / 1_000} s; read it as it arrives, or ask for less.`
+          ? `the client has not read the answer for ${stallTimeoutMs(read) / 1_000} s; read it as it arrives, or ask for less.`
           : 'it could not be answered in time; nothing was changed, ask again.';
       this.#replies.notDone(read, 'timeout', message);
     }
@@ -307,41 +302,41 @@ export class ReadHandler {
 
   /** Drops the reads of a closed connection. */
   forget(connection: ConnectionId): void {
-    this.#reads.forget(connection);
+    this.#pending.forget(connection);
     this.#longRanges.forget(connection);
     this.watches.forget(connection);
     this.#postponed = this.#postponed.filter((read) => read.connection !== connection);
   }
 
-  /** The node stops, or takes no more changes: other nodes go on with its watches. */
+  /** Ends all watches, so that other nodes resume them. */
   endWatches(message: string): void {
     for (const read of this.watches.takeAll()) this.#replies.notDone(read, 'stopping', message);
   }
 
-  /** The storage failed: rejects all pending reads. */
+  /** Rejects all pending reads and ends all watches, because this node cannot serve them any more. */
   abandonAll(message: string): void {
     this.endWatches(message);
     const postponed = this.#postponed.splice(0);
     for (const read of postponed) this.shares.leave(read);
-    const reads = [...this.#reads.expire(Infinity), ...this.#longRanges.expire(Infinity)];
+    const reads = [...this.#pending.expire(Infinity), ...this.#longRanges.expire(Infinity)];
     for (const read of [...reads, ...postponed]) {
       this.#replies.notDone(read, 'stopping', message);
     }
   }
 
-  #answerAny(read: WaitingRead, context: Answering, now: number): void {
-    const denied = this.#denied(read, context.store);
-    if (denied !== null) this.#refuse(read, denied, context.store);
+  #answerIfAllowed(read: WaitingRead, context: AnswerContext, now: number): void {
+    const denial = this.#checkRights(read, context.store);
+    if (denial !== null) this.#refuse(read, denial, context.store);
     else this.#answer(read, context, now);
   }
 
-  #crashed(read: WaitingRead, error: unknown): void {
+  #failUnexpectedly(read: WaitingRead, error: unknown): void {
     this.#longRanges.cancel(read.connection, read.id);
     this.watches.cancel(read.connection, read.id);
     this.#replies.crashed(read, error);
   }
 
-  #answerQuery(read: WaitingRead, query: Query, context: Answering, now: number): void {
+  #answerQuery(read: WaitingRead, query: Query, context: AnswerContext, now: number): void {
     const { store, caughtUp, members } = context;
     const duties = needsLeader(query) ? context.duties : undefined;
     if (duties === null) {
@@ -349,7 +344,7 @@ export class ReadHandler {
       this.#replies.notDone(read, 'not-leader', message);
       return;
     }
-    const user = store.auth.enabled ? this.#userOf(read.caller, store.auth) : undefined;
+    const user = store.auth.enabled ? findUser(read.caller, store.auth, this.#ports) : undefined;
     const deadlines = duties ? leaseDeadlines(duties.leases, this.#rules.mayRenewLease, now) : null;
     const audit = (): void => this.#audit(read, null, store);
     // An entry of an earlier term that a new leader has not applied yet may end a lease.
@@ -359,7 +354,7 @@ export class ReadHandler {
       this.#postponed.push(read);
       this.shares.enter(read);
     } else if ('kind' in answer) this.#refuse(read, answer, store);
-    else this.#replies.whole(read, answer);
+    else this.#replies.response(read, answer, read.linearizable);
   }
 
   #beginWatch(read: WatchRead, store: Store, now: number): void {
@@ -370,7 +365,7 @@ export class ReadHandler {
       return;
     }
     if (size < watchesMax) {
-      this.#replies.watched(this.watches.add(read, store, now), seenAt(store, store.revision));
+      this.#replies.watchMessage(this.watches.add(read, store, now), seenAt(store, store.revision));
       return;
     }
     const message =
@@ -379,17 +374,17 @@ export class ReadHandler {
     this.#replies.notDone(read, 'overloaded', message);
   }
 
-  /** A right may be taken from a user who watches. All who get the same message are the same user. */
-  #watched(message: WatchMessage, store: Store): void {
+  /** Checks the rights for each message, because they may have been revoked. All its recipients are the same user. */
+  #sendWatchMessage(message: WatchMessage, store: Store): void {
     const [first] = message.reads;
-    const denied = first === undefined ? null : this.#denied(first, store);
-    if (denied === null) {
-      this.#replies.watched(message, seenAt(store, store.revision));
+    const denial = first === undefined ? null : this.#checkRights(first, store);
+    if (denial === null) {
+      this.#replies.watchMessage(message, seenAt(store, store.revision));
       return;
     }
     for (const read of message.reads) {
       this.watches.cancel(read.connection, read.id);
-      this.#refuse(read, denied, store);
+      this.#refuse(read, denial, store);
     }
   }
 
@@ -398,27 +393,28 @@ export class ReadHandler {
     this.#replies.refused(read, refused);
   }
 
-  /** `refused`: null if the read was answered. */
+  /** `refused` is null if the read was answered. */
   #audit({ operation, caller }: WaitingRead, refused: Refused | null, { auth }: Store): void {
-    const record = auditRecord(operation, this.#userOf(caller, auth), caller.address, refused);
+    const record = auditRecord(
+      operation,
+      findUser(caller, auth, this.#ports),
+      caller.address,
+      refused,
+    );
     if (record !== null) this.#ports.audit?.(record);
   }
 
-  /** Why the user who sent this may not read it, or null. */
-  #denied({ operation, caller }: WaitingRead, store: Store): Refused | null {
+  /** Returns a refusal if the caller may not read this, and otherwise null. */
+  #checkRights({ operation, caller }: WaitingRead, store: Store): Refused | null {
     if (!store.auth.enabled) return null;
-    const nobody = caller.token === undefined ? undefined : LOGIN_ENDED;
-    return store.denialOfRead(operation, this.#userOf(caller, store.auth) ?? nobody);
+    const unknownUser = caller.token === undefined ? undefined : LOGIN_ENDED;
+    return store.denialOfRead(operation, findUser(caller, store.auth, this.#ports) ?? unknownUser);
   }
 
-  #userOf(caller: Caller, auth: Store['auth']): string | undefined {
-    return userOf(caller, auth, this.#ports);
-  }
-
-  #answer(read: WaitingRead, context: Answering, now: number): void {
+  #answer(read: WaitingRead, context: AnswerContext, now: number): void {
     const { operation } = read;
     const { store } = context;
-    if (isOfOtherHistory(store, operation)) {
+    if (isFromOtherHistory(store, operation)) {
       this.#replies.refused(read, { code: 'cluster-replaced', message: CLUSTER_REPLACED });
     } else if (isRange(read)) this.#answerRange(read, store);
     else if (operation.kind === 'save-snapshot') this.#beginSnapshot({ ...read, operation }, store);
@@ -436,7 +432,7 @@ export class ReadHandler {
     if (
       read.operation.progress !== undefined ||
       store.isLong(read.operation, this.#config.partKeys) ||
-      this.#replies.units > TURN_UNITS_MAX
+      this.#replies.units > EVENT_UNITS_MAX
     ) {
       this.#answerInParts(read);
     } else {
@@ -473,13 +469,14 @@ export class ReadHandler {
   #answerParts(store: Store, now: number): void {
     for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
       try {
-        // The range may have waited for long. A snapshot goes on, because it may take longer than a login lasts.
+        // Rights may change between two parts. A snapshot is checked only once, because it may take longer than a
+        // login lasts.
         const { operation } = read;
         const isChecked = operation.kind === 'range' || part.number === 0;
-        const denied = isChecked ? this.#denied(read, store) : null;
-        if (denied !== null) {
+        const denial = isChecked ? this.#checkRights(read, store) : null;
+        if (denial !== null) {
           this.#longRanges.cancel(read.connection, read.id);
-          this.#refuse(read, denied, store);
+          this.#refuse(read, denial, store);
         } else if (result.kind === 'refused') this.#replies.refused(read, result);
         else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
         else if (result.kind === 'database-part') this.#replies.databasePart(read, result, part);
@@ -490,15 +487,21 @@ export class ReadHandler {
           this.#replies.part(read, operation, { ...part, position, result });
         }
       } catch (error) {
-        this.#crashed(read, error);
+        this.#failUnexpectedly(read, error);
       }
     }
   }
 }
 
 /** Before the first epoch of a restored cluster, a new watch would begin at a revision that is compacted a moment later. */
-function readableIndexOf({ epochs, appliedIndex }: Store): number {
+function readableIndex({ epochs, appliedIndex }: Store): number {
   return epochs.source === undefined ? appliedIndex : 0;
+}
+
+function isRead(operation: AnyOperation | Refused): operation is WaitingRead['operation'] {
+  if (operation.kind === 'refused') return false;
+  const { kind } = operation;
+  return kind === 'range' || kind === 'txn' || kind === 'save-snapshot' || isQuery(operation);
 }
 
 function isWatch(read: WaitingRead): read is WatchRead {

@@ -1,4 +1,7 @@
-/** Counts the pending reads of each connection and of the node, so that clients can't fill the memory. */
+/**
+ * Counts the pending reads of each connection (its share) and of the whole node. `ReadHandler` rejects reads
+ * beyond the limits, so that clients cannot fill the memory.
+ */
 import type { ClientBounds } from '../replica-config.js';
 import type { ConnectionId } from '../ports.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';
@@ -15,11 +18,22 @@ interface Share {
 }
 
 export class ReadShares {
-  /** Only open connections with pending reads. If a connection is missing here, its reads need no answer. */
+  /** The shares of the open connections that have pending reads. The reads of any other connection need no answer. */
   readonly #shares = new Map<ConnectionId, Share>();
-  reads = 0;
-  bytes = 0;
+  #reads = 0;
+  #bytes = 0;
 
+  /** The number of pending reads of all connections. */
+  get reads(): number {
+    return this.#reads;
+  }
+
+  /** The total size of their requests. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Counts a read that begins to wait. */
   enter({ connection, bytes }: Read): void {
     const share = this.#shares.get(connection);
     if (share === undefined) this.#shares.set(connection, { reads: 1, bytes });
@@ -27,8 +41,8 @@ export class ReadShares {
       share.reads += 1;
       share.bytes += bytes;
     }
-    this.reads += 1;
-    this.bytes += bytes;
+    this.#reads += 1;
+    this.#bytes += bytes;
   }
 
   /** Ends the wait of a read. Returns false if its connection is closed. */
@@ -38,21 +52,22 @@ export class ReadShares {
     share.reads -= 1;
     share.bytes -= bytes;
     if (share.reads === 0) this.#shares.delete(connection);
-    this.reads -= 1;
-    this.bytes -= bytes;
+    this.#reads -= 1;
+    this.#bytes -= bytes;
     return true;
   }
 
+  /** Stops counting the reads of a closed connection. */
   forget(connection: ConnectionId): void {
     const share = this.#shares.get(connection);
     if (share === undefined) return;
-    this.reads -= share.reads;
-    this.bytes -= share.bytes;
+    this.#reads -= share.reads;
+    this.#bytes -= share.bytes;
     this.#shares.delete(connection);
   }
 
-  /** Returns which limit rejects a further read; null if it may wait. */
-  refusal(
+  /** Returns a message if this read would exceed a limit, and otherwise null. */
+  checkLimits(
     { connection, bytes }: Read,
     bounds: ClientBounds,
     { hasRoom }: NodeRules = NODE_RULES,
@@ -66,10 +81,10 @@ export class ReadShares {
     if (share !== undefined && share.bytes + bytes > bytesPerConnection) {
       return `this connection has its maximum of ${bytesPerConnection} bytes of reads waiting`;
     }
-    if (!hasRoom(this.reads, waitingReadsMax)) {
+    if (!hasRoom(this.#reads, waitingReadsMax)) {
       return `this node has QUEUE_REQUESTS ${waitingReadsMax} reads waiting`;
     }
-    if (this.reads > 0 && this.bytes + bytes > waitingReadBytesMax) {
+    if (this.#reads > 0 && this.#bytes + bytes > waitingReadBytesMax) {
       return `this node has reads of QUEUE_BYTES ${waitingReadBytesMax} bytes waiting`;
     }
     return null;

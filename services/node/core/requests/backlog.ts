@@ -1,6 +1,6 @@
 /**
- * Requests that wait because one event may handle only a limited number. Connections take turns, so a burst from one
- * client delays neither other clients nor the node's own duties.
+ * Keeps the requests that `Replica` has received and not handled yet, because one event may handle only a limited
+ * number. Connections take turns, so a burst from one client delays neither other clients nor heartbeats.
  */
 import { RequestKind, type Request } from '../../../../core/session/frames.js';
 import { BYTES_OF_UNIT } from '../../../../core/kv/index.js';
@@ -20,14 +20,14 @@ export interface Burst {
   readonly requests: readonly Request[];
 }
 
-/** What a small request costs is limited by the number of requests. */
-export function unitsToRead({ kind, payload }: Request): number {
+/** Returns the work to parse a request, in units. A small request counts as 0, because `REQUESTS_MAX` limits those. */
+export function unitsToParse({ kind, payload }: Request): number {
   const units = Math.floor(payload.length / BYTES_OF_UNIT);
   return kind === RequestKind.watch ? units + NEW_WATCH_UNITS : units;
 }
 
 export class Backlog {
-  /** In the order of their turns. */
+  /** The waiting requests of each connection, in the order of their turns. */
   readonly #bursts = new Map<ConnectionId, Burst>();
 
   get isEmpty(): boolean {
@@ -52,8 +52,8 @@ export class Backlog {
       const [burst] = bursts.values();
       if (burst === undefined) return;
       const { connection, requests } = burst;
-      const most = bursts.size === 1 ? left : Math.min(left, REQUESTS_PER_TURN);
-      const end = Math.min(requests.length, most);
+      const turnMax = bursts.size === 1 ? left : Math.min(left, REQUESTS_PER_TURN);
+      const end = Math.min(requests.length, turnMax);
       let done = 0;
       while (done < end && !isFull()) handle(burst, requests[done++] as Request);
       left -= done;

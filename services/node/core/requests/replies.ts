@@ -1,9 +1,15 @@
-/** Collects the replies of one event, so that each connection gets them in one batch. */
+/**
+ * Builds the replies of a node, and collects those of one event, so that each connection gets them in one batch.
+ * The handlers of reads, writes and forwarded requests share one instance, which `RequestHandler` empties after
+ * each event.
+ *
+ * A failed request has one of three outcomes: `refused` (a retry would fail too), `notDone` (a retry is safe), or
+ * `unknown`.
+ */
 import { isAnswerMissing } from '../../../../core/api/errors.js';
 import { RequestLog } from '../../../../core/diagnostics/request-log.js';
 import {
   BYTES_OF_UNIT,
-  bytesOfPair,
   encodeResponse,
   unitsOf,
   watchResponse,
@@ -13,7 +19,6 @@ import {
   type DatabasePart,
   type Operation,
   type OperationResult,
-  type Pair,
   type Range,
   type RangeResult,
   type Refused,
@@ -24,7 +29,6 @@ import {
 import { encode } from '../../../../core/protobuf/index.js';
 import {
   emptyReply,
-  NO_BYTES,
   Outcome,
   type Reply,
   type ErrorCode,
@@ -40,8 +44,6 @@ import { UNREAD_BYTES_MAX } from '../reads/pending-reads.js';
 import { encodePosition, positionOfWatch } from '../reads/positions.js';
 import type { WatchMessage } from '../watches/watch-feed.js';
 
-/** The approximate size of one part of a long reply. All parts show the same revision. */
-const PART_BYTES = 1 << 20;
 /** A response up to this size is always sent at once. A connection has a limit for its requests in flight. */
 export const SMALL_BYTES_MAX = 4 * 1024;
 /** While a connection has more unread bytes than this, larger responses leave out their pairs. */
@@ -68,11 +70,11 @@ interface Reader extends Requester {
 
 interface AnswerPart {
   readonly result: RangeResult;
-  /** From 0. */
+  /** The number of parts before this one. */
   readonly number: number;
   /** False for the last part. */
   readonly more: boolean;
-  /** Encoded; empty: no other node can continue. */
+  /** The encoded position from which another node can resume. It is empty if none can. */
   readonly position: Uint8Array;
 }
 
@@ -80,7 +82,7 @@ export class Replies {
   readonly #nodeId: number;
   readonly #ports: Pick<Ports, 'report' | 'network'>;
   readonly #failedWrites: RequestLog<Extract<Report, { readonly type: 'request' }>>;
-  #gathered = new Map<ConnectionId, Reply[]>();
+  #byConnection = new Map<ConnectionId, Reply[]>();
   #units = 0;
 
   constructor(nodeId: number, ports: Pick<Ports, 'report' | 'network'>) {
@@ -90,7 +92,7 @@ export class Replies {
   }
 
   get isEmpty(): boolean {
-    return this.#gathered.size === 0;
+    return this.#byConnection.size === 0;
   }
 
   /** The work that the collected replies took, in units (`core/kv/work.ts`). */
@@ -116,23 +118,15 @@ export class Replies {
     return reply;
   }
 
+  /** Adds the reply to a read that fits into one message. */
   read(to: Reader, operation: Operation, result: OperationResult | Refused): void {
     if (result.kind === 'refused') {
       this.refused(to, result);
     } else if (operation.kind === 'range' && result.kind === 'range') {
-      let number = 0;
-      for (const [part, more] of partsOf(result)) {
-        this.part(to, operation, { result: part, number, more, position: NO_BYTES });
-        number += 1;
-      }
+      this.response(to, encodeResponse(operation, result), to.linearizable);
     } else {
       this.#result(to, operation, result, to.linearizable);
     }
-  }
-
-  /** Adds the encoded response to a read that can't be sent in parts. */
-  whole(to: Reader, payload: Uint8Array): void {
-    this.response(to, payload, to.linearizable);
   }
 
   /** Adds one part of a long answer. */
@@ -157,8 +151,8 @@ export class Replies {
     reply.more = more;
   }
 
-  /** Adds a message of a watch, or the end of it, for all who get the same. */
-  watched(
+  /** Adds a message for each watch that gets it. It is encoded only once. */
+  watchMessage(
     { reads, isFirst, newestRevision, result, position }: WatchMessage,
     seen: SeenRevision,
   ): void {
@@ -176,18 +170,17 @@ export class Replies {
     }
   }
 
+  /** Adds a reply that reports success, and has no response. */
   done(to: Requester): void {
     this.#ok(to);
   }
 
+  /** Adds a refusal. If the code means that only the result of a write is missing, the outcome is `unknown`. */
   refused(to: Requester, { code, message }: { code: ErrorCode; message: string }): void {
     this.#error(to, isAnswerMissing(code) ? Outcome.unknown : Outcome.refused, code, message);
   }
 
-  /**
-   * The request was not executed and will not be, so it is safe to send it again. `leader`: the id of the current
-   * leader, if the client should go there; otherwise 0.
-   */
+  /** Answers a request that was not executed and will not be. `leader` is the node at which to retry, or 0. */
   notDone(to: Requester, code: ErrorCode, message: string, leader = 0): void {
     this.#error(to, Outcome.notDone, code, message).leader = leader;
   }
@@ -225,10 +218,10 @@ export class Replies {
 
   /** Returns and removes all collected replies. */
   take(): ReadonlyMap<ConnectionId, Reply[]> {
-    const gathered = this.#gathered;
-    this.#gathered = new Map();
+    const replies = this.#byConnection;
+    this.#byConnection = new Map();
     this.#units = 0;
-    return gathered;
+    return replies;
   }
 
   #ok({ connection, id }: Requester): Reply {
@@ -245,7 +238,10 @@ export class Replies {
     return reply;
   }
 
-  /** Without a limit for the backlog, many large responses at once would end the connection, with all its other requests. */
+  /**
+   * Leaves the pairs out for a slow reader. Otherwise many large responses would end its connection, with all
+   * other requests.
+   */
   #result(
     to: Requester,
     operation: WriteOperation,
@@ -254,7 +250,7 @@ export class Replies {
   ): void {
     let sent = result;
     let payload = encodeResponse(operation, sent);
-    if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.#isBehind(to)) {
+    if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.#isSlowReader(to)) {
       sent = withoutPairs(result);
       payload = encodeResponse(operation, sent);
     }
@@ -262,32 +258,16 @@ export class Replies {
       'readGone' in sent ? sent.readGone : undefined;
   }
 
-  #isBehind({ connection }: Requester): boolean {
+  #isSlowReader({ connection }: Requester): boolean {
     const unread = isFromPeer(connection) ? 0 : this.#ports.network.unread(connection);
     return unread + this.#units * BYTES_OF_UNIT > BACKLOG_BYTES_MAX;
   }
 
   #add(connection: ConnectionId, reply: Reply): void {
-    const replies = this.#gathered.get(connection);
-    if (replies === undefined) this.#gathered.set(connection, [reply]);
+    const replies = this.#byConnection.get(connection);
+    if (replies === undefined) this.#byConnection.set(connection, [reply]);
     else replies.push(reply);
   }
-}
-
-/** Splits a range into parts of about 1 MiB. The boolean is `more`: false for the last part. */
-export function* partsOf(result: RangeResult): Generator<[RangeResult, boolean]> {
-  let from = 0;
-  let bytes = 0;
-  for (let i = 0; i < result.pairs.length; i++) {
-    const size = bytesOfPair(result.pairs[i] as Pair);
-    if (i > from && bytes + size > PART_BYTES) {
-      yield [{ ...result, pairs: result.pairs.slice(from, i) }, true];
-      from = i;
-      bytes = 0;
-    }
-    bytes += size;
-  }
-  yield [from === 0 ? result : { ...result, pairs: result.pairs.slice(from) }, false];
 }
 
 function hasPairs(result: WriteResult): result is OperationResult {

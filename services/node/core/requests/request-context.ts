@@ -1,4 +1,7 @@
-/** The facts about this node that the request handler needs. */
+/**
+ * The facts about this node on which the answer to a request depends. `Replica` collects them when it handles
+ * requests. So the handlers of both roles need no reference to Raft or to the replica.
+ */
 import type { Store } from '../../../../core/kv/index.js';
 import type { NodeId, Role } from '../../../../core/raft/index.js';
 import type { MemberDescription } from '../../../../proto/generated/messages.js';
@@ -11,14 +14,17 @@ export interface RequestContext {
   readonly leader: NodeId | null;
   readonly store: Store;
   readonly completeness: Pick<Completeness, 'reason' | 'knowsRights'>;
+  /** The leader's deadlines and schedules, or null if this node does not lead. */
   readonly duties: LeaderDuties | null;
-  /** On a leader: all entries from earlier terms are applied. */
+  /** Whether this node has applied an entry of its term. A leader then has all entries of earlier terms. */
   readonly caughtUp: boolean;
   /** The number of entries in the log that are not applied yet. */
   readonly unapplied: number;
   readonly stopping: boolean;
+  /** Why this node can no longer write, or null. */
   readonly failure: Failure | null;
+  /** Describes the members, for the query that lists them. */
   readonly members?: () => MemberDescription[];
-  /** Set while the state of this node is known to be wrong. */
+  /** How the state of this node differs from that of the majority, if it does. */
   readonly divergence?: Problem | null;
 }

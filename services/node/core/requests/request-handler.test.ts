@@ -16,12 +16,8 @@ import { encodeRequest } from '../../../client/core/encoded-request.js';
 import { LeaderDuties, type LeaderConfig } from '../../../leader/core/duties.js';
 import { digest } from '../../process/digest.js';
 import type { PeerMessage, Ports, Report } from '../ports.js';
-import {
-  CLIENT_BOUNDS,
-  ReplicaCounters,
-  type ClientBounds,
-  type ReplicaConfig,
-} from '../replica-config.js';
+import { CLIENT_BOUNDS, type ClientBounds, type ReplicaConfig } from '../replica-config.js';
+import { ReplicaCounters } from '../replica-counters.js';
 import { WHOLE_HISTORY } from '../testing/leader.js';
 import type { RequestContext } from './request-context.js';
 import { RequestHandler } from './request-handler.js';
@@ -256,7 +252,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({ watchesMax: 2 }, { ...leads, store: begun() });
     const message = messageOf('Watch', { createRequest: { key: 'a' } });
     for (const id of [1, 2, 3]) bench.ask(RequestKind.watch, id, message);
-    bench.handler.reads.confirmed(bench.handler.reads.question() ?? 0, 1);
+    bench.handler.reads.confirmed(bench.handler.reads.closeBatch() ?? 0, 1);
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'overloaded']]);
     expect(bench.replies.find(({ id }) => id === 3)?.message).toContain('MAX_WATCHES is 2');
@@ -266,7 +262,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({}, { ...leads, store: begun() });
     const begin = (id: number, key: string): void => {
       bench.ask(RequestKind.watch, id, messageOf('Watch', { createRequest: { key } }));
-      bench.handler.reads.confirmed(bench.handler.reads.question() ?? 0, 1);
+      bench.handler.reads.confirmed(bench.handler.reads.closeBatch() ?? 0, 1);
       bench.settle(0);
     };
     const long = 'k'.repeat(2 ** 19);
@@ -332,7 +328,7 @@ describe('leases', () => {
     const bench = leader(store);
     const message = messageOf('LeaseKeepAlive', { ID: 7 });
     bench.ask(RequestKind.leaderRead, 1, message);
-    const question = bench.handler.reads.question() ?? 0;
+    const question = bench.handler.reads.closeBatch() ?? 0;
     bench.settle(0);
     expect(bench.replies).toEqual([]);
     bench.handler.reads.confirmed(question, 1);
@@ -344,7 +340,7 @@ describe('leases', () => {
     const duties = new LeaderDuties(LEADER, 0);
     const bench = new Bench({}, { role: 'leader', duties, caughtUp: false });
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
-    bench.handler.reads.confirmed(bench.handler.reads.question() ?? 0, 0);
+    bench.handler.reads.confirmed(bench.handler.reads.closeBatch() ?? 0, 0);
     bench.settle(0);
     expect([bench.replies, bench.handler.waiting]).toEqual([[], 1]);
   });
@@ -356,7 +352,7 @@ describe('leases', () => {
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
     for (const now of [0, 20, 40]) {
       reads.tick(now);
-      reads.confirmed(reads.question() ?? 0, 0);
+      reads.confirmed(reads.closeBatch() ?? 0, 0);
       reads.answer(answering, now);
       expect(reads.deadline).toBe(now + 20);
     }
@@ -366,7 +362,7 @@ describe('leases', () => {
     const bench = leader(new Store());
     const message = messageOf('ListLeases', {});
     bench.ask(RequestKind.leaderRead, 1, message);
-    const question = bench.handler.reads.question() ?? 0;
+    const question = bench.handler.reads.closeBatch() ?? 0;
     bench.handler.reads.confirmed(question, 0);
     bench.handler.reads.answer({ store: new Store(), duties: null, caughtUp: true }, 1);
     bench.handler.endEvent(1);

@@ -1,4 +1,7 @@
-/** What a node has sent to one peer and received from it, for metrics. */
+/**
+ * Counts the bytes that a node exchanges with one peer, and measures round trips. `Peers` updates it, and the
+ * metrics `etcd_network_peer_*` read it.
+ */
 import { addDuration, noDurations } from '../../../../core/diagnostics/durations.js';
 import type { PeerMessage } from '../ports.js';
 
@@ -9,16 +12,19 @@ export class PeerTraffic {
   sentBytes = 0;
   receivedBytes = 0;
   sendFailures = 0;
-  /** From a heartbeat to its reply, which needs no disk. So only a leader measures them. */
+  /** The times from a heartbeat to its reply, which needs no disk. Only a leader measures them. */
   readonly roundTrips = noDurations(ROUND_TRIP_BOUNDS_MS);
   /** The newest heartbeat that was sent. */
   #last = { term: 0, round: 0 };
-  /** The heartbeats without a reply, apart from the one that is measured and those before it. */
+  /** The number of unanswered heartbeats that were sent after the last measured one. */
   #unanswered = 0;
-  /** The heartbeat that is measured. It is the first of its round or the only one on its way, so its reply can be told from others. */
+  /**
+   * The heartbeat that is measured. It is the first of its round or the only one in flight, so its reply is
+   * unambiguous.
+   */
   #timed: { readonly term: number; readonly round: number; readonly at: number } | null = null;
 
-  /** `clock`: in ms. It is read only for a heartbeat that is measured. */
+  /** Counts a message to the peer. `clock` returns ms, and is read only for a heartbeat that is measured. */
   sent(sent: PeerMessage, bytes: number, clock: () => number): void {
     this.sentBytes += bytes;
     if (sent.type !== 'raft' || sent.message.type !== 'heartbeat-request') return;
@@ -32,6 +38,7 @@ export class PeerTraffic {
     } else this.#unanswered += 1;
   }
 
+  /** Counts a message from the peer, and ends the measurement if it is the awaited reply. */
   received(received: PeerMessage, bytes: number, clock: () => number): void {
     this.receivedBytes += bytes;
     if (received.type !== 'raft' || received.message.type !== 'heartbeat-reply') return;
@@ -45,7 +52,10 @@ export class PeerTraffic {
     this.#timed = null;
   }
 
-  /** A stream has broken or begun. The time until the next reply is no round trip. */
+  /**
+   * Cancels the measurement when a stream breaks or begins, because the time until the next reply is then no round
+   * trip.
+   */
   broken(): void {
     this.#timed = null;
     this.#unanswered = 0;

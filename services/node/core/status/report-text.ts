@@ -18,7 +18,10 @@ export function describeReport(report: Report): ReportDescription {
     case 'decision':
       return { ...feedEvent('decision', report.phrase), ...(report.vote && { vote: report.vote }) };
     case 'membership': {
-      const values = { voters: marked(report.voters), learners: marked(report.learners) };
+      const values = {
+        voters: formatNodeIds(report.voters),
+        learners: formatNodeIds(report.learners),
+      };
       const code = report.learners.length === 0 ? 'voters' : 'voters-and-learners';
       return feedEvent('membership', phrase(code, values));
     }
@@ -60,7 +63,7 @@ export function describeReport(report: Report): ReportDescription {
   }
 }
 
-function marked(nodes: readonly number[]): string {
+function formatNodeIds(nodes: readonly number[]): string {
   return nodes.map((node) => `#${node}`).join(' ');
 }
 

@@ -1,4 +1,7 @@
-/** What a node tells others about itself: its state for proxies, and its complete status for display. */
+/**
+ * Builds the two descriptions that `Replica` gives of itself. The state is a summary that proxies get ten times a
+ * second, and use for routing. The status adds timers, peers and log entries, for the dashboard.
+ */
 import type { Store } from '../../../../core/kv/index.js';
 import {
   logIndex,
@@ -17,12 +20,12 @@ import type {
   TimerStatus,
 } from '../../../../proto/generated/relevo/v1/status.js';
 import type { NodeHealth } from '../health/node-health.js';
-import { differenceText, type Difference } from '../health/state-check.js';
+import { describeDifference, type Difference } from '../health/state-check.js';
 import type { Members } from '../members.js';
 import type { ReplicaConfig } from '../replica-config.js';
 
 /** How many characters of a command are parsed, and how many are shown: of its key, of its value, and of other commands. */
-const TEXT_READ = 400;
+const PARSED_MAX = 400;
 const KEY_MAX = 100;
 const VALUE_MAX = 24;
 const TEXT_MAX = 60;
@@ -45,7 +48,7 @@ export interface StatusView {
 }
 
 /** The state that a node publishes to proxies. */
-export function stateOf(view: StatusView): NodeState {
+export function buildState(view: StatusView): NodeState {
   const { config, raft, store, health, difference } = view;
   const { nodeId, name, incarnation, address, dataDirectory, processId } = config;
   const { release, protocolMin, protocolMax, formatMax } = config.program ?? PROGRAM;
@@ -64,7 +67,7 @@ export function stateOf(view: StatusView): NodeState {
     dataDirectory,
     processId,
     voters: voters.length,
-    members: memberList(view),
+    members: formatMembers(view),
     release,
     protocolMin,
     protocolMax,
@@ -79,14 +82,14 @@ export function stateOf(view: StatusView): NodeState {
     dataBytes: store.memory,
     authEnabled: health.completeness.knowsRights ? store.auth.enabled : undefined,
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
-    timeout: leaderTimeoutOf(view),
-    electionTimeoutMs: Math.ceil(electionMsOf(view)),
-    ...(difference && { stateDifference: differenceText(difference) }),
+    timeout: describeTimeout(view),
+    electionTimeoutMs: Math.ceil(estimateElectionMs(view)),
+    ...(difference && { stateDifference: describeDifference(difference) }),
   };
 }
 
-/** Whole numbers, because a node sends them ten times a second. */
-function leaderTimeoutOf({ config, raft: { detection } }: StatusView): LeaderTimeout {
+/** Describes the timeout for a silent leader. The values are integers, which keeps the frequent message small. */
+function describeTimeout({ config, raft: { detection } }: StatusView): LeaderTimeout {
   if (detection !== null) {
     return {
       ms: Math.round(detection.timeoutMs),
@@ -107,15 +110,19 @@ function leaderTimeoutOf({ config, raft: { detection } }: StatusView): LeaderTim
   };
 }
 
-/** A timeout that adapts begins an election long before the timers do, so their shortest time is enough. */
-function electionMsOf({ config, raft }: StatusView): number {
+/**
+ * Returns the election timeout for proxies. An adaptive timeout fires long before the fixed one, so the lower
+ * bound is enough.
+ */
+function estimateElectionMs({ config, raft }: StatusView): number {
   const { adaptive, electionTimeoutMsMin, electionTimeoutMsMax } = config;
   return (
     raft.electionTimeoutMs * (adaptive === true ? electionTimeoutMsMin / electionTimeoutMsMax : 1)
   );
 }
 
-function memberList({ raft, members, store }: StatusView): string {
+/** Returns the members and their addresses in the form of NODES. */
+function formatMembers({ raft, members, store }: StatusView): string {
   return allMembers(raft.membership)
     .flatMap((node) => {
       const [address] = members.addressesOf(store, node);
@@ -124,8 +131,8 @@ function memberList({ raft, members, store }: StatusView): string {
     .join(',');
 }
 
-/** `now`: the clock of the replica, ms. `cells`: the maximum number of log entries; the newest are shown. */
-export function statusOf(view: StatusView, now: number, cells: number): NodeStatus {
+/** Returns the status with at most `cells` of the newest log entries. `now` is the clock of the replica, in ms. */
+export function buildStatus(view: StatusView, now: number, cells: number): NodeStatus {
   const { config, raft, store, health } = view;
   const { voters, learners } = raft.membership;
   return {
@@ -136,16 +143,16 @@ export function statusOf(view: StatusView, now: number, cells: number): NodeStat
     term: raft.term,
     votedFor: raft.votedFor ?? 0,
     leader: raft.leader ?? 0,
-    election: electionStatus(raft),
+    election: describeElection(raft),
     firstIndex: raft.firstIndex,
     lastIndex: raft.lastIndex,
     lastTerm: raft.lastTerm,
     durableIndex: raft.durableIndex,
     commitIndex: raft.commitIndex,
     appliedIndex: store.appliedIndex,
-    snapshot: snapshotStatus(raft),
-    timers: timerStatuses(config, raft, now),
-    log: logCells(raft, cells),
+    snapshot: describeSnapshot(raft),
+    timers: describeTimers(config, raft, now),
+    log: describeLog(raft, cells),
     peers: raft.progress().map(({ node, matchIndex, nextIndex, state, lastHeard }) => {
       return { node, matchIndex, nextIndex, state, silentMs: Math.max(0, now - lastHeard) };
     }),
@@ -158,22 +165,22 @@ export function statusOf(view: StatusView, now: number, cells: number): NodeStat
     },
     failure: health.failure?.message ?? '',
     transferTo: raft.transferTarget ?? 0,
-    timeout: leaderTimeoutOf(view),
+    timeout: describeTimeout(view),
   };
 }
 
-function electionStatus({ election, role }: Raft): ElectionStatus | undefined {
+function describeElection({ election, role }: Raft): ElectionStatus | undefined {
   if (election === null) return undefined;
   return { preVote: role === 'pre-candidate', granted: [...election] };
 }
 
-function snapshotStatus({ snapshot }: Raft): NodeStatus['snapshot'] {
+function describeSnapshot({ snapshot }: Raft): NodeStatus['snapshot'] {
   if (snapshot === null) return undefined;
   const { index, term, size } = snapshot;
   return { index, term, bytes: size };
 }
 
-function timerStatuses(config: ReplicaConfig, raft: Raft, now: number): TimerStatus[] {
+function describeTimers(config: ReplicaConfig, raft: Raft, now: number): TimerStatus[] {
   const { detection, electionTimeoutMs, leader } = raft;
   const spans = new Map([
     ['election', electionTimeoutMs],
@@ -190,14 +197,14 @@ function timerStatuses(config: ReplicaConfig, raft: Raft, now: number): TimerSta
   });
 }
 
-function logCells(raft: Raft, cells: number): LogCell[] {
+function describeLog(raft: Raft, cells: number): LogCell[] {
   const { firstIndex, lastIndex } = raft;
   const after = Math.max(firstIndex - 1, lastIndex - cells);
   if (after >= lastIndex) return [];
-  return raft.entriesBetween(logIndex(after), lastIndex).map(cellOf);
+  return raft.entriesBetween(logIndex(after), lastIndex).map(describeEntry);
 }
 
-function cellOf({ index, term, body }: Entry): LogCell {
+function describeEntry({ index, term, body }: Entry): LogCell {
   switch (body.kind) {
     case 'empty':
       return { index, term, kind: body.kind, text: "a new leader's first" };
@@ -218,25 +225,25 @@ function cellOf({ index, term, body }: Entry): LogCell {
  * entries, and decoding large values each time would be slow.
  */
 function describeCommand(text: string): Omit<LogCell, 'index' | 'term' | 'kind'> {
-  const start = withoutVerifiers(text.slice(0, TEXT_READ));
+  const start = withoutVerifiers(text.slice(0, PARSED_MAX));
   const [, operation = '', rest = start] = /^"([^"]+)":(.*)$/s.exec(start) ?? [];
   const [, fullKey] = /"key(?:64)?":"((?:[^"\\]|\\.)*)/.exec(rest) ?? [];
   if (fullKey !== undefined) {
     const isRange = operation === 'delete' && rest.includes('"end');
-    const key = shortKey(fullKey) + (isRange ? '…' : '');
-    const value = shortened(/"value":"((?:[^"\\]|\\.)*)/.exec(rest)?.[1] ?? '…', VALUE_MAX);
+    const key = shortenKey(fullKey) + (isRange ? '…' : '');
+    const value = shorten(/"value":"((?:[^"\\]|\\.)*)/.exec(rest)?.[1] ?? '…', VALUE_MAX);
     if (operation === 'put') return { operation, key, value, text: `put ${key} = ${value}` };
     if (operation === 'delete') return { operation, key, text: `delete ${key}` };
     if (operation === 'txn') return { operation, key, text: `txn on ${key}` };
   }
-  return { operation, text: shortened(`${operation} ${rest}`.trimStart(), TEXT_MAX) };
+  return { operation, text: shorten(`${operation} ${rest}`.trimStart(), TEXT_MAX) };
 }
 
-/** Long keys differ at their ends. */
-function shortKey(key: string): string {
+/** Keeps the end of a long key, because such keys often share a prefix. */
+function shortenKey(key: string): string {
   return key.length <= KEY_MAX ? key : `…${key.slice(1 - KEY_MAX)}`;
 }
 
-function shortened(text: string, most: number): string {
-  return text.length <= most ? text : `${text.slice(0, most - 1)}…`;
+function shorten(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 }

@@ -9,7 +9,8 @@ import {
 } from '../../../../core/session/frames.js';
 import { LeaderDuties, type LeaderConfig } from '../../../leader/core/duties.js';
 import type { AuditRecord, Ports, Report } from '../ports.js';
-import { CLIENT_BOUNDS, ReplicaCounters, type ReplicaConfig } from '../replica-config.js';
+import { CLIENT_BOUNDS, type ReplicaConfig } from '../replica-config.js';
+import { ReplicaCounters } from '../replica-counters.js';
 import type { RequestContext } from '../requests/request-context.js';
 import { RequestHandler } from '../requests/request-handler.js';
 
@@ -99,7 +100,7 @@ export class LoneLeader {
     const connection = { connection: 1, isProxy: true };
     this.handler.handleFromClient(connection, request, this.#context, this.#now);
     this.#commit();
-    const question = this.handler.reads.question();
+    const question = this.handler.reads.closeBatch();
     if (question !== null) this.handler.reads.confirmed(question, this.store.appliedIndex);
     for (let turn = 0; turn < 10; turn++) {
       this.#now += 10;

@@ -1,4 +1,11 @@
-/** Reads the history once for many watches, and sends each the changes that it wants. */
+/**
+ * A feed is a cursor in the history that reads each change once for many watches. `Watches` uses it, so that the
+ * cost of a write does not grow with the watches that it does not concern.
+ *
+ * A topic is a group of watches with the same keys, filters and user. They share each message. A feed alternates
+ * between two steps: `read` distributes the next changes to the topics, and `takeMessages` returns their messages
+ * until all are sent.
+ */
 import {
   bytesOfPair,
   inRange,
@@ -20,66 +27,64 @@ export interface WatchRead extends WaitingRead {
   readonly operation: Watch;
 }
 
-/** One message to several watches that want the same. */
+/** One message for several watches of a topic. */
 export interface WatchMessage {
   readonly reads: readonly WaitingRead[];
-  /** It begins the watch. Such a message has no changes. */
+  /** Whether this message confirms a new watch. Such a message has no changes. */
   readonly isFirst: boolean;
   /** The revision of the node; only in a message that begins the watch. */
   readonly newestRevision?: number;
   readonly result: WatchResult;
-  /** What another node goes on with; null: the watch has ended. */
+  /** The position from which another node can resume, or null if the watch has ended. */
   readonly position: HistoryPosition | null;
 }
 
 export interface OpenWatch {
   readonly read: WatchRead;
-  /** Equal for watches that can share their messages. */
+  /** It is equal for watches that can share their messages (`topicName`). */
   readonly name: string;
-  /** It began at this revision when that was the compacted one, so it gets no previous pairs for it, as in etcd; 0: none. */
+  /** The start revision if that was the compacted one, and otherwise 0. As in etcd, it has no previous pairs. */
   readonly compactedStart: number;
   /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
   credit: number;
-  /** Its client has asked how far it is, and it could not answer yet. */
+  /** Whether the client waits for a progress notification. */
   owesProgress: boolean;
-  /** Null while no feed serves it. */
+  /** The topic of the watch, or null while no feed serves it. */
   topic: Topic | null;
-  /** Where to go on. It counts only while no feed serves it. */
+  /** The position from which to continue. It is valid only while no feed serves the watch. */
   next: HistoryPosition;
 }
 
-/** Watches that want the same, from the same place on. */
 interface Topic {
   readonly feed: WatchFeed;
-  readonly wants: Watch;
+  readonly filter: Watch;
   readonly name: string;
   readonly compactedStart: number;
-  /** Earlier changes are not for them. */
+  /** The topic gets no changes from before this position. */
   readonly from: HistoryPosition;
   readonly watches: Set<OpenWatch>;
-  /** What they get now. */
+  /** The changes of the message that is being sent. */
   changes: Change[];
-  /** The watches that have not got it yet; null: nothing is being sent. */
+  /** The watches that have not received this message yet, or null if none is being sent. */
   waiting: Iterator<OpenWatch> | null;
-  /** The revision up to which they know everything. */
-  told: number;
-  /** Their next change is compacted, so they end. */
-  isOver: boolean;
+  /** The revision up to which the watches have received everything. */
+  sentRevision: number;
+  /** Whether the next change is compacted, so that the watches must end. */
+  isCompacted: boolean;
 }
 
 export class WatchFeed {
-  /** All changes before this place were read. */
-  at: HistoryPosition;
+  #at: HistoryPosition;
   /** Where the changes begin that are being sent. */
-  #before: HistoryPosition;
+  #sendingFrom: HistoryPosition;
   readonly #rules: NodeRules;
   readonly #topics = new RangeMap<Topic>();
-  /** Those whose `from` is reached, by what they want. */
+  /** The topics whose `from` the feed has reached, by name. The others are in `#ahead`. */
   readonly #reached = new Map<string, Topic>();
   readonly #ahead = new Set<Topic>();
   /** The topic that was added last. Watches that fell behind together come back together. */
   #newest: Topic | null = null;
-  /** Changes from `at` on that wait for more. */
+  /** Changes from `at` on that are held back, to be sent together with later ones. */
   #gathered: ChangesRead | null = null;
   #sending: Topic[] = [];
   /** Topics whose last message said that more of a revision may follow, with that revision. Their clients wait for its end. */
@@ -88,9 +93,14 @@ export class WatchFeed {
   #compacted = 0;
 
   constructor(at: HistoryPosition, rules: NodeRules) {
-    this.at = at;
+    this.#at = at;
     this.#rules = rules;
-    this.#before = at;
+    this.#sendingFrom = at;
+  }
+
+  /** All changes before this position were read. */
+  get at(): HistoryPosition {
+    return this.#at;
   }
 
   get isEmpty(): boolean {
@@ -106,53 +116,54 @@ export class WatchFeed {
     return this.#gathered !== null;
   }
 
-  /** `watch.next` must not be before `at`. */
+  /** Starts to serve the watch. `watch.next` must not be before `at`. */
   add(watch: OpenWatch): void {
-    const wants = watch.read.operation;
-    const known = this.#topicFor(watch);
-    if (known?.waiting === null) {
-      known.watches.add(watch);
-      watch.topic = known;
-      this.#notePlace(known, watch.next);
+    const filter = watch.read.operation;
+    const existing = this.#findTopic(watch);
+    if (existing?.waiting === null) {
+      existing.watches.add(watch);
+      watch.topic = existing;
+      this.#trackPartial(existing, watch.next);
       return;
     }
     const topic: Topic = {
       feed: this,
-      wants,
+      filter,
       name: watch.name,
       compactedStart: watch.compactedStart,
       from: watch.next,
       watches: new Set([watch]),
       changes: [],
       waiting: null,
-      told: watch.next.revision - 1,
-      isOver: false,
+      sentRevision: watch.next.revision - 1,
+      isCompacted: false,
     };
     watch.topic = this.#newest = topic;
     this.#ahead.add(topic);
-    this.#topics.add(wants, topic);
-    this.#notePlace(topic, watch.next);
+    this.#topics.add(filter, topic);
+    this.#trackPartial(topic, watch.next);
   }
 
-  /** The clients of the topic know all changes before this place. */
-  #notePlace(topic: Topic, place: HistoryPosition): void {
-    if (isInsideRevision(place) && topic.watches.size > 0) this.#partial.set(topic, place.revision);
+  /** Remembers a topic whose clients have received only a part of a revision. */
+  #trackPartial(topic: Topic, position: HistoryPosition): void {
+    if (isInsideRevision(position) && topic.watches.size > 0)
+      this.#partial.set(topic, position.revision);
   }
 
-  /** A message without changes that tells a watch of this feed how far it is. */
-  progressOf(watch: OpenWatch, topic: Topic): WatchMessage {
+  /** Returns a progress notification for one watch: a message without changes that has its position. */
+  createProgress(watch: OpenWatch, topic: Topic): WatchMessage {
     // It may begin with a revision that does not exist yet.
-    const at = isBefore(this.at, topic.from) ? topic.from : this.at;
-    this.#notePlace(topic, at);
-    return messageOf([watch.read], topic.wants, [], at);
+    const at = isBefore(this.#at, topic.from) ? topic.from : this.#at;
+    this.#trackPartial(topic, at);
+    return createMessage([watch.read], topic.filter, [], at);
   }
 
-  #topicFor({ name, next }: OpenWatch): Topic | undefined {
+  #findTopic({ name, next }: OpenWatch): Topic | undefined {
     const newest = this.#newest;
     const isSame =
       newest?.name === name && !isBefore(newest.from, next) && !isBefore(next, newest.from);
     if (isSame && this.#ahead.has(newest)) return newest;
-    return isBefore(this.at, next) ? undefined : this.#reached.get(name);
+    return isBefore(this.#at, next) ? undefined : this.#reached.get(name);
   }
 
   delete(watch: OpenWatch): void {
@@ -163,168 +174,177 @@ export class WatchFeed {
     if (topic.watches.size === 0) this.#forget(topic);
   }
 
-  /** Reads on, if all that was read before is sent. `gathers`: a few changes are kept for a later call. */
+  /**
+   * Reads up to `units` of further changes, unless messages are still unsent. With `gathers`, it holds a few
+   * changes back.
+   */
   read(store: Store, units: number, gathers = false): void {
     if (this.isSending) return;
-    this.#settle();
+    this.#mergeTopics();
     const earlier = this.#gathered;
     this.#gathered = null;
     if (this.isEmpty) {
-      this.at = startOf(Math.max(this.at.revision, store.revision + 1));
+      this.#at = startOf(Math.max(this.#at.revision, store.revision + 1));
       return;
     }
-    const from = earlier?.next ?? this.at;
+    const from = earlier?.next ?? this.#at;
     const read = store.heldChangesFrom(from, units);
     if ('kind' in read) {
-      if (earlier === null) this.#end(store);
+      if (earlier === null) this.#endCompacted(store);
       else this.#distribute(earlier);
       return;
     }
     const all = { changes: earlier?.changes.concat(read.changes) ?? read.changes, next: read.next };
     const isAtEnd = read.next.revision > store.revision;
-    if (gathers && isAtEnd && weightOf(all.changes) < GATHERED_WEIGHT_MAX) this.#gathered = all;
+    if (gathers && isAtEnd && weigh(all.changes) < GATHERED_WEIGHT_MAX) this.#gathered = all;
     else this.#distribute(all);
   }
 
   #distribute(read: ChangesRead): void {
-    this.#before = this.at;
-    this.at = read.next;
+    this.#sendingFrom = this.#at;
+    this.#at = read.next;
     const touched: Topic[] = [];
     for (const change of read.changes) {
       const { key, modRevision: revision, version } = change.pair;
-      const place = { revision, sub: change.sub, key };
+      const position = { revision, sub: change.sub, key };
       for (const topic of this.#topics.containing(key)) {
-        const { wants, from, changes } = topic;
-        if (isBefore(place, from) || !(version === 0 ? wants.deletes : wants.puts)) {
+        const { filter, from, changes } = topic;
+        if (isBefore(position, from) || !(version === 0 ? filter.deletes : filter.puts)) {
           continue;
         }
         if (changes.length === 0) touched.push(topic);
-        const hasPrevious = wants.previous && revision !== topic.compactedStart;
+        const hasPrevious = filter.previous && revision !== topic.compactedStart;
         changes.push(hasPrevious ? change : { pair: change.pair, previous: null });
       }
     }
     for (const [topic, revision] of this.#partial) {
-      const isComplete = revision < this.at.revision && this.#rules.endsPartialRevision();
+      const isComplete = revision < this.#at.revision && this.#rules.endsPartialRevision();
       if (isComplete && topic.changes.length === 0) touched.push(topic);
     }
-    this.#send(touched);
+    this.#queue(touched);
   }
 
   /** Ends the watches whose next changes are gone. */
-  #end({ oldestHeldChange, compactedRevision }: Store): void {
+  #endCompacted({ oldestHeldChange, compactedRevision }: Store): void {
     const oldest = startOf(oldestHeldChange);
     this.#compacted = compactedRevision;
-    this.at = oldest;
-    const over = [...this.#reached.values(), ...this.#ahead].filter(({ from }) =>
+    this.#at = oldest;
+    const compacted = [...this.#reached.values(), ...this.#ahead].filter(({ from }) =>
       isBefore(from, oldest),
     );
-    for (const topic of over) topic.isOver = true;
-    this.#send(over);
+    for (const topic of compacted) topic.isCompacted = true;
+    this.#queue(compacted);
   }
 
-  /** Lets those watches know how far the history is that have got no changes for long. Returns false if it can't now. */
-  tellProgress(): boolean {
-    if (this.isSending || isInsideRevision(this.at)) return false;
-    this.#settle();
-    this.#before = this.at;
-    const revision = this.at.revision - 1;
-    this.#send([...this.#reached.values()].filter(({ told }) => told < revision));
+  /**
+   * Queues progress notifications for the topics whose last message is outdated. Returns false if that is not
+   * possible now.
+   */
+  queueProgress(): boolean {
+    if (this.isSending || isInsideRevision(this.#at)) return false;
+    this.#mergeTopics();
+    this.#sendingFrom = this.#at;
+    const revision = this.#at.revision - 1;
+    this.#queue([...this.#reached.values()].filter(({ sentRevision }) => sentRevision < revision));
     return true;
   }
 
   /**
-   * Returns the next messages, to `max` watches at most, and to fewer if they are large. `takes`: whether the watch can get a message now; if not, it
-   * leaves this feed, and goes on from the place that it is given.
+   * Returns the next messages, for at most `max` watches, and for fewer if they are large. If `trySend` returns
+   * false for a watch, the watch leaves this feed, and its `next` says where to continue.
    */
-  messages(max: number, takes: (watch: OpenWatch) => boolean): WatchMessage[] {
+  takeMessages(max: number, trySend: (watch: OpenWatch) => boolean): WatchMessage[] {
     const messages: WatchMessage[] = [];
     for (let left = max; left > 0;) {
       const [topic] = this.#sending;
       if (topic === undefined) break;
       const reads: WaitingRead[] = [];
-      let watch = nextOf(topic);
+      let watch = nextRecipient(topic);
       // The position in each message may have a long key too.
-      const weight = Math.max(weightOf(topic.changes), this.at.key.length / MESSAGE_BYTES);
+      const weight = Math.max(weigh(topic.changes), this.#at.key.length / MESSAGE_BYTES);
       for (; watch !== null && left > 0; left -= weight) {
-        if (topic.isOver || takes(watch)) reads.push(watch.read);
+        if (topic.isCompacted || trySend(watch)) reads.push(watch.read);
         else {
           this.delete(watch);
-          const unsent = isBefore(this.#before, topic.from) ? topic.from : this.#before;
-          watch.next = this.#rules.servesSlowWatchFrom(unsent, this.at);
+          const unsent = isBefore(this.#sendingFrom, topic.from) ? topic.from : this.#sendingFrom;
+          watch.next = this.#rules.servesSlowWatchFrom(unsent, this.#at);
         }
-        if (left > weight) watch = nextOf(topic);
+        if (left > weight) watch = nextRecipient(topic);
       }
       if (reads.length > 0) {
-        const { wants, changes, isOver } = topic;
-        messages.push(messageOf(reads, wants, changes, this.at, isOver ? this.#compacted : 0));
+        const { filter, changes, isCompacted } = topic;
+        messages.push(
+          createMessage(reads, filter, changes, this.#at, isCompacted ? this.#compacted : 0),
+        );
       }
       if (watch !== null) break;
       this.#sending.shift();
       topic.changes = [];
       topic.waiting = null;
-      topic.told = this.at.revision - 1;
+      topic.sentRevision = this.#at.revision - 1;
       this.#partial.delete(topic);
-      this.#notePlace(topic, this.at);
+      this.#trackPartial(topic, this.#at);
     }
     return messages;
   }
 
+  /** Removes and returns all watches, each with its position in `next`. */
   takeAll(): OpenWatch[] {
-    this.#settle();
+    this.#mergeTopics();
     const watches = [...this.#reached.values(), ...this.#ahead].flatMap((topic) => [
       ...topic.watches,
     ]);
     for (const watch of watches) {
-      const from = watch.topic?.from ?? this.at;
+      const from = watch.topic?.from ?? this.#at;
       this.delete(watch);
-      watch.next = isBefore(this.at, from) ? from : this.at;
+      watch.next = isBefore(this.#at, from) ? from : this.#at;
     }
     return watches;
   }
 
-  #send(topics: readonly Topic[]): void {
+  #queue(topics: readonly Topic[]): void {
     for (const topic of topics) topic.waiting = topic.watches.values();
     this.#sending = [...topics];
   }
 
-  /** Joins the watches whose place is reached with others that want the same. */
-  #settle(): void {
+  /** Merges each topic whose position the feed has reached with the topic of the same name. */
+  #mergeTopics(): void {
     for (const topic of this.#ahead) {
-      if (isBefore(this.at, topic.from)) continue;
+      if (isBefore(this.#at, topic.from)) continue;
       this.#ahead.delete(topic);
       const { name } = topic;
-      const known = this.#reached.get(name);
-      if (known === undefined) {
+      const existing = this.#reached.get(name);
+      if (existing === undefined) {
         this.#reached.set(name, topic);
         continue;
       }
-      known.told = Math.min(known.told, topic.told);
+      existing.sentRevision = Math.min(existing.sentRevision, topic.sentRevision);
       for (const watch of topic.watches) {
-        known.watches.add(watch);
-        watch.topic = known;
+        existing.watches.add(watch);
+        watch.topic = existing;
       }
-      this.#topics.delete(topic.wants, topic);
+      this.#topics.delete(topic.filter, topic);
       const partial = this.#partial.get(topic);
       this.#partial.delete(topic);
-      if (partial !== undefined) this.#partial.set(known, partial);
+      if (partial !== undefined) this.#partial.set(existing, partial);
     }
   }
 
   #forget(topic: Topic): void {
     this.#partial.delete(topic);
-    this.#topics.delete(topic.wants, topic);
+    this.#topics.delete(topic.filter, topic);
     const { name } = topic;
     if (this.#reached.get(name) === topic) this.#reached.delete(name);
     else this.#ahead.delete(topic);
   }
 }
 
-/** A larger message counts as several. Else one event could fill a connection beyond its limit. */
+/** A larger message counts as several. Otherwise one event could fill a connection beyond its limit. */
 export const MESSAGE_BYTES = 16 * 1024;
 /** Changes stop waiting for more when they count as this many messages. */
 const GATHERED_WEIGHT_MAX = 2;
 
-function weightOf(changes: readonly Change[]): number {
+function weigh(changes: readonly Change[]): number {
   let bytes = 0;
   for (const { pair, previous } of changes) {
     bytes += bytesOfPair(pair) + (previous === null ? 0 : bytesOfPair(previous));
@@ -332,15 +352,18 @@ function weightOf(changes: readonly Change[]): number {
   return Math.max(1, bytes / MESSAGE_BYTES);
 }
 
-function nextOf({ waiting }: Topic): OpenWatch | null {
+function nextRecipient({ waiting }: Topic): OpenWatch | null {
   const next = waiting?.next();
   return next === undefined || next.done === true ? null : next.value;
 }
 
-/** `at`: all changes before it are sent. `oldest`: not 0 if the watch ends. */
-export function messageOf(
+/**
+ * Creates a message after which all changes before `at` are sent. If `oldest` is not 0, it is the compacted
+ * revision, and the watch ends.
+ */
+export function createMessage(
   reads: readonly WaitingRead[],
-  wants: Watch,
+  filter: Watch,
   changes: readonly Change[],
   at: HistoryPosition,
   oldest = 0,
@@ -351,19 +374,22 @@ export function messageOf(
     reads,
     isFirst: false,
     result: { kind: 'watch', revision, changes, isPartial, oldest },
-    position: oldest > 0 ? null : positionFor(wants, at),
+    position: oldest > 0 ? null : hideForeignKey(filter, at),
   };
 }
 
 /** `at` may name a key that the watch's user must not see. This is the same place for the watch, without such a key. */
-function positionFor(wants: Watch, at: HistoryPosition): HistoryPosition {
-  if (at.key === '' || inRange(at.key, wants)) return at;
-  const isAhead = at.key < wants.key && inRange(wants.key, wants);
-  return isAhead ? { ...at, key: wants.key } : { ...at, sub: at.sub + 1, key: '' };
+function hideForeignKey(filter: Watch, at: HistoryPosition): HistoryPosition {
+  if (at.key === '' || inRange(at.key, filter)) return at;
+  const isAhead = at.key < filter.key && inRange(filter.key, filter);
+  return isAhead ? { ...at, key: filter.key } : { ...at, sub: at.sub + 1, key: '' };
 }
 
-/** Watches of another user are not the same, because the rights are checked once for each message. */
-export function nameOf({ operation, caller }: WatchRead, compactedStart: number): string {
+/**
+ * Returns the name of the watch's topic. It includes the caller, because the rights are checked once for each
+ * message.
+ */
+export function topicName({ operation, caller }: WatchRead, compactedStart: number): string {
   const { key, end, puts, deletes, previous } = operation;
   const { token, certificate } = caller;
   const rest = [key.length, end?.length, puts, deletes, previous, token, certificate];

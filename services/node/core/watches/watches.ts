@@ -1,11 +1,13 @@
 /**
- * Watches: calls that send the changes of some keys, until the client ends them. The node keeps only the place up to which
- * a watch was served. So a slow client costs no memory, and any other node can go on from there.
+ * The open watches of a node, for `ReadHandler`. A watch sends the changes of some keys until its client ends it.
+ * The node keeps only its position in the history. So a slow client costs no memory, and any other node can resume
+ * the watch.
  *
- * Most watches are at the end of the history (`#live`). Those that begin in the past, or whose client was slow, read it
- * together (`#late`) until they have caught up.
+ * Two feeds (`watch-feed.ts`) read the history. `#live` serves the watches at its end. `#late` serves those that
+ * begin in the past, or whose client was slow, until they have caught up.
  *
- * A compaction ends no watch that keeps up, wherever it goes on: each node holds the changes of the last seconds (`hold`).
+ * A compaction ends no watch that keeps up, even after a failover, because each node holds the recent changes
+ * (`hold`).
  */
 import { countedBytesOfWatch, LONG_WATCHES_BYTES_MAX } from '../../../../core/api/sizes.js';
 import { isBefore, startOf, type HistoryPosition, type Store } from '../../../../core/kv/index.js';
@@ -14,8 +16,8 @@ import type { ConnectionId } from '../ports.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';
 import {
   MESSAGE_BYTES,
-  messageOf,
-  nameOf,
+  createMessage,
+  topicName,
   WatchFeed,
   type OpenWatch,
   type WatchMessage,
@@ -23,17 +25,20 @@ import {
 } from './watch-feed.js';
 import { hasCredit, UNREAD_BYTES_MAX } from '../reads/pending-reads.js';
 
-/** A watch that gets no changes hears this often that there were none. So another node can always go on with it. */
+/**
+ * An idle watch gets its new position at this interval. So the position is recent enough for another node to
+ * resume it.
+ */
 export const PROGRESS_EVERY_MS = 5_000;
-const LOOK_AGAIN_MS = 20;
+const BLOCKED_RETRY_MS = 20;
 /** The work of one event, in units: about half a millisecond. A message has at most about 128 KiB, or one change. */
 const READ_UNITS = 500;
-const MESSAGES_AT_ONCE = 500;
+const MESSAGES_PER_EVENT = 500;
 /**
- * After messages to a crowd of watches, further changes wait for about the time that a proxy needs to pass them on. Then they go
- * together, in one message for each watch.
+ * After messages to this many watches, further changes wait for about the time that a proxy needs to pass them on.
+ * They are then sent together, in one message for each watch.
  */
-const CROWD = 100;
+const GATHER_FROM_WATCHES = 100;
 const GATHER_MS_PER_MESSAGE = 0.06;
 
 export class Watches {
@@ -42,27 +47,27 @@ export class Watches {
   readonly #readUnits: number;
   readonly #open = new Map<ConnectionId, Map<number, OpenWatch>>();
   #size = 0;
-  /** Of the watches with long keys. */
+  /** The total size of the watches that have long keys. */
   #longBytes = 0;
   #live: WatchFeed;
   #late: WatchFeed | null = null;
-  /** They form the next `#late`. */
+  /** The watches that are behind both feeds. They form the next `#late`. */
   readonly #waiting = new Set<OpenWatch>();
-  /** Their clients want to know how far they are. */
-  readonly #asked = new Set<OpenWatch>();
-  /** Their connection has too many unsent bytes. */
+  /** The watches whose clients have requested a progress notification. */
+  readonly #progressRequests = new Set<OpenWatch>();
+  /** The watches whose connection has too many unsent bytes. */
   readonly #blocked = new Set<OpenWatch>();
-  /** They have begun before the compacted revision, and end with the next call of `next`. */
+  /** The watches that began before the compacted revision. The next call of `next` ends them. */
   readonly #compacted = new Set<OpenWatch>();
   readonly #recent: RecentRevisions;
-  #lookAt = Infinity;
+  #retryAt = Infinity;
   #progressAt = Infinity;
   /** `#live` gathers changes until this time. */
   #gatherUntil = -Infinity;
   /** When work is due that the last event left. */
-  #moreAt = Infinity;
+  #workAt = Infinity;
 
-  /** `unread`: returns the bytes of replies in the send buffer of a connection. `heldMs`: see `hold`. */
+  /** `unread` returns the bytes of replies in the send buffer of a connection. `hold` explains `heldMs`. */
   constructor(
     unread: (connection: ConnectionId) => number,
     rules: NodeRules = NODE_RULES,
@@ -80,13 +85,14 @@ export class Watches {
     return this.#size;
   }
 
+  /** Returns the number of watches of one connection. */
   sizeOf(connection: ConnectionId): number {
     return this.#open.get(connection)?.size ?? 0;
   }
 
   /** False if this watch has long keys, and too many others have them too. */
   hasRoomForKeys(read: WatchRead): boolean {
-    return this.#longBytes < LONG_WATCHES_BYTES_MAX || longBytesOf(read) === 0;
+    return this.#longBytes < LONG_WATCHES_BYTES_MAX || countLongKeyBytes(read) === 0;
   }
 
   /** The token of each watch that has one. */
@@ -98,13 +104,13 @@ export class Watches {
     }
   }
 
-  /** When `next` is due if nothing changes before, ms. */
+  /** When `next` is due if nothing changes before, in ms. */
   get deadline(): number {
     if (this.#size === 0) return Infinity;
-    return Math.min(this.#moreAt, this.#lookAt, this.#progressAt);
+    return Math.min(this.#workAt, this.#retryAt, this.#progressAt);
   }
 
-  /** Begins the watch, or goes on with it. Returns its first message. */
+  /** Begins or resumes the watch, and returns its first message. */
   add(read: WatchRead, store: Store, now: number): WatchMessage {
     const { revision, compactedRevision } = store;
     const { operation, connection, id, credit } = read;
@@ -118,7 +124,7 @@ export class Watches {
     const compactedStart = !isResumed && next.revision === compactedRevision ? next.revision : 0;
     const watch: OpenWatch = {
       read,
-      name: nameOf(read, compactedStart),
+      name: topicName(read, compactedStart),
       compactedStart,
       credit: credit - 1,
       // Otherwise a watch that moves again and again would keep its old position.
@@ -129,23 +135,23 @@ export class Watches {
     const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();
     this.#open.set(connection, open.set(id, watch));
     this.#size += 1;
-    this.#longBytes += longBytesOf(read);
+    this.#longBytes += countLongKeyBytes(read);
     const oldest = isResumed ? store.oldestHeldChange : compactedRevision;
     if (next.revision < oldest) this.#compacted.add(watch);
     else this.#serve(watch);
-    this.#moreAt = -Infinity;
-    const message = messageOf([read], operation, [], next);
+    this.#workAt = -Infinity;
+    const message = createMessage([read], operation, [], next);
     return isResumed ? message : { ...message, isFirst: true, newestRevision: revision };
   }
 
-  /** Allows this many further messages; 0: the client asks how far the watch is. Does nothing if there is no such watch. */
+  /** Allows this many further messages. A credit of 0 requests a progress notification. An unknown watch is ignored. */
   grant(connection: ConnectionId, id: number, credit: number): void {
     const watch = this.#open.get(connection)?.get(id);
     if (watch === undefined || this.#compacted.has(watch)) return;
     watch.owesProgress ||= credit === 0;
     if (watch.owesProgress) {
-      this.#asked.add(watch);
-      this.#moreAt = -Infinity;
+      this.#progressRequests.add(watch);
+      this.#workAt = -Infinity;
     }
     if (credit === 0) return;
     const isPaused = watch.topic === null && !this.#waiting.has(watch) && !this.#blocked.has(watch);
@@ -159,12 +165,12 @@ export class Watches {
     const watch = open?.get(id);
     if (open === undefined || watch === undefined) return false;
     watch.topic?.feed.delete(watch);
-    for (const some of [this.#waiting, this.#blocked, this.#asked, this.#compacted])
-      some.delete(watch);
+    for (const set of [this.#waiting, this.#blocked, this.#progressRequests, this.#compacted])
+      set.delete(watch);
     open.delete(id);
     if (open.size === 0) this.#open.delete(connection);
     this.#size -= 1;
-    this.#longBytes -= longBytesOf(watch.read);
+    this.#longBytes -= countLongKeyBytes(watch.read);
     return true;
   }
 
@@ -185,36 +191,40 @@ export class Watches {
   /** Returns the messages that are due, up to the limit for one event. */
   next(store: Store, now: number): WatchMessage[] {
     if (this.#size === 0) return [];
-    this.#lookAgain(now);
-    // Before the next changes are read. A busy node would otherwise always have some to send.
-    if (now >= this.#progressAt && this.#live.tellProgress()) {
+    this.#retryBlocked(now);
+    // This comes before the next changes are read. A busy node would otherwise always have some to send first.
+    if (now >= this.#progressAt && this.#live.queueProgress()) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
-    this.#live.read(store, this.#readUnits, now < this.#gatherUntil && this.#asked.size === 0);
+    this.#live.read(
+      store,
+      this.#readUnits,
+      now < this.#gatherUntil && this.#progressRequests.size === 0,
+    );
     this.#readLate(store);
-    const takes = (watch: OpenWatch): boolean => this.#takes(watch, now);
-    const messages = this.#live.messages(MESSAGES_AT_ONCE, takes);
+    const trySend = (watch: OpenWatch): boolean => this.#trySend(watch, now);
+    const messages = this.#live.takeMessages(MESSAGES_PER_EVENT, trySend);
     const sent = messages.reduce(
       (sum, { reads, result }) => (result.changes.length > 0 ? sum + reads.length : sum),
       0,
     );
-    if (sent >= CROWD) this.#gatherUntil = now + sent * GATHER_MS_PER_MESSAGE;
-    if (this.#asked.size > 0) messages.push(...this.#progressOfAsked());
-    if (this.#late !== null) messages.push(...this.#late.messages(MESSAGES_AT_ONCE, takes));
+    if (sent >= GATHER_FROM_WATCHES) this.#gatherUntil = now + sent * GATHER_MS_PER_MESSAGE;
+    if (this.#progressRequests.size > 0) messages.push(...this.#answerProgressRequests());
+    if (this.#late !== null) messages.push(...this.#late.takeMessages(MESSAGES_PER_EVENT, trySend));
     const oldest = store.compactedRevision;
     for (const { read } of this.#compacted) {
-      messages.push(messageOf([read], read.operation, [], startOf(oldest), oldest));
+      messages.push(createMessage([read], read.operation, [], startOf(oldest), oldest));
     }
     for (const { reads, position } of messages) {
       if (position === null) for (const { connection, id } of reads) this.cancel(connection, id);
     }
-    this.#moreAt = this.#nextWorkAt(store);
+    this.#workAt = this.#nextWorkAt(store);
     return messages;
   }
 
   /**
    * Lets the store hold the changes that the watches here have not read, and those of the last `heldMs`, from which the watches of
-   * other nodes may go on. Call it before each `Store.work`, also without watches.
+   * other nodes may resume. Call it before each `Store.work`, also without watches.
    */
   hold(store: Store, now: number): void {
     const recent = this.#recent.before(store.revision, now) + 1;
@@ -222,31 +232,32 @@ export class Watches {
   }
 
   #nextWorkAt({ revision }: Store): number {
-    const hasOthers = this.#asked.size > 0 || this.#late !== null || this.#waiting.size > 0;
+    const hasOthers =
+      this.#progressRequests.size > 0 || this.#late !== null || this.#waiting.size > 0;
     if (hasOthers || this.#live.isSending) return -Infinity;
     if (this.#live.at.revision > revision) return Infinity;
     return this.#live.isGathering ? this.#gatherUntil : -Infinity;
   }
 
   /** A watch that is behind, or has no credit, comes here again through `#serve` or `grant`. */
-  #progressOfAsked(): WatchMessage[] {
+  #answerProgressRequests(): WatchMessage[] {
     // Each message would have the key of this place. The feed moves on in the next event.
     if (this.#live.isSending || this.#live.at.key.length > MESSAGE_BYTES) return [];
     const messages: WatchMessage[] = [];
-    for (const watch of [...this.#asked].slice(0, MESSAGES_AT_ONCE)) {
-      this.#asked.delete(watch);
+    for (const watch of [...this.#progressRequests].slice(0, MESSAGES_PER_EVENT)) {
+      this.#progressRequests.delete(watch);
       if (watch.topic?.feed !== this.#live || !hasCredit(watch)) continue;
       watch.credit -= 1;
       watch.owesProgress = false;
-      messages.push(this.#live.progressOf(watch, watch.topic));
+      messages.push(this.#live.createProgress(watch, watch.topic));
     }
     return messages;
   }
 
-  /** Serves those that are behind. */
+  /** Advances the feed of the watches that are behind. */
   #readLate(store: Store): void {
     if (this.#late === null && this.#waiting.size > 0) {
-      this.#late = new WatchFeed(earliestOf(this.#waiting), this.#rules);
+      this.#late = new WatchFeed(findEarliestPosition(this.#waiting), this.#rules);
       for (const watch of this.#waiting) this.#late.add(watch);
       this.#waiting.clear();
     }
@@ -263,28 +274,28 @@ export class Watches {
     if (!isBefore(watch.next, this.#live.at)) this.#live.add(watch);
     else if (this.#late !== null && !isBefore(watch.next, this.#late.at)) this.#late.add(watch);
     else this.#waiting.add(watch);
-    if (watch.owesProgress) this.#asked.add(watch);
-    this.#moreAt = -Infinity;
+    if (watch.owesProgress) this.#progressRequests.add(watch);
+    this.#workAt = -Infinity;
   }
 
-  /** Whether the watch can get a message now. If not, `grant` or `#lookAgain` serves it later. */
-  #takes(watch: OpenWatch, now: number): boolean {
+  /** Takes one credit if the watch can get a message now. Otherwise `grant` or `#retryBlocked` serves it later. */
+  #trySend(watch: OpenWatch, now: number): boolean {
     if (!hasCredit(watch)) return false;
     if (this.#unread(watch.read.connection) > UNREAD_BYTES_MAX) {
       this.#blocked.add(watch);
-      this.#lookAt = Math.min(this.#lookAt, now + LOOK_AGAIN_MS);
+      this.#retryAt = Math.min(this.#retryAt, now + BLOCKED_RETRY_MS);
       return false;
     }
     watch.credit -= 1;
     return true;
   }
 
-  #lookAgain(now: number): void {
-    if (now < this.#lookAt) return;
-    this.#lookAt = Infinity;
+  #retryBlocked(now: number): void {
+    if (now < this.#retryAt) return;
+    this.#retryAt = Infinity;
     for (const watch of [...this.#blocked]) {
       if (this.#unread(watch.read.connection) > UNREAD_BYTES_MAX / 2) {
-        this.#lookAt = now + LOOK_AGAIN_MS;
+        this.#retryAt = now + BLOCKED_RETRY_MS;
       } else {
         this.#blocked.delete(watch);
         this.#serve(watch);
@@ -293,11 +304,11 @@ export class Watches {
   }
 }
 
-function longBytesOf({ operation: { key, end, from } }: WatchRead): number {
+function countLongKeyBytes({ operation: { key, end, from } }: WatchRead): number {
   return countedBytesOfWatch(key.length + (end?.length ?? 0) + (from?.key.length ?? 0));
 }
 
-function earliestOf(watches: Iterable<OpenWatch>): HistoryPosition {
+function findEarliestPosition(watches: Iterable<OpenWatch>): HistoryPosition {
   let earliest = startOf(Infinity);
   for (const { next } of watches) if (isBefore(next, earliest)) earliest = next;
   return earliest;

@@ -10,10 +10,10 @@ import {
 } from '../../../../runtime/rpc/errors.js';
 import { callerOf } from '../../../../runtime/rpc/login.js';
 import { digest } from '../digest.js';
-import { isAboutRights } from '../../core/auth/audit.js';
+import { isDenial } from '../../core/auth/audit.js';
 import type { AuditRecord, ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
-import { userOf } from '../../core/auth/users.js';
+import { findUser } from '../../core/auth/users.js';
 
 type Rights = Pick<Replica, 'store' | 'raft' | 'caughtUp' | 'completeness'>;
 type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
@@ -51,8 +51,8 @@ export class Operators {
     if (token !== undefined) this.#handle({ type: 'login-used', token });
     const refusal = rootProblem(this.#replica, call);
     const code = String(refusal?.metadata.get(CODE_TRAILER)[0]);
-    this.#users.set(call, userOf(callerOf(call), this.#replica.store.auth, { digest }));
-    if (isAboutRights(code)) this.#audit?.({ ...this.#record(call, act, ''), refusal: code });
+    this.#users.set(call, findUser(callerOf(call), this.#replica.store.auth, { digest }));
+    if (isDenial(code)) this.#audit?.({ ...this.#record(call, act, ''), refusal: code });
     return refusal;
   }
 
@@ -99,7 +99,7 @@ export function rootProblem(replica: Rights, call: OperatorCall): UnaryError | n
     return unaryError({ code: 'leader-changed', outcome: 'not-done', message: text });
   }
   const caller = callerOf(call);
-  const user = userOf(caller, auth, { digest });
+  const user = findUser(caller, auth, { digest });
   if (user !== undefined && auth.isRoot(user)) return null;
   const nobody = caller.token === undefined ? notAuthenticated() : loginExpired();
   const { code, message } = user === undefined ? nobody : needsRoot(user);

@@ -57,7 +57,7 @@ export class KeysFile {
 
   /** Plans a write if the keys have changed. It is cheap enough to call after each event. `now`: `performance.now()`. */
   update(now: number): void {
-    this.#schedule.follow(this.#source.raft.leader, now);
+    this.#schedule.trackLeader(this.#source.raft.leader, now);
     if (this.#writing !== null || this.#isClosed) return;
     const dueAt = this.#schedule.dueAt(this.#source.store);
     if (dueAt >= this.#timerAt) return;
@@ -72,7 +72,7 @@ export class KeysFile {
     const next = 'the node writes it again and never reads it; change keys with relevo set';
     this.#log('warn', 'keys.txt was touched by another program', { path: this.#path, next });
     this.#written = undefined;
-    this.#schedule.abandoned();
+    this.#schedule.invalidate();
     this.update(performance.now());
   }
 
@@ -92,7 +92,7 @@ export class KeysFile {
     const { store } = this.#source;
     this.#timerAt = Infinity;
     this.#written = undefined;
-    this.#schedule.began(store, performance.now());
+    this.#schedule.onWriteBegun(store, performance.now());
     this.#writing = this.#replace(store)
       .catch((error: unknown) => this.#failed(error))
       .finally(() => {
@@ -112,7 +112,7 @@ export class KeysFile {
       const isComplete = await this.#fill(file, listing, store).finally(() => file.close());
       await this.#lease.waitUntilValid();
       if (!isComplete) {
-        this.#schedule.abandoned();
+        this.#schedule.invalidate();
         await rm(unfinished);
         return;
       }
@@ -131,8 +131,8 @@ export class KeysFile {
     let synced = 0;
     for (let lines = listing.next(); lines !== null; lines = listing.next()) {
       await file.writeFile(lines);
-      const restMs = this.#schedule.restsUntil - performance.now();
-      if (restMs > 0) await pause(restMs);
+      const pauseMs = this.#schedule.pausedUntil - performance.now();
+      if (pauseMs > 0) await pause(pauseMs);
       if (this.#isClosed || store !== this.#source.store) return false;
       written += lines.length;
       if (written - synced < UNSYNCED_BYTES_MAX) continue;
@@ -154,7 +154,7 @@ export class KeysFile {
   /** Also removes the old file: it would mislead, and the log may need its space. */
   async #failed(error: unknown): Promise<void> {
     this.#failures += 1;
-    this.#schedule.failed(performance.now());
+    this.#schedule.onWriteFailed(performance.now());
     if (!this.#isFailing) {
       const message = error instanceof Error ? error.message : String(error);
       const next = 'the node works without this file, and tries again';

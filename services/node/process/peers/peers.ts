@@ -200,9 +200,11 @@ export class Peers {
 
   /** Whether this node leads, and the peer is certainly no member. */
   #isExcluded(peer: number): boolean {
-    const { raft, leadsSurely } = this.#replica;
+    const { raft, isConfirmedLeader } = this.#replica;
     const isIn = (membership: Membership): boolean => isMember(membership, nodeId(peer));
-    return !isIn(raft.membership) && leadsSurely && !isIn(raft.membershipAt(raft.commitIndex));
+    return (
+      !isIn(raft.membership) && isConfirmedLeader && !isIn(raft.membershipAt(raft.commitIndex))
+    );
   }
 
   #addressesOf(peer: number): Omit<NodeAddress, 'id'>[] {

@@ -31,7 +31,12 @@ export const MEMORY: readonly SourceBug[] = [
     name: 'abandoned-range-stays',
     what: 'A range that nobody reads keeps old versions until its timeout.',
     file: 'services/node/core/reads/long-ranges.ts',
-    edits: [{ text: 'Math.min(read.dueAt, movedAt + stallMsOf(read))', replacement: 'read.dueAt' }],
+    edits: [
+      {
+        text: 'Math.min(read.dueAt, lastSentAt + stallTimeoutMs(read))',
+        replacement: 'read.dueAt',
+      },
+    ],
     test: {
       file: 'services/node/core/reads/long-ranges.test.ts',
       name: 'one whose parts nobody takes is ended, and lets the history go',

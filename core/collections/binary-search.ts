@@ -1,12 +1,18 @@
-/** Binary searches in ordered lists. */
+/**
+ * Binary search in sorted sequences. It takes a predicate on positions, so it also works for sequences that are not
+ * arrays.
+ */
 
-/** The place of the first number above `value` in an ascending list, from place `first` on. */
-export function placeAfter(ascending: readonly number[], value: number, first = 0): number {
-  return firstPlace(first, ascending.length, (at) => (ascending[at] as number) > value);
+/** Returns the position of the first number above `value` in an ascending list, or its length if there is none. */
+export function upperBound(ascending: readonly number[], value: number): number {
+  return binarySearch(0, ascending.length, (at) => (ascending[at] as number) > value);
 }
 
-/** The first place from `low` on for which `isPast` is true, or `end`. It must be true for all places after that. */
-export function firstPlace(low: number, end: number, isPast: (at: number) => boolean): number {
+/**
+ * Returns the first position in [low, end) for which `isPast` is true, or `end`. `isPast` must also be true for all
+ * later positions.
+ */
+export function binarySearch(low: number, end: number, isPast: (at: number) => boolean): number {
   let [from, to] = [low, end];
   while (from < to) {
     const middle = Math.floor((from + to) / 2);

@@ -2,7 +2,6 @@ import { AlarmResponse, AlarmType } from '../../proto/generated/messages.js';
 import { decode } from '../protobuf/index.js';
 import { ALARMS_MAX } from './alarms.js';
 import type { Applied } from './commands/command.js';
-import { answerQuery } from './operations/index.js';
 import { Driver, put, storeFrom } from './testing/driver.js';
 
 const NO_SESSION = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
@@ -13,8 +12,8 @@ function activate(driver: Driver, member: string): Applied {
 }
 
 function listed({ store }: Driver): unknown {
-  const context = { store, user: undefined, deadlines: null, audit: () => undefined };
-  return decode(AlarmResponse, answerQuery({ kind: 'list-alarms' }, context) as Uint8Array).alarms;
+  const context = { user: undefined, deadlines: null, audit: () => undefined };
+  return decode(AlarmResponse, store.answer({ kind: 'list-alarms' }, context) as Uint8Array).alarms;
 }
 
 test('an alarm survives a snapshot', () => {

@@ -2,10 +2,10 @@
 import fc from 'fast-check';
 import { Auth } from './auth/auth.js';
 import type { Command, Write } from './commands/command.js';
-import { inRange } from './data/keyspace.js';
 import type { WriteOperation } from './operations/index.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
 import type { AuthChange, Compare, Operation, Txn } from './types.js';
+import { inRange } from './data/key-range.js';
 
 const KEYS = 2_000;
 const STEPS = 2_000;

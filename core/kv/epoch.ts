@@ -1,39 +1,51 @@
 /**
- * Clients outlive a cluster that is wiped, restored, or started from older copies of its disks. Such a cluster uses the same log
- * indexes, terms and revisions again. So each leader begins an epoch with a random id, and the ids of leases and sessions contain it.
- * A revision and the epoch in which it was made identify one history, as an index and its term do within one Raft log.
- * See docs/decisions/epochs.md.
+ * An epoch is the time of one leader. Unlike a Raft term, it has a random id.
+ *
+ * Clients outlive a cluster that is wiped, restored, or started from older copies of its disks. Such a cluster uses the
+ * same log indexes, terms and revisions again. So the ids of leases and sessions contain the id of the epoch. A
+ * revision and its epoch identify one history, as an index and its term do in one Raft log. See
+ * docs/decisions/epochs.md.
  */
 import {
   asCount,
-  listMember,
+  readList,
   Malformed,
-  optionalCount,
-  type Members,
+  readOptionalCount,
+  type JsonObject,
 } from './text/json-members.js';
 
 export interface Epochs {
-  /** The id of the cluster's first epoch; 0: none has begun. */
+  /** The id of the cluster's first epoch, or 0 before it begins. */
   readonly origin: number;
   /** The newest epochs, the oldest first. Each made the revisions above `after`, until the next one began. */
   readonly recent: readonly (readonly [id: number, after: number])[];
-  /** Set until the first epoch of a state that came from a backup. A state that was `moved` keeps its revisions. */
+  /**
+   * Marks a state from a backup until its first epoch begins. A `moved` state keeps its revisions, a `restored` one
+   * skips ahead.
+   */
   readonly source?: 'restored' | 'moved';
 }
 
 export const NO_EPOCHS: Epochs = { origin: 0, recent: [] };
 
-/** A watch that was away for more leaders than this is only checked by its revision. */
+/**
+ * The number of epochs that the state keeps. A watch that resumes from an older epoch is checked only by its revision.
+ */
 const RECENT_MAX = 16;
 
-/** Ten digits. All ids then stay below the leases of proxies (core/api/reserved.ts) and the secret ids of sessions. */
-export const epochIdFrom = (random: number): number => 1e9 + (random % 2.9e9);
+/** Epoch ids have ten digits. The derived ids then stay below those of proxies' leases and of secret sessions. */
+const EPOCH_ID_MIN = 1e9;
+const EPOCH_ID_COUNT = 2.9e9;
+/** In a derived id, the epoch id is followed by six digits. */
+const EPOCH_ID_SCALE = 1e6;
 
-/** The id of a lease or a session that entry `index` creates. It begins with the epoch's digits, and ends with those of the index. */
-export const idAt = ({ recent }: Epochs, index: number): number =>
-  (recent.at(-1)?.[0] ?? 0) * 1e6 + index;
+export const epochIdFrom = (random: number): number => EPOCH_ID_MIN + (random % EPOCH_ID_COUNT);
 
-/** The epoch that made this revision, which the state must have reached; 0: unknown. */
+/** Derives the id of the lease or the session that the log entry `index` creates. */
+export const deriveId = ({ recent }: Epochs, index: number): number =>
+  (recent.at(-1)?.[0] ?? 0) * EPOCH_ID_SCALE + index;
+
+/** Returns the epoch that made this revision, or 0 if it is unknown. The state must have reached the revision. */
 export const epochOf = ({ recent }: Epochs, revision: number): number =>
   recent.findLast(([, after]) => after < revision)?.[0] ?? 0;
 
@@ -49,36 +61,37 @@ export function withEpoch(
   return { origin: origin || id, recent: [...withWrites, [id, begins]] };
 }
 
-/** The members for the head of a snapshot, each after a comma. */
-export function epochsText({ origin, recent, source }: Epochs): string {
+/** Returns the JSON fields for the first line of a snapshot, each after a comma. */
+export function encodeEpochs({ origin, recent, source }: Epochs): string {
   if (source !== undefined) return `,"source":"${source}"`;
   return recent.length === 0 ? '' : `,"origin":${origin},"epochs":${JSON.stringify(recent)}`;
 }
 
-/** The opposite of `epochsText`. Throws `Malformed`. */
-export function epochsOf(head: Members): Epochs {
+/** Reads the fields that `encodeEpochs` writes. Throws `Malformed`. */
+export function decodeEpochs(head: JsonObject): Epochs {
   const { source } = head;
   if (source === 'restored' || source === 'moved') return { ...NO_EPOCHS, source };
   if (source !== undefined) throw new Malformed('has a "source" that is not known here');
   if (head['epochs'] === undefined) return NO_EPOCHS;
-  const recent = listMember(head, 'epochs').map((pair) => {
+  const recent = readList(head, 'epochs').map((pair) => {
     if (!Array.isArray(pair) || pair.length !== 2)
       throw new Malformed('has "epochs" that are not pairs');
     return [asCount(pair[0], 'epochs'), asCount(pair[1], 'epochs')] as const;
   });
-  return { origin: optionalCount(head, 'origin', 0), recent };
+  return { origin: readOptionalCount(head, 'origin', 0), recent };
 }
 
 /** The highest revision that a backup may have: the year 2096 in microseconds. */
 export const RESTORED_REVISION_MAX = 4e15;
 
-/** More revisions than a cluster writes between its backup and the restore. */
-const RAISE = 1_000_000_000;
+/** A cluster writes fewer revisions than this between its backup and the restore. */
+const REVISION_GAP = 1_000_000_000;
 
 /**
- * The first revision of a restored cluster: the time in microseconds since 1970. No cluster makes a million revisions per second, so all
- * earlier ones are lower. `revision`: that of the backup. A clock that is behind it, or beyond the year 2096, is wrong, and is not used.
+ * Returns the first revision of a cluster that is restored from a backup at `revision`. It is the time in microseconds
+ * since 1970. No cluster makes a million revisions per second, so clients have seen only lower ones. A clock that is
+ * below `revision` or beyond the year 2096 is wrong, and is not used.
  */
 export function revisionAfterRestore(revision: number, clockUs: number): number {
-  return clockUs > revision && clockUs <= RESTORED_REVISION_MAX ? clockUs : revision + RAISE;
+  return clockUs > revision && clockUs <= RESTORED_REVISION_MAX ? clockUs : revision + REVISION_GAP;
 }

@@ -1,7 +1,7 @@
 /** The traps of etcd's key-value semantics, in the order of its API's description. */
 import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js';
 import type { Compare, RangeResult } from './types.js';
-import { DEPTH_MAX, isReadOnly, problemOf } from './validation.js';
+import { DEPTH_MAX, isReadOnly, validateOperation } from './validation.js';
 
 function filled(...keys: string[]): Driver {
   const driver = new Driver();
@@ -35,7 +35,7 @@ describe('trap 1: ranges', () => {
 
   test('a range that ends before its key is empty, and no error', () => {
     expect(keysIn(driver, 'b', 'a')).toEqual([]);
-    expect(problemOf(range('b', 'a'))).toBeNull();
+    expect(validateOperation(range('b', 'a'))).toBeNull();
     expect(driver.do(remove('b', 'a'))).toMatchObject({ kind: 'delete', deleted: 0 });
   });
 });
@@ -243,7 +243,7 @@ describe('trap 4: transactions', () => {
       txn([], [remove('a', 'c'), txn([], [txn([], [put('b', '2')])])]),
       txn([], [], [txn([], [put('a', '1')]), txn([], [put('a', '2')])]),
     ]) {
-      expect(problemOf(wrong)?.message).toMatch(/^key "[ab]" is put twice/);
+      expect(validateOperation(wrong)?.message).toMatch(/^key "[ab]" is put twice/);
       expect(driver.do(wrong)).toMatchObject({ kind: 'refused', code: 'duplicate-key' });
     }
     expect(driver.store.revision).toBe(3);
@@ -255,7 +255,7 @@ describe('trap 4: transactions', () => {
     expect(driver.do(txn([], [either]))).toMatchObject({ kind: 'txn', succeeded: true });
     expect(driver.pairs()).toEqual(['a=2']);
     const orDelete = txn([], [txn([is('a', '2')], [put('a', '3')], [remove('a')]), put('b', '1')]);
-    expect(problemOf(orDelete)).toBeNull();
+    expect(validateOperation(orDelete)).toBeNull();
     expect(driver.do(orDelete)).toMatchObject({ kind: 'txn', succeeded: true });
     expect(driver.pairs()).toEqual(['a=3', 'b=1']);
   });
@@ -291,7 +291,7 @@ describe('trap 6: what can be seen to be wrong before it is logged', () => {
     ['put', txn([], [put('', '1')])],
     ['compare', txn([{ key: '', end: null, target: 'mod', result: 'equal', number: 1 }], [])],
   ])('an empty key in a %s', (kind, operation) => {
-    expect(problemOf(operation)?.message).toBe(
+    expect(validateOperation(operation)?.message).toBe(
       `the ${kind} has an empty key; name one of at least one byte.`,
     );
     const driver = new Driver();
@@ -301,9 +301,9 @@ describe('trap 6: what can be seen to be wrong before it is logged', () => {
   test('transactions nested too deep', () => {
     let deep = txn([], [range('a')]);
     for (let depth = 1; depth < DEPTH_MAX; depth++) deep = txn([], [deep]);
-    expect(problemOf(deep)).toBeNull();
+    expect(validateOperation(deep)).toBeNull();
     expect(new Driver().do(deep)).toMatchObject({ kind: 'txn' });
-    expect(problemOf(txn([], [deep]))?.message).toMatch(`${DEPTH_MAX} deep`);
+    expect(validateOperation(txn([], [deep]))?.message).toMatch(`${DEPTH_MAX} deep`);
   });
 });
 

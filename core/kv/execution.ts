@@ -1,13 +1,21 @@
 /**
- * Executes operations. All changes of an operation get the same revision. First it checks whether the operation must be
- * refused, then it makes the changes. Work on many keys pauses between slices.
+ * Executes puts, ranges, deletes and transactions on the keys, for the files in `operations/` and for `reads.ts`.
+ *
+ * It first evaluates the compares and checks all steps, and only then changes keys. So a refusal needs no rollback. All
+ * changes of an operation get the same revision. Work on many keys pauses between slices (`work.ts`).
  */
 import { copies } from '../protobuf/index.js';
 import { AnswerReader } from './ranges/answer-reader.js';
 import type { Item } from './data/item.js';
-import { endOf, versionIn, type Keyspace } from './data/keyspace.js';
+import { visibleVersion, type Keyspace } from './data/keyspace.js';
 import type { ResultOf } from './sessions/outline.js';
-import { compactedAway, comparesTooOften, inFuture, noKeyToKeep, noLease } from './refusal.js';
+import {
+  revisionCompacted,
+  comparesTooOften,
+  revisionInFuture,
+  noKeyToKeep,
+  noLease,
+} from './refusal.js';
 import { quotaProblem, type State } from './state.js';
 import type { StoredPair } from './data/stored-pair.js';
 import type {
@@ -26,8 +34,9 @@ import type {
   RangeResult,
   Refused,
 } from './types.js';
-import { addsData, executionClash, problemOf } from './validation.js';
+import { addsData, checkDuplicateChanges, validateOperation } from './validation.js';
 import { unitsOf, type Steps, type WorkCounter } from './work.js';
+import { exclusiveEnd } from './data/key-range.js';
 
 /**
  * All other writes wait for a transaction. So its compares may read all data this many times, and do this many units of work
@@ -39,21 +48,24 @@ const COMPARE_UNITS_FREE = 2 ** 21;
 /** Whether the compares of each transaction succeeded, in order. An outer transaction comes before its inner ones. */
 export type Branches = readonly boolean[];
 
-export type Simple = Put | Range | Delete;
+/** An operation that contains no other operations. */
+export type SimpleOperation = Put | Range | Delete;
 
 /** Executes a put, range, delete or transaction as one revision. A refusal changes nothing. */
 export function* transact<Given extends Operation>(
   operation: Given,
   state: State,
 ): Steps<ResultOf<Given> | Refused> {
-  const problem = problemOf(operation) ?? (addsData(operation) ? quotaProblem(state) : null);
+  const problem =
+    validateOperation(operation) ?? (addsData(operation) ? quotaProblem(state) : null);
   if (problem !== null) return problem;
   const { keyspace } = state;
   const unitsMax =
     COMPARE_UNITS_FREE + COMPARE_PASSES_MAX * (keyspace.size + unitsOf(keyspace.bytes));
-  if (unitsOfCompares(operation, keyspace) > unitsMax) return comparesTooOften(COMPARE_PASSES_MAX);
-  const branches = yield* branchesOf(operation, keyspace);
-  const steps = stepsOf(operation, branches);
+  if (estimateCompareWork(operation, keyspace) > unitsMax)
+    return comparesTooOften(COMPARE_PASSES_MAX);
+  const branches = yield* chooseBranches(operation, keyspace);
+  const steps = listSteps(operation, branches);
   const refused = checkSteps(steps, state) ?? keptValuesProblem(steps, state);
   if (refused !== null) return refused;
   const execution = new Execution(state);
@@ -63,10 +75,10 @@ export function* transact<Given extends Operation>(
 }
 
 /** The most work that the compares of ranges can take, whichever branches are taken. It is the same on all replicas. */
-function unitsOfCompares(operation: Operation, keyspace: Keyspace): number {
+function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
   if (operation.kind !== 'txn') return 0;
   const unitsOfList = (list: readonly Operation[]): number =>
-    list.reduce((sum, step) => sum + unitsOfCompares(step, keyspace), 0);
+    list.reduce((sum, step) => sum + estimateCompareWork(step, keyspace), 0);
   let units = Math.max(unitsOfList(operation.success), unitsOfList(operation.failure));
   for (const compare of operation.compares) {
     if (compare.end === null) continue;
@@ -78,7 +90,7 @@ function unitsOfCompares(operation: Operation, keyspace: Keyspace): number {
 }
 
 /** A put that keeps a value copies it. So a small transaction could double the data, and every node would run out of memory. */
-function keptValuesProblem(steps: readonly Simple[], state: State): Refused | null {
+function keptValuesProblem(steps: readonly SimpleOperation[], state: State): Refused | null {
   let bytes = 0;
   for (const step of steps) {
     if (step.kind === 'put' && step.ignoreValue)
@@ -88,7 +100,7 @@ function keptValuesProblem(steps: readonly Simple[], state: State): Refused | nu
 }
 
 /** Deletes the keys of the lease in one revision, and then the lease. Returns the revision of the state after it. */
-export function* endLease(contents: Contents, lease: LeaseId): Steps<number> {
+export function* endLease(contents: KeysAndLeases, lease: LeaseId): Steps<number> {
   const execution = new Execution(contents);
   yield* execution.deleteKeys(contents.leases.keysOf(lease));
   execution.end();
@@ -123,7 +135,7 @@ export function* perform(
  * Finds the branches that the operation takes, before it changes anything. If `at` is 0, the compares see the newest
  * state, otherwise the state at revision `at`.
  */
-export function* branchesOf(
+export function* chooseBranches(
   operation: Operation,
   keyspace: Keyspace,
   at = 0,
@@ -132,19 +144,19 @@ export function* branchesOf(
   if (operation.kind !== 'txn') return branches;
   let succeeded = true;
   for (const compare of operation.compares) {
-    succeeded = yield* holds(compare, keyspace, at);
+    succeeded = yield* evaluateCompare(compare, keyspace, at);
     if (!succeeded) break;
   }
   branches.push(succeeded);
   for (const next of succeeded ? operation.success : operation.failure) {
-    yield* branchesOf(next, keyspace, at, branches);
+    yield* chooseBranches(next, keyspace, at, branches);
   }
   return branches;
 }
 
 /** The puts, ranges and deletes in the taken branches, in order. */
-export function stepsOf(operation: Operation, branches: Branches): readonly Simple[] {
-  const steps: Simple[] = [];
+export function listSteps(operation: Operation, branches: Branches): readonly SimpleOperation[] {
+  const steps: SimpleOperation[] = [];
   let txns = 0;
   const visit = (each: Operation): void => {
     if (each.kind !== 'txn') steps.push(each);
@@ -155,12 +167,15 @@ export function stepsOf(operation: Operation, branches: Branches): readonly Simp
 }
 
 /** The keys and the leases, which change together. */
-type Contents = Pick<State, 'keyspace' | 'leases'>;
+type KeysAndLeases = Pick<State, 'keyspace' | 'leases'>;
 
-/** Returns why the put's lease can't be used, or why there is nothing to keep; or null. */
+/**
+ * Refuses a put whose lease does not exist, or that keeps the value or the lease of a missing key. Otherwise returns
+ * null.
+ */
 export function putProblem(
   { key, lease, ignoreValue, ignoreLease }: Put,
-  { keyspace, leases }: Contents,
+  { keyspace, leases }: KeysAndLeases,
 ): Refused | null {
   if (lease !== 0 && leases.get(lease) === undefined) return noLease(lease);
   const keeps = ignoreValue ?? ignoreLease;
@@ -170,20 +185,23 @@ export function putProblem(
 /** Sets the key as part of `revision`, and attaches it to the lease. Returns the previous pair. */
 export function putKey(
   { key, value, lease, ignoreValue, ignoreLease }: Put,
-  { keyspace, leases }: Contents,
+  { keyspace, leases }: KeysAndLeases,
   revision: number,
   sub = 0,
 ): Pair | undefined {
-  const named = ignoreLease ? (keyspace.get(key)?.lease ?? 0) : lease;
-  const kept = ignoreValue ? (keyspace.get(key)?.value ?? '') : value;
-  const previous = keyspace.put(key, kept, named, revision, sub);
-  const before = previous?.lease ?? 0;
-  if (before !== named) leases.move(key, (keyspace.find(key) as Item).id, before, named);
+  const newLease = ignoreLease ? (keyspace.get(key)?.lease ?? 0) : lease;
+  const newValue = ignoreValue ? (keyspace.get(key)?.value ?? '') : value;
+  const previous = keyspace.put(key, newValue, newLease, revision, sub);
+  const oldLease = previous?.lease ?? 0;
+  if (oldLease !== newLease) leases.move(key, (keyspace.find(key) as Item).id, oldLease, newLease);
   return previous;
 }
 
 /** Returns why the steps cannot be executed on the present state, or null if they can. */
-export function checkSteps(steps: readonly Simple[], contents: Contents): Refused | null {
+export function checkSteps(
+  steps: readonly SimpleOperation[],
+  contents: KeysAndLeases,
+): Refused | null {
   const { keyspace } = contents;
   for (const step of steps) {
     if (step.kind === 'put') {
@@ -193,31 +211,33 @@ export function checkSteps(steps: readonly Simple[], contents: Contents): Refuse
     if (step.kind === 'range' && step.negativeRevision !== undefined) {
       // In etcd, the compacted revision is -1 until the first compaction.
       if (step.negativeRevision < (keyspace.compacted || -1)) {
-        return compactedAway(step.negativeRevision, keyspace.compacted);
+        return revisionCompacted(step.negativeRevision, keyspace.compacted);
       }
     }
     if (step.kind === 'range' && step.revision !== 0) {
-      if (step.revision > keyspace.revision) return inFuture(step.revision, keyspace.revision);
+      if (step.revision > keyspace.revision)
+        return revisionInFuture(step.revision, keyspace.revision);
       if (step.revision < (step.isHeld ? keyspace.oldestHeld : keyspace.compacted)) {
-        return compactedAway(step.revision, keyspace.compacted);
+        return revisionCompacted(step.revision, keyspace.compacted);
       }
     }
   }
-  return executionClash(steps, (key) => keyspace.get(key) !== undefined);
+  return checkDuplicateChanges(steps, (key) => keyspace.get(key) !== undefined);
 }
 
-function* holds(compare: Compare, keyspace: Keyspace, at: number): Steps<boolean> {
+/** Evaluates one compare. As in etcd, a compare of a range must be true for each key in it. */
+function* evaluateCompare(compare: Compare, keyspace: Keyspace, at: number): Steps<boolean> {
   const { counter } = keyspace;
   if (compare.end === null) {
     const pair = at === 0 ? keyspace.get(compare.key) : keyspace.getAsOf(compare.key, at);
     counter.total += 1 + unitsOf(compare.key.length);
     return pair === undefined ? holdsForMissing(compare) : holdsFor(compare, pair, counter);
   }
-  const walk = keyspace.items(compare.key, endOf(compare), at === 0);
+  const walk = keyspace.items(compare.key, exclusiveEnd(compare), at === 0);
   let isFound = false;
   for (let item = walk.next(); item !== null; item = walk.next()) {
     if (counter.left <= 0) yield;
-    const pair = versionIn(item, at);
+    const pair = visibleVersion(item, at);
     if (pair === undefined) continue;
     isFound = true;
     if (!holdsFor(compare, pair, counter)) return false;
@@ -251,53 +271,57 @@ function holdsFor(compare: Compare, pair: StoredPair, work: WorkCounter): boolea
   }
 }
 
-function matches<T extends LeaseId | string>(is: T, asked: T, result: Compare['result']): boolean {
+function matches<T extends LeaseId | string>(
+  actual: T,
+  expected: T,
+  result: Compare['result'],
+): boolean {
   switch (result) {
     case 'equal':
-      return is === asked;
+      return actual === expected;
     case 'not-equal':
-      return is !== asked;
+      return actual !== expected;
     case 'greater':
-      return is > asked;
+      return actual > expected;
     case 'less':
-      return is < asked;
+      return actual < expected;
   }
 }
 
 /** Executes one operation on the state. Call `end` after it. */
 export class Execution {
-  readonly #contents: Contents;
+  readonly #contents: KeysAndLeases;
   readonly #keyspace: Keyspace;
   readonly #reader: AnswerReader;
-  readonly #base: number;
+  readonly #revisionBefore: number;
   readonly #at: number;
   /** How many keys were changed so far. This is the sub-revision of the next operation. */
   #changes = 0;
 
   /** If `at` is 0, reads see the newest state, with the changes of this operation. Otherwise they see revision `at`. */
-  constructor(contents: Contents, at = 0, bytesMax?: number) {
+  constructor(contents: KeysAndLeases, at = 0, bytesMax?: number) {
     const { keyspace } = contents;
     this.#contents = contents;
     this.#keyspace = keyspace;
     this.#reader = new AnswerReader(keyspace, bytesMax);
-    this.#base = keyspace.revision;
+    this.#revisionBefore = keyspace.revision;
     this.#at = at;
   }
 
   /** The revision to report. After the first change of a transaction, this is its new revision. */
   get revision(): number {
-    return this.#changes > 0 ? this.#base + 1 : this.#base;
+    return this.#changes > 0 ? this.#revisionBefore + 1 : this.#revisionBefore;
   }
 
   /** True if the operation read more data than one answer may contain. */
   get readsTooMuch(): boolean {
-    return this.#reader.isOver;
+    return this.#reader.exceedsLimit;
   }
 
   *put(put: Put): Steps<PutResult> {
     if (this.#keyspace.counter.left <= 0) yield;
-    const replaced = putKey(put, this.#contents, this.#base + 1, this.#changes++);
-    const previous = put.prevKv ? this.#reader.one(replaced) : null;
+    const replaced = putKey(put, this.#contents, this.#revisionBefore + 1, this.#changes++);
+    const previous = put.prevKv ? this.#reader.previousPair(replaced) : null;
     return { kind: 'put', revision: this.revision, previous };
   }
 
@@ -310,9 +334,9 @@ export class Execution {
   }
 
   *delete(deletion: Delete): Steps<DeleteResult> {
-    const previous = deletion.prevKv ? yield* this.#reader.previous(deletion, 0) : [];
+    const previous = deletion.prevKv ? yield* this.#reader.previousPairs(deletion) : [];
     yield* this.#detach(deletion);
-    const deleted = yield* this.#keyspace.remove(deletion, this.#base + 1, this.#changes);
+    const deleted = yield* this.#keyspace.remove(deletion, this.#revisionBefore + 1, this.#changes);
     this.#changes += deleted;
     return { kind: 'delete', revision: this.revision, deleted, previous };
   }
@@ -338,13 +362,13 @@ export class Execution {
       if (counter.left <= 0) yield;
       const range = { key, end: null };
       this.#contents.leases.detachSome(range, 1);
-      this.#changes += yield* this.#keyspace.remove(range, this.#base + 1);
+      this.#changes += yield* this.#keyspace.remove(range, this.#revisionBefore + 1);
       counter.total++;
     }
   }
 
   /** Increases the revision of the state by one if the operation changed anything. */
   end(): void {
-    if (this.#changes > 0) this.#keyspace.changed(this.revision);
+    if (this.#changes > 0) this.#keyspace.completeRevision(this.revision);
   }
 }

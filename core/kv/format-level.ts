@@ -1,11 +1,11 @@
 /**
- * The format level defines which forms the commands and the lines of a snapshot may use. The command
- * `"format":{"level":2}` raises it, and the head of each later snapshot contains it. These two forms belong to level 1,
- * so every program can read them, and can see whether it supports the level.
+ * The format level says which commands the log may contain, and which lines a snapshot. It lets two releases run in one
+ * cluster during an upgrade (docs/releases.md). The command `"format":{"level":2}` raises it, and the first line of
+ * each later snapshot repeats it. These two texts never change, so every release can see whether it supports the level.
  */
 
-/** The level that every program supports. */
-export const FIRST_FORMAT = 1;
+/** The level of a new cluster, until its leader has learned which levels all members can read. */
+export const INITIAL_FORMAT = 1;
 
-/** The level of the first release, with leases and users. Every release reads it, so no request waits for it. */
+/** The level of the first release. Every release reads it, so an operation of this level never waits for the raise. */
 export const FIRST_RELEASE_FORMAT = 2;

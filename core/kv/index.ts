@@ -1,4 +1,7 @@
-/** The replicated state: the commands, their text form, and the key-value store that executes them. */
+/**
+ * The public interface of the replicated key-value state. Nodes, the command line and the simulator import it from
+ * here. `Store` is the main class, and README.md has its contract.
+ */
 export { alarmName } from './alarms.js';
 export {
   BackupCheck,
@@ -13,7 +16,8 @@ export { Auth, LOGIN_ENDED, ROOT, type User } from './auth/auth.js';
 export type { Login, LoginTable } from './auth/login-table.js';
 export * from './auth/verifier.js';
 export { fromBase64, toBase64 } from './text/base64.js';
-export { fromBytes, fromText, shownKey, shownText, toBytes, toText } from './text/conversions.js';
+export { fromBytes, fromText, toBytes, toText } from './text/conversions.js';
+export { quoteKey, quoteText } from './text/descriptions.js';
 export type { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 export { checkedText } from './commands/checked-command.js';
@@ -58,8 +62,8 @@ export { isBefore, isInsideRevision, startOf } from './data/history-position.js'
 export { keyLine } from './snapshot/state-lines.js';
 export { Store } from './store.js';
 export * from './types.js';
-export { isReadOnly, problemOf } from './validation.js';
+export { isReadOnly, validateOperation } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
-export { inRange } from './data/keyspace.js';
+export { inRange } from './data/key-range.js';
 export { bytesOfPair, dataBytesOf } from './data/stored-pair.js';
 export { withoutPairs } from './sessions/outline.js';

@@ -4,30 +4,41 @@
  */
 import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';
-import { endOf } from './data/keyspace.js';
-import { firstPlace } from '../collections/binary-search.js';
+import { binarySearch } from '../collections/binary-search.js';
 import type { Handle } from './data/slabs.js';
 import type { ByteString, KeyRange, LeaseId, LeaseView } from './types.js';
+import { exclusiveEnd } from './data/key-range.js';
+import type { WorkCounter } from './work.js';
 
+/** The approximate memory of a lease, and of each key's attachment to one, in bytes. */
 export const MEMORY_OF_LEASE = 400;
 export const MEMORY_OF_ATTACHMENT = 100;
 
 /** Ended leases are removed from the ordered list when there are more of them than open ones plus this number. */
 const ENDED_MAX = 1_024;
 
-/** Ids that the store chooses itself move on by this much if a client has already taken the number. */
+/** If a client has already taken the id that the store wants to assign, the store adds this number. */
 const ID_STEP = 2 ** 32;
+/** Listing this many leases is one unit of work. It is a power of two, so that fractions add up exactly. */
+const LEASES_PER_UNIT = 4;
+
+/** A position in the order of the leases. */
+export type LeasePosition = Pick<LeaseView, 'granted' | 'lease'>;
+export const BEFORE_ALL_LEASES: LeasePosition = { granted: 0, lease: 0 };
 
 export interface Lease extends LeaseView {
-  /** 0 while it exists. Then how many leases had ended, with this one. */
+  /** This is 0 while the lease exists, and n if it was the n-th lease to end. Views use it to ignore later ends. */
   ended: number;
 }
 
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, Lease>();
-  /** By `granted`, then by id, with some ended leases. Views read this array, so it is only appended to or replaced. */
+  /**
+   * The leases ordered by `granted` and id, including some ended ones. Views read this array, so it is only appended to
+   * or replaced.
+   */
   #ordered: Lease[] = [];
-  #ended = 0;
+  #endedCount = 0;
   /** The attached keys of each lease. */
   readonly #keys = new Map<LeaseId, KeyIndex>();
   /** All attached keys. So the deletion of a range only visits keys with a lease. */
@@ -47,12 +58,12 @@ export class LeaseTable {
     return this.#leases.get(lease);
   }
 
-  /** The first key of the lease from `from` on. */
+  /** Returns the first key of the lease that is not before `from`. */
   nextKeyOf(lease: LeaseId, from: ByteString): ByteString | undefined {
     return this.#keys.get(lease)?.walk(from, null).key;
   }
 
-  /** The keys of the lease in order, from `from` on. They may be detached meanwhile. */
+  /** Yields the keys of the lease in order, starting at `from`. The caller may detach keys meanwhile. */
   *keysOf(lease: LeaseId, from: ByteString = ''): Iterable<ByteString> {
     let key = this.nextKeyOf(lease, from);
     for (; key !== undefined; key = this.nextKeyOf(lease, `${key}\0`)) yield key;
@@ -60,10 +71,10 @@ export class LeaseTable {
 
   /** Whether a key of this range is attached to any lease. */
   hasKeysIn(range: KeyRange): boolean {
-    return this.#attached.walk(range.key, endOf(range)).id !== undefined;
+    return this.#attached.walk(range.key, exclusiveEnd(range)).id !== undefined;
   }
 
-  /** An id that no lease has: `wanted`, if possible. */
+  /** Returns `wanted` if no lease has this id, and otherwise another free id. */
   freeId(wanted: number): number {
     let id = wanted;
     while (this.#leases.has(id)) id += ID_STEP;
@@ -82,12 +93,12 @@ export class LeaseTable {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#leases.delete(id);
-    lease.ended = ++this.#ended;
+    lease.ended = ++this.#endedCount;
     if (this.#ordered.length < 2 * this.#leases.size + ENDED_MAX) return;
     this.#ordered = this.#ordered.filter((each) => each.ended === 0);
   }
 
-  /** A put has changed the lease of the key; 0: none. */
+  /** Moves a key from one lease to another. The id 0 stands for no lease. */
   move(key: ByteString, item: Handle, from: LeaseId, to: LeaseId): void {
     if (from === to) return;
     if (from !== 0) this.#detach(key, from);
@@ -99,10 +110,10 @@ export class LeaseTable {
     keys.set(key, item);
   }
 
-  /** Detaches up to `max` keys of the range, because they are being deleted. Returns how many; 0: none is left. */
+  /** Detaches up to `max` keys of a range that is being deleted. Returns their number, which is 0 when none is left. */
   detachSome(range: KeyRange, max: number): number {
     if (this.#attached.size === 0) return 0;
-    const found = this.#attached.take(range.key, endOf(range), max);
+    const found = this.#attached.take(range.key, exclusiveEnd(range), max);
     for (const id of found) {
       const { key, lease } = this.#items.get(id).newest;
       this.#detach(key, lease);
@@ -121,34 +132,35 @@ export class LeaseTable {
     if (keys?.size === 0) this.#keys.delete(lease);
   }
 
-  /** Up to `max` leases after the given one, in order. */
-  following(after: Pick<LeaseView, 'granted' | 'lease'>, max: number): Lease[] {
+  /** Returns up to `max` leases after the given one, in the order in which they were granted. */
+  following(after: LeasePosition | undefined, max: number, counter: WorkCounter): Lease[] {
     const found: Lease[] = [];
     const { length } = this.#ordered;
-    const first = firstPlace(0, length, (at) => isBefore(after, this.#ordered[at] as Lease));
+    const start = after ?? BEFORE_ALL_LEASES;
+    const first = binarySearch(0, length, (at) =>
+      isGrantedBefore(start, this.#ordered[at] as Lease),
+    );
     for (let at = first; at < length; at++) {
       if (found.length === max) break;
       const lease = this.#ordered[at] as Lease;
       if (lease.ended === 0) found.push(lease);
     }
+    counter.total += found.length / LEASES_PER_UNIT;
     return found;
   }
 
-  /** The leases that have attached keys. In a restored state, some of them may not exist. */
+  /** Returns the ids that keys are attached to. A restore checks that each of these leases exists. */
   withKeys(): Iterable<LeaseId> {
     return this.#keys.keys();
   }
 
   /** The present leases in order, which can be read in slices while they change. */
   view(): LeasesView {
-    return new LeasesView(this.#ordered, this.#leases.size, this.#ended);
+    return new LeasesView(this.#ordered, this.#leases.size, this.#endedCount);
   }
 }
 
-export function isBefore(
-  one: Pick<LeaseView, 'granted' | 'lease'>,
-  other: Pick<LeaseView, 'granted' | 'lease'>,
-): boolean {
+export function isGrantedBefore(one: LeasePosition, other: LeasePosition): boolean {
   return one.granted < other.granted || (one.granted === other.granted && one.lease < other.lease);
 }
 
@@ -156,7 +168,7 @@ export function isBefore(
 export class LeasesView {
   readonly #ordered: readonly Lease[];
   readonly #length: number;
-  readonly #ended: number;
+  readonly #endedCount: number;
   #at = 0;
 
   constructor(
@@ -166,14 +178,14 @@ export class LeasesView {
   ) {
     this.#ordered = ordered;
     this.#length = ordered.length;
-    this.#ended = ended;
+    this.#endedCount = ended;
   }
 
   /** The next lease, or undefined after the last one. */
   next(): Lease | undefined {
     while (this.#at < this.#length) {
       const lease = this.#ordered[this.#at++] as Lease;
-      if (lease.ended === 0 || lease.ended > this.#ended) return lease;
+      if (lease.ended === 0 || lease.ended > this.#endedCount) return lease;
     }
     return undefined;
   }

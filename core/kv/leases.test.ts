@@ -3,7 +3,16 @@ import { Auth } from './auth/auth.js';
 import { BackupCheck, backupHead, restoredLine, tableLines } from './snapshot/backup.js';
 import { keyLine } from './snapshot/state-lines.js';
 import { productionRules } from './rules.js';
-import { Driver, EVERYTHING, put, range, remove, storeFrom, txn } from './testing/driver.js';
+import {
+  Driver,
+  EVERYTHING,
+  put,
+  range,
+  remove,
+  storeFrom,
+  txn,
+  leaseKeys,
+} from './testing/driver.js';
 import type { WriteOperation } from './operations/index.js';
 import type { LeaseId } from './types.js';
 
@@ -34,7 +43,7 @@ describe('leases', () => {
       pair: { key, version: 0, modRevision: revision + 1 },
     }));
     const place = { revision: revision + 1, sub: 0, key: '' };
-    expect(driver.store.changesFrom(place, 9)).toMatchObject({ changes: deleted });
+    expect(driver.store.history.changesFrom(place, 9)).toMatchObject({ changes: deleted });
     expect(write(driver, { kind: 'revoke', lease: one })).toMatchObject({
       code: 'lease-not-found',
     });
@@ -50,7 +59,7 @@ describe('leases', () => {
   test('a put names the lease of the key each time; without one, it detaches the key', () => {
     const driver = new Driver();
     const [one, other] = [grant(driver), grant(driver)];
-    const keysOf = (lease: LeaseId) => driver.store.keysOf(lease).keys;
+    const keysOf = (lease: LeaseId) => leaseKeys(driver.store, lease).keys;
     driver.do(put('a', '1', { lease: one }));
     driver.do(put('a', '2', { ignoreLease: true }));
     expect([keysOf(one), keysOf(other)]).toEqual([['a'], []]);
@@ -73,7 +82,7 @@ describe('leases', () => {
     driver.do(remove('a'));
     driver.do(txn([], [remove('b', 'c')]));
     driver.do(put('a', '2'));
-    expect(driver.store.keysOf(lease)).toEqual({ keys: ['c'], more: false });
+    expect(leaseKeys(driver.store, lease)).toEqual({ keys: ['c'], more: false });
     expect(memory).toBeGreaterThan(0);
     write(driver, { kind: 'revoke', lease });
     expect(driver.pairs()).toEqual(['a=2']);
@@ -180,7 +189,7 @@ describe('leases in files', () => {
     const store = storeFrom(lines, driver.store.appliedIndex);
     expect([...store.lines()]).toEqual(lines);
     expect(store.memory).toBe(driver.store.memory);
-    expect(store.keysOf(2)).toEqual({ keys: ['a'], more: false });
+    expect(leaseKeys(store, 2)).toEqual({ keys: ['a'], more: false });
   });
 
   test('ids of 64 bits stay exact in a snapshot and in a backup, which orders them', () => {
@@ -196,7 +205,7 @@ describe('leases in files', () => {
     const kept = lines.map((line) => restoredLine(line, head)).filter((line) => line !== null);
     const fromBackup = storeFrom([head.line, ...kept, ...tableLines(head)], 1);
     for (const store of [storeFrom(lines, driver.store.appliedIndex), fromBackup]) {
-      for (const lease of ids) expect(store.keysOf(lease).keys).toEqual([`k${lease}`]);
+      for (const lease of ids) expect(leaseKeys(store, lease).keys).toEqual([`k${lease}`]);
     }
     const ordered = [ids[4], ids[1], ids[3], ids[2], ids[0]];
     expect(fromBackup.leases().map(({ lease }) => lease)).toEqual(ordered);

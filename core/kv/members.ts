@@ -1,31 +1,34 @@
+/**
+ * What the replicated state records about each member of the cluster. With it, nodes find a member that has moved,
+ * notice a wiped disk, and agree on the quota. Raft's own membership has only the ids of the nodes.
+ */
 import {
-  flagMember,
-  listMember,
+  readFlag,
+  readList,
   Malformed,
-  optionalCount,
-  textMember,
-  type Members as JsonMembers,
+  readOptionalCount,
+  readString,
+  type JsonObject,
 } from './text/json-members.js';
 /** What the cluster records about a member. A removed member is forgotten. */
 export interface Member {
-  /** Its data directory. An empty disk under a known node id has another one. Empty: the node has never connected. */
+  /** The id of its data directory, which changes if the disk is wiped. It is empty until the node first connects. */
   readonly storeId: string;
   readonly name: string;
-  /** `host:port` or `host:port/peerPort`, as in NODES; empty: unknown. */
+  /** `host:port` or `host:port/peerPort`, as in the setting NODES. It is empty if it is unknown. */
   readonly address: string;
-  /** How much data it can hold, in bytes of memory; 0: unknown. */
+  /** How much data the member can hold, in bytes of memory, or 0 if that is unknown. */
   readonly capacity: number;
-  /** As an operator gave them through etcd's API. They are only listed; nodes connect to `address`. */
+  /** The URLs that an operator gave through etcd's API. They are only displayed, because nodes connect to `address`. */
   readonly peerUrls?: readonly string[];
-  /** It was added as a voter. The leader promotes it when it has the log. */
+  /**
+   * The operator added the member as a voter. It starts as a learner, and the leader promotes it when it has the log.
+   */
   readonly becomesVoter?: true;
 }
 
-/** The members by node id. */
-export type Members = Map<number, Member>;
-
-/** Texts that the member already has are left out in an update. Keeps the data directory that was recorded first. */
-export function updated(
+/** Merges an update into a record. Empty fields keep their old value, and the first `storeId` never changes. */
+export function mergeMember(
   known: Member | undefined,
   { storeId, name, address, capacity, peerUrls = known?.peerUrls, becomesVoter }: Member,
 ): Member {
@@ -39,15 +42,15 @@ export function updated(
   };
 }
 
-/** How much data the cluster may hold: as much as its smallest member. Infinity: no member has a limit. */
-export function quotaOf(members: Members): number {
+/** Returns the capacity of the smallest member, in bytes, or Infinity if no capacity is known. */
+export function computeQuota(members: ReadonlyMap<number, Member>): number {
   let quota = Infinity;
   for (const { capacity } of members.values()) if (capacity > 0) quota = Math.min(quota, capacity);
   return quota;
 }
 
-/** Its text in the log and in a snapshot. Unknown values are left out. */
-export function memberTexts(member: Member): string {
+/** Returns the JSON fields of a member, for the log and for snapshots. Unknown values are left out. */
+export function encodeMember(member: Member): string {
   const { storeId, name, address, capacity, peerUrls, becomesVoter } = member;
   const known = `"store":${JSON.stringify(storeId)},"name":${JSON.stringify(name)}`;
   const where = address === '' ? '' : `,"address":${JSON.stringify(address)}`;
@@ -56,19 +59,19 @@ export function memberTexts(member: Member): string {
   return known + where + size + urls + (becomesVoter ? ',"voter":true' : '');
 }
 
-/** The opposite of `memberTexts`. */
-export function memberTextsOf(body: JsonMembers): Member {
+/** Reads the fields that `encodeMember` writes. Throws `Malformed`. */
+export function decodeMember(body: JsonObject): Member {
   return {
-    storeId: textMember(body, 'store'),
-    name: textMember(body, 'name'),
-    address: body['address'] === undefined ? '' : textMember(body, 'address'),
-    capacity: optionalCount(body, 'capacity', 0),
-    ...(body['urls'] !== undefined && { peerUrls: listMember(body, 'urls').map(urlOf) }),
-    ...(flagMember(body, 'voter') && { becomesVoter: true }),
+    storeId: readString(body, 'store'),
+    name: readString(body, 'name'),
+    address: body['address'] === undefined ? '' : readString(body, 'address'),
+    capacity: readOptionalCount(body, 'capacity', 0),
+    ...(body['urls'] !== undefined && { peerUrls: readList(body, 'urls').map(decodeUrl) }),
+    ...(readFlag(body, 'voter') && { becomesVoter: true }),
   };
 }
 
-function urlOf(value: unknown): string {
+function decodeUrl(value: unknown): string {
   if (typeof value === 'string') return value;
   throw new Malformed('has a URL that is no text');
 }

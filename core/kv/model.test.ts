@@ -4,7 +4,7 @@ import { compaction, encodeCommand } from './commands/command-encoding.js';
 import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';
 import { ModelStore, type Outcome } from './testing/model-store.js';
-import { put, remove, storeFrom, txn } from './testing/driver.js';
+import { put, remove, storeFrom, txn, leaseKeys } from './testing/driver.js';
 import type { Applied, Command } from './commands/command.js';
 import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
@@ -90,7 +90,7 @@ describe('the store, compared with a dumb one', () => {
         const now = dumb.states[dumb.revision] ?? [];
         for (const { lease } of store.leases()) {
           const keys = now.filter((pair) => pair.lease === lease).map(({ key }) => key);
-          expect(store.keysOf(lease)).toEqual({ keys, more: false });
+          expect(leaseKeys(store, lease)).toEqual({ keys, more: false });
         }
         const copy = storeFrom(store.lines(), dumb.index);
         expect([copy.hash(), copy.memory]).toEqual([store.hash(), store.memory]);
@@ -153,7 +153,7 @@ describe('the store, compared with a dumb one', () => {
         }
         const copy = storeFrom(store.lines(), dumb.index);
         expect(copy.hash()).toBe(store.hash());
-        expect(copy.historyBytes).toEqual(store.historyBytes);
+        expect(copy.sizes.historyBytes).toEqual(store.sizes.historyBytes);
       }),
       { numRuns: sized(100) },
     );

@@ -1,19 +1,23 @@
-/** The texts of refusals. They are deterministic: they depend only on the command and the state. */
-import { shownKey, shownText } from './text/conversions.js';
+/**
+ * The refusals of the store. A refusal is an error result that changes nothing. Its code selects the gRPC status
+ * (core/api/errors.ts), and its message says what to do next. All replicas must refuse in the same way, so a message
+ * depends only on the command and the state.
+ */
 import type { ByteString, KeyRange, LeaseId, RefusalCode, Refused } from './types.js';
+import { quoteKey, quoteText } from './text/descriptions.js';
 
 export function refused(code: RefusalCode, message: string): Refused {
   return { kind: 'refused', code, message };
 }
 
-export function compactedAway(revision: number, compacted: number): Refused {
+export function revisionCompacted(revision: number, compacted: number): Refused {
   const message =
     `revision ${revision} is compacted, the oldest kept is ${compacted}; ` +
     'ask for that or a later one.';
   return refused('revision-compacted', message);
 }
 
-export function inFuture(revision: number, current: number): Refused {
+export function revisionInFuture(revision: number, current: number): Refused {
   const message = `revision ${revision} is not reached, the newest is ${current}; ask for 0 for it.`;
   return refused('revision-in-future', message);
 }
@@ -29,12 +33,12 @@ export function leaseExists(lease: LeaseId): Refused {
 
 export function noKeyToKeep(key: ByteString): Refused {
   const message =
-    `key ${shownKey(key)} does not exist, so it has no value or lease to keep; ` +
+    `key ${quoteKey(key)} does not exist, so it has no value or lease to keep; ` +
     'put it with both of them.';
   return refused('key-not-found', message);
 }
 
-// No text has the id of a session. It is a secret, and the caller may be one of many users in the session of a proxy.
+// No message contains the id of a session. It is a secret, and many users share the session of a proxy.
 
 export function sessionEnded(): Refused {
   const message = 'the session has ended, never was, or belongs to somebody else; open a new one.';
@@ -74,14 +78,14 @@ export function answerWithheld(sequence: number): Refused {
   return refused('answer-withheld', message);
 }
 
-export function otherOperation(sequence: number): Refused {
+export function sequenceReused(sequence: number): Refused {
   const message =
     `write ${sequence} of this session was another operation; ` +
     'use each number for one, and resend it as it was.';
   return refused('invalid', message);
 }
 
-/** For a stored refusal, of which only the code is known. */
+/** Answers the retry of a refused write. The session has stored only the code of the refusal. */
 export function refusedBefore(code: RefusalCode): Refused {
   return refused(
     code,
@@ -89,14 +93,14 @@ export function refusedBefore(code: RefusalCode): Refused {
   );
 }
 
-export function otherStore(node: number, known: string, told: string): Refused {
+export function storeIdChanged(node: number, known: string, reported: string): Refused {
   const message =
-    `node ${node} is recorded with store ${shownText(known)}, not ${shownText(told)}; ` +
+    `node ${node} is recorded with store ${quoteText(known)}, not ${quoteText(reported)}; ` +
     'bring its old directory back, or add it as a new member.';
   return refused('invalid', message);
 }
 
-export function notRead(kind: string): Refused {
+export function writeSentAsRead(kind: string): Refused {
   return refused(
     'invalid',
     `a ${kind} that changes the state was sent as a read; send it as a write.`,
@@ -135,24 +139,24 @@ export function authDisabled(): Refused {
 }
 
 export function mayNotRead(user: string, range: KeyRange): Refused {
-  return denied(user, `read ${shownRange(range)}`);
+  return denied(user, `read ${describeRange(range)}`);
 }
 
 export function mayNotWrite(user: string, range: KeyRange): Refused {
-  return denied(user, `write ${shownRange(range)}`);
+  return denied(user, `write ${describeRange(range)}`);
 }
 
-const shownRange = ({ key, end }: KeyRange): string =>
+const describeRange = ({ key, end }: KeyRange): string =>
   end === null
-    ? `key ${shownKey(key)}`
-    : `all keys of this range, which begins with ${shownKey(key)}`;
+    ? `key ${quoteKey(key)}`
+    : `all keys of this range, which begins with ${quoteKey(key)}`;
 
 export function needsRoot(user: string): Refused {
   return denied(user, 'do this, which needs the role root');
 }
 
 function denied(user: string, what: string): Refused {
-  const message = `user ${shownText(user)} may not ${what}; ask an administrator for a role that permits it.`;
+  const message = `user ${quoteText(user)} may not ${what}; ask an administrator for a role that permits it.`;
   return refused('permission-denied', message);
 }
 
@@ -195,29 +199,29 @@ export function emptyName(what: 'user' | 'role'): Refused {
 }
 
 export function userExists(user: string): Refused {
-  return refused('user-exists', `user ${shownText(user)} exists already; choose another name.`);
+  return refused('user-exists', `user ${quoteText(user)} exists already; choose another name.`);
 }
 
 export function noUser(user: string): Refused {
-  return refused('user-not-found', `user ${shownText(user)} does not exist; add it first.`);
+  return refused('user-not-found', `user ${quoteText(user)} does not exist; add it first.`);
 }
 
 export function roleExists(role: string): Refused {
-  return refused('role-exists', `role ${shownText(role)} exists already; choose another name.`);
+  return refused('role-exists', `role ${quoteText(role)} exists already; choose another name.`);
 }
 
 export function noRole(role: string): Refused {
-  return refused('role-not-found', `role ${shownText(role)} does not exist; add it first.`);
+  return refused('role-not-found', `role ${quoteText(role)} does not exist; add it first.`);
 }
 
 export function roleNotGranted(user: string, role: string): Refused {
-  const message = `user ${shownText(user)} does not have the role ${shownText(role)}; list its roles.`;
+  const message = `user ${quoteText(user)} does not have the role ${quoteText(role)}; list its roles.`;
   return refused('role-not-granted', message);
 }
 
 export function permissionNotGranted(role: string, key: ByteString): Refused {
   const message =
-    `role ${shownText(role)} has no permission for exactly this range from key ${shownKey(key)} on; ` +
+    `role ${quoteText(role)} has no permission for exactly this range from key ${quoteKey(key)} on; ` +
     'list its permissions.';
   return refused('permission-not-granted', message);
 }

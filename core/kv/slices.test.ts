@@ -61,7 +61,7 @@ describe('an entry that takes several slices', () => {
           const query = someOperation(choices, around, 2);
           const before = isReadOnly(query) ? whole.read(query) : null;
           const oldest = { revision: whole.compactedRevision, sub: 0, key: '' };
-          const [hash, history] = [whole.hash(), whole.changesFrom(oldest, 9)];
+          const [hash, history] = [whole.hash(), whole.history.changesFrom(oldest, 9)];
           const index = around.appliedIndex + 1;
           const text = encodeCommand(command);
           const expected = whole.apply(index, text);
@@ -70,7 +70,7 @@ describe('an entry that takes several slices', () => {
             paused++;
             expect(sliced.appliedIndex).toBe(index - 1);
             expect(sliced.hash()).toBe(hash);
-            expect(sliced.changesFrom(oldest, 9)).toEqual(history);
+            expect(sliced.history.changesFrom(oldest, 9)).toEqual(history);
             if (before !== null) expect(sliced.read(query)).toEqual(before);
             applied = sliced.continueApply();
           }
@@ -78,7 +78,7 @@ describe('an entry that takes several slices', () => {
           if (choices.flag()) expect(sliced.work(2)).toBe(whole.work(2));
         }
         expect([...sliced.lines()]).toEqual([...whole.lines()]);
-        expect(sliced.historyBytes).toEqual(whole.historyBytes);
+        expect(sliced.sizes.historyBytes).toEqual(whole.sizes.historyBytes);
       }),
       { numRuns: 100 },
     );

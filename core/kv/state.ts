@@ -1,23 +1,34 @@
+/**
+ * The data of the replicated state, and the checks of its memory quota. `Store` owns one `State`, and passes it to the
+ * operations. It is equal on all nodes that have applied the same entries.
+ */
 import type { Alarm } from './alarms.js';
-import type { Auth } from './auth/auth.js';
-import type { Epochs } from './epoch.js';
-import type { Keyspace } from './data/keyspace.js';
-import { MEMORY_OF_LEASE, type LeaseTable } from './lease-table.js';
+import { Auth } from './auth/auth.js';
+import { type Epochs, NO_EPOCHS } from './epoch.js';
+import { Keyspace } from './data/keyspace.js';
+import { MEMORY_OF_LEASE, LeaseTable } from './lease-table.js';
 import { noSpace, noSpaceForObjects } from './refusal.js';
 import type { StateRules } from './rules.js';
-import type { SessionTable, Space } from './sessions/session-table.js';
+import { SessionTable, type Space } from './sessions/session-table.js';
 import type { Refused } from './types.js';
+import type { Member } from './members.js';
+import type { WorkCounter } from './work.js';
+import { INITIAL_FORMAT } from './format-level.js';
 
-/** The parts of the replicated state that writes use. They are equal on all nodes. */
 export interface State {
   readonly keyspace: Keyspace;
   readonly leases: LeaseTable;
   readonly sessions: SessionTable;
   readonly rules: StateRules;
-  /** Writes that add data are refused while the state takes so much memory, in bytes. */
+  readonly members: Map<number, Member>;
+  /** The highest node id in any membership change, or 0 if there was none. A new member gets a higher id. */
+  highestMember: number;
+  /** The highest format level that the log up to here, and a snapshot of this state, may use. */
+  formatLevel: number;
+  /** Writes that add data are refused while the state takes at least this much memory, in bytes. */
   quota: number;
   auth: Auth;
-  /** In the order of their activation. A change replaces the list. */
+  /** The active alarms, the oldest first. A change replaces the list, because an open snapshot may read it. */
   alarms: readonly Alarm[];
   epochs: Epochs;
   /**
@@ -27,23 +38,49 @@ export interface State {
   nextCompact: number;
 }
 
-/** Approximately, in bytes. All replicas compute the same, because it depends only on the state. */
-export function memoryOf({ keyspace, leases, sessions, auth }: State): number {
+/** The parts of the state that a snapshot stores. */
+export type StateContents = Omit<State, 'rules' | 'quota'>;
+
+/** Creates the contents of a new cluster. `counter` counts the work on them. */
+export function createEmptyContents(counter?: WorkCounter): StateContents {
+  const keyspace = new Keyspace(counter);
+  return {
+    keyspace,
+    leases: new LeaseTable(keyspace.all),
+    sessions: new SessionTable(),
+    auth: new Auth(),
+    members: new Map(),
+    alarms: [],
+    formatLevel: INITIAL_FORMAT,
+    epochs: NO_EPOCHS,
+    highestMember: 0,
+    nextCompact: 0,
+  };
+}
+
+/** Estimates the memory of the state, in bytes. All replicas get the same number, because nothing is measured. */
+export function estimateMemory({ keyspace, leases, sessions, auth }: State): number {
   return keyspace.memory + leases.memory + sessions.memory + auth.memory;
 }
 
-export function spaceOf(state: State): Space {
-  return { memory: memoryOf(state), quota: state.quota };
+export function measureSpace(state: State): Space {
+  return { memory: estimateMemory(state), quota: state.quota };
 }
 
-/** Why a write that adds data is refused, or null. `copiedBytes`: what it adds besides the data in its request. */
+/**
+ * Returns a refusal if the state is at its quota, or null. `copiedBytes` is what a write adds besides the data in its
+ * request.
+ */
 export function quotaProblem(state: State, copiedBytes = 0): Refused | null {
-  return state.rules.hasSpace(memoryOf(state) + copiedBytes, state.quota)
+  return state.rules.hasSpace(estimateMemory(state) + copiedBytes, state.quota)
     ? null
     : noSpace(state.quota);
 }
 
-/** Leases, users and roles are objects in the JavaScript heap, which is much smaller than a large host. They get half of the quota, within these limits. */
+/**
+ * Leases, users and roles live in the JavaScript heap, which is much smaller than the memory of a large host. So they
+ * may use only half of the quota, within these limits.
+ */
 const OBJECT_BYTES_MIN = 64 * 1024 * 1024;
 const OBJECT_BYTES_MAX = 1024 * 1024 * 1024;
 

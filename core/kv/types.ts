@@ -1,3 +1,8 @@
+/**
+ * The types that the whole store shares: key-value pairs, the operations on them, their results, and the changes that
+ * watches receive. They follow etcd's messages (proto/etcd/rpc.proto), after `operations/` has parsed and checked
+ * those.
+ */
 import type { RefusalCode } from '../api/errors.js';
 import type { Int64 } from '../protobuf/index.js';
 
@@ -5,6 +10,7 @@ import type { Int64 } from '../protobuf/index.js';
  * The types of the replicated state. A byte-string has one character for each byte, with codes 0 to 255. So `<`
  * compares by bytes, and a million small values use little memory.
  */
+/** A string with one character for each byte, with codes 0 to 255. So `<` compares keys in the order of their bytes. */
 export type ByteString = string;
 
 /**
@@ -16,16 +22,16 @@ export interface KeyRange {
   readonly end: ByteString | null;
 }
 
-/** Any 64 bits, with a sign, as in etcd; 0: no lease. */
+/** A signed 64-bit integer, as in etcd. The id 0 stands for no lease. */
 export type LeaseId = Int64;
 
+/** A key with its value: etcd's KeyValue. */
 export interface Pair {
   readonly key: ByteString;
   readonly value: ByteString;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** 0 if the pair has no lease. */
   readonly lease: LeaseId;
 }
 
@@ -33,7 +39,7 @@ export type Put = {
   readonly kind: 'put';
   readonly key: ByteString;
   readonly value: ByteString;
-  /** 0: none, so a key that has a lease is detached from it. */
+  /** With 0, the put detaches the key from its lease. */
   readonly lease: LeaseId;
   readonly prevKv: boolean;
   /** The key keeps the value, or the lease, that it has. The put is refused if there is no such key. */
@@ -42,28 +48,33 @@ export type Put = {
 };
 export type Range = KeyRange & {
   readonly kind: 'range';
-  /** Maximum number of pairs; 0 for no limit. */
+  /** The maximum number of pairs, or 0 for no limit. */
   readonly limit: number;
-  /** Read the state at this revision; 0 for the newest. */
+  /** The revision to read, or 0 for the newest. */
   readonly revision: number;
-  /** In a transaction: the request had this revision below 0. It reads the newest, unless etcd would take it for compacted. */
+  /**
+   * The negative revision of a range in a transaction. As in etcd, the range reads the newest state, or is refused as
+   * compacted.
+   */
   readonly negativeRevision?: number;
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
-  /** Absent: etcd's NONE. */
+  /** If this is absent, the order is etcd's NONE. */
   readonly sortOrder?: 'ascend' | 'descend';
-  /** Absent: by key. */
+  /** If this is absent, the pairs are sorted by key. */
   readonly sortTarget?: 'version' | 'create' | 'mod' | 'value';
   /** Pairs outside these bounds are left out, but `count` has them. A bound is never 0. */
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
-  /** It may read a compacted revision that is still in memory. Never in the log, because replicas differ in that. */
+  /**
+   * The range may read a compacted revision that is still in memory (`history.ts`). Such a range never enters the log.
+   */
   readonly isHeld?: true;
-  /** Set if another node has sent the first part of the answer: what it sent. */
+  /** After a failover, this says how much of the response another node has already sent. */
   readonly progress?: RangeProgress;
-  /** The state must have this in its history. */
+  /** The node serves the range only if this revision is part of its history. */
   readonly seen?: SeenRevision | undefined;
 };
 /** How far a long range was sent. Any node that still has the revision can continue from here. */
@@ -118,13 +129,13 @@ export const AUTH_CHANGES = [
   'revoke-permission',
 ] as const;
 
-/** Changes users and roles (`auth.ts`). Members that the change does not need are empty. */
+/** A change of users or roles (`auth/auth.ts`). Fields that the change does not need are empty. */
 export interface AuthChange {
   readonly kind: 'auth';
   readonly change: (typeof AUTH_CHANGES)[number];
   readonly user: string;
   readonly role: string;
-  /** The bcrypt hash of the new password; empty: the user can't log in with one. */
+  /** The bcrypt hash of the new password. If it is empty, the user can't log in with a password. */
   readonly verifier: string;
   /** For `revoke-permission`, only its range counts. */
   readonly permission: Permission | null;
@@ -140,17 +151,17 @@ export interface LogIn {
   readonly checkedAt: number;
 }
 
-/** Users and roles, as far as the one who asks may see them; sorted by name. */
+/** The users and roles that the caller may see, sorted by name. */
 export interface AuthView {
   readonly enabled: boolean;
   readonly revision: number;
-  /** It contains all users and roles: whoever asks has the role root, or authentication is not enabled. */
+  /** Whether the lists are complete. They are if the caller has the role root, or if authentication is disabled. */
   readonly all: boolean;
   readonly users: readonly {
     readonly name: string;
     readonly roles: readonly string[];
     readonly hasPassword: boolean;
-    /** Empty unless it was asked for, for a backup. */
+    /** The bcrypt hash of the password. It is empty unless the caller requested it for a backup. */
     readonly verifier: string;
   }[];
   readonly roles: readonly {
@@ -171,17 +182,17 @@ export interface LeaseView {
 }
 
 /**
- * `readGone` is set if data that the write has read is missing in the answer, because it is too large, or because it
- * was compacted before the write was repeated.
+ * `readGone` is set if the result omits pairs that the operation has read, because they are too large, or because it
+ * answers a retry (`sessions/outline.ts`).
  */
-type Recalled = { readonly readGone?: true };
+type MayOmitPairs = { readonly readGone?: true };
 
-export type PutResult = Recalled & {
+export type PutResult = MayOmitPairs & {
   readonly kind: 'put';
   readonly revision: number;
   readonly previous: Pair | null;
 };
-export type RangeResult = Recalled & {
+export type RangeResult = MayOmitPairs & {
   readonly kind: 'range';
   /** The revision of the store at the time of the read. */
   readonly revision: number;
@@ -189,13 +200,13 @@ export type RangeResult = Recalled & {
   readonly more: boolean;
   readonly count: number;
 };
-export type DeleteResult = Recalled & {
+export type DeleteResult = MayOmitPairs & {
   readonly kind: 'delete';
   readonly revision: number;
   readonly deleted: number;
   readonly previous: readonly Pair[];
 };
-export type TxnResult = Recalled & {
+export type TxnResult = MayOmitPairs & {
   readonly kind: 'txn';
   readonly revision: number;
   readonly succeeded: boolean;
@@ -217,18 +228,18 @@ export interface SessionView {
   readonly opened: number;
   /** The index of its last write in the log, or of its opening. */
   readonly lastActivity: number;
-  /** Its only user, such as `user:ada` or `proxy`; absent: it was opened without a user. */
+  /** The only caller that may use the session, such as `user:ada` or `proxy`. A session without a user has no owner. */
   readonly owner?: string | undefined;
 }
 
-/** What a watch sends: the changes of these keys. */
+/** A request for the changes of a range of keys. */
 export type Watch = KeyRange & {
   readonly kind: 'watch';
-  /** The first change to send; null: the next one that happens. */
+  /** The position of the first change to send, or null to start with the next change. */
   readonly from: HistoryPosition | null;
   /** Another node has begun the watch, and served it up to `from`. */
   readonly isResumed: boolean;
-  /** The state must have this in its history. */
+  /** The node serves the watch only if this revision is part of its history. */
   readonly seen?: SeenRevision | undefined;
   readonly puts: boolean;
   readonly deletes: boolean;
@@ -244,7 +255,10 @@ export interface WatchResult {
   readonly changes: readonly Change[];
   /** The next message has more changes of `revision`. */
   readonly isPartial: boolean;
-  /** Not 0: the watch has ended, because its next change is compacted. This is the oldest revision that it could start at. */
+  /**
+   * If this is not 0, the watch has ended because of a compaction, and this is the oldest revision that it could start
+   * at.
+   */
   readonly oldest: number;
 }
 
@@ -257,14 +271,15 @@ export interface Change {
 }
 
 /**
- * A place in the history: before the change of `key` at `revision` and `sub`, or before the first change after that. The history is
- * ordered by these three, so the changes of a transaction have the order of its operations.
+ * A position in the history, directly before the change of `key` at `revision` and `sub`. That change need not exist.
+ * The history is ordered by revision, sub-revision and key, so the changes of a transaction have the order of its
+ * operations.
  */
 export interface HistoryPosition {
   readonly revision: number;
   /** The sub-revision: how many changes the earlier operations of the transaction have made. */
   readonly sub: number;
-  /** Empty: before all changes of the sub-revision. */
+  /** The empty key stands before all changes of the sub-revision. */
   readonly key: ByteString;
 }
 
@@ -273,13 +288,13 @@ export interface HistoryChange extends Change {
 }
 
 export interface ChangesRead {
-  /** In the order of the history. */
+  /** The changes in the order of the history. */
   readonly changes: readonly HistoryChange[];
-  /** Where to go on. After the last change, this is the start of the next revision. */
+  /** The position at which the next read continues. After the last change, it is the start of the next revision. */
   readonly next: HistoryPosition;
 }
 
-/** A revision that a client has seen, and the epoch in which it was made (`epoch.ts`); epoch 0: unknown. */
+/** A revision that a client has seen, and the epoch that made it (`epoch.ts`). The epoch is 0 if it is unknown. */
 export interface SeenRevision {
   readonly seenRevision: number;
   readonly seenEpoch: number;

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { inRange } from './data/keyspace.js';
 import { put, remove, txn } from './testing/driver.js';
 import type { Operation } from './types.js';
-import { executionClash, problemOf } from './validation.js';
+import { checkDuplicateChanges, validateOperation } from './validation.js';
+import { inRange } from './data/key-range.js';
 
 test('the checks of a transaction do not compare each put with each delete', () => {
   let reads = 0;
@@ -16,15 +16,15 @@ test('the checks of a transaction do not compare each put with each delete', () 
   const keys = Array.from({ length: 1_000 }, (_, at) => String(at));
   const deletes = keys.map((key) => counted(remove(`a${key}`, 'b')));
   const puts = keys.map((key) => counted(put(`c${key}`, '')));
-  expect(problemOf(txn([], [txn([], deletes), txn([], puts)]))).toBeNull();
-  expect(executionClash([...deletes, ...puts], () => false)).toBeNull();
+  expect(validateOperation(txn([], [txn([], deletes), txn([], puts)]))).toBeNull();
+  expect(checkDuplicateChanges([...deletes, ...puts], () => false)).toBeNull();
   expect(reads).toBeLessThan(100 * keys.length);
   // Nor do they look at the keys again on each level of nesting.
   reads = 0;
   const deep = keys
     .slice(0, 150)
     .reduce((inner, key) => txn([], [inner, put(key, '')]), txn([], deletes));
-  expect(problemOf(deep)).toBeNull();
+  expect(validateOperation(deep)).toBeNull();
   expect(reads).toBeLessThan(100 * keys.length);
 });
 
@@ -51,7 +51,7 @@ test('steps clash if a delete removes a key that is also put', () => {
               (place < at || one.key === existing),
           ),
       );
-      expect(executionClash(all, (each) => each === existing) !== null).toBe(clashes);
+      expect(checkDuplicateChanges(all, (each) => each === existing) !== null).toBe(clashes);
     }),
   );
 });

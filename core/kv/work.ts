@@ -1,6 +1,8 @@
 /**
- * Work is counted, not measured in time, because a pure state machine has no clock during an event. One unit is a
- * visited key, or 256 bytes that are read, written or copied. It takes about a microsecond.
+ * Divides long operations into slices, so that a node can handle other events, such as heartbeats, between them.
+ *
+ * A pure state machine has no clock during an event, so it counts its work in units. One unit is a visited key, or 256
+ * bytes that are read, written or copied. It takes about a microsecond.
  */
 export const BYTES_OF_UNIT = 256;
 
@@ -10,13 +12,14 @@ export const BYTES_OF_UNIT = 256;
  */
 export const KEYS_DELETED_PER_UNIT = 4;
 
+/** Converts a number of bytes to units of work. */
 export function unitsOf(bytes: number): number {
   return Math.ceil(bytes / BYTES_OF_UNIT);
 }
 
 /** Counts the work on one state, and shows when an operation must pause. */
 export class WorkCounter {
-  /** Units since the start. */
+  /** The units of work done so far. Each function adds its own work here. */
   total = 0;
   #sliceEnd = Infinity;
 
@@ -24,7 +27,7 @@ export class WorkCounter {
     this.#sliceEnd = this.total + units;
   }
 
-  /** The remaining units of this slice. 0 or less: the operation must pause. */
+  /** The remaining units of this slice. At 0 or less, the operation must pause. */
   get left(): number {
     return this.#sliceEnd - this.total;
   }

@@ -1,6 +1,7 @@
 /**
- * CRC-32 as in gzip (RFC 1952, section 8), with eight bytes per step ("slicing-by-8", Kounavis and Berry 2005). It detects
- * accidental changes, not attacks.
+ * The checksum of all data files, and its text of eight hexadecimal digits. It is CRC-32 as in gzip (RFC 1952, section
+ * 8), which detects accidental changes but not attacks. Pure code cannot import zlib, so this file computes it with
+ * eight bytes per step ("slicing-by-8", Kounavis and Berry 2005).
  */
 const POLYNOMIAL = 0xedb88320;
 const TABLES = makeTables();
@@ -10,11 +11,12 @@ const LONG_BYTES = 256;
 type Checksum = (bytes: Uint8Array, before: number) => number;
 let native: Checksum | undefined;
 
-/** For `crc32` of zlib, which is four times as fast. A browser has none, nor has Node before 20.15. */
+/** Installs `crc32` of zlib, which is four times as fast. A browser does not have it, nor does Node before 20.15. */
 export function useNativeCrc32(checksum: Checksum | undefined): void {
   native = checksum;
 }
 
+/** Builds eight tables of 256 entries in one array. Table n has the CRC of each byte when n zero bytes follow it. */
 function makeTables(): Int32Array {
   const tables = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
@@ -43,12 +45,12 @@ export function crc32(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0)
       ((bytes[at + 2] ?? 0) << 16) |
       ((bytes[at + 3] ?? 0) << 24);
     state =
-      (tables[1792 + (state & 255)] ?? 0) ^
-      (tables[1536 + ((state >>> 8) & 255)] ?? 0) ^
-      (tables[1280 + ((state >>> 16) & 255)] ?? 0) ^
-      (tables[1024 + (state >>> 24)] ?? 0) ^
-      (tables[768 + (bytes[at + 4] ?? 0)] ?? 0) ^
-      (tables[512 + (bytes[at + 5] ?? 0)] ?? 0) ^
+      (tables[7 * 256 + (state & 255)] ?? 0) ^
+      (tables[6 * 256 + ((state >>> 8) & 255)] ?? 0) ^
+      (tables[5 * 256 + ((state >>> 16) & 255)] ?? 0) ^
+      (tables[4 * 256 + (state >>> 24)] ?? 0) ^
+      (tables[3 * 256 + (bytes[at + 4] ?? 0)] ?? 0) ^
+      (tables[2 * 256 + (bytes[at + 5] ?? 0)] ?? 0) ^
       (tables[256 + (bytes[at + 6] ?? 0)] ?? 0) ^
       (tables[bytes[at + 7] ?? 0] ?? 0);
   }
@@ -57,10 +59,13 @@ export function crc32(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0)
 }
 
 const DIGITS = new TextEncoder().encode('0123456789abcdef');
+/** The value of each byte as a hexadecimal digit, or -1. */
+const DIGIT_VALUES = Int8Array.from({ length: 256 }, (_, byte) => DIGITS.indexOf(byte));
+export const CHECKSUM_DIGITS = 8;
 
 /** Writes a checksum as eight lower-case hexadecimal digits. */
 export function writeHex(bytes: Uint8Array, at: number, value: number): void {
-  for (let digit = 7, rest = value; digit >= 0; digit--, rest >>>= 4) {
+  for (let digit = CHECKSUM_DIGITS - 1, rest = value; digit >= 0; digit--, rest >>>= 4) {
     bytes[at + digit] = DIGITS[rest & 15] ?? 0;
   }
 }
@@ -68,16 +73,15 @@ export function writeHex(bytes: Uint8Array, at: number, value: number): void {
 /** Reads eight lower-case hexadecimal digits. Returns -1 for anything else. */
 export function readHex(bytes: Uint8Array, at: number): number {
   let value = 0;
-  for (let digit = at; digit < at + 8; digit++) {
-    const code = bytes[digit] ?? 0;
-    if (code >= 48 && code <= 57) value = value * 16 + code - 48;
-    else if (code >= 97 && code <= 102) value = value * 16 + code - 87;
-    else return -1;
+  for (let i = 0; i < CHECKSUM_DIGITS; i++) {
+    const digit = DIGIT_VALUES[bytes[at + i] ?? 0] ?? -1;
+    if (digit < 0) return -1;
+    value = value * 16 + digit;
   }
   return value;
 }
 
-export const hex = (value: number): string => value.toString(16).padStart(8, '0');
+export const hex = (value: number): string => value.toString(16).padStart(CHECKSUM_DIGITS, '0');
 
 /** The value of eight hexadecimal digits. Returns -1 for anything else. */
 export const fromHex = (text: string): number =>

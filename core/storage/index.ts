@@ -1,6 +1,11 @@
+/**
+ * The public interface of the storage. A node uses `Storage` for its vote, log and snapshots. The command line uses the
+ * rest to inspect, back up and restore data directories. README.md has the contract.
+ */
+
 export * from './types.js';
 export { Storage, type StorageOptions } from './storage.js';
-export { LogFollower, type FollowedEntry, type LogEvent } from './log/log-tail.js';
+export { LogTail, type FollowedEntry, type LogEvent } from './log/log-tail.js';
 export { bodyOf, contentOf, decodeLines, encodeEntries, LinesMalformed } from './log/entry-line.js';
 export {
   COMMITTED,
@@ -15,7 +20,7 @@ export {
   UNFINISHED,
 } from './paths.js';
 export { committedFile } from './committed.js';
-export { placeFor } from './recovery/quarantine.js';
+export { prepareQuarantine } from './recovery/quarantine.js';
 export { RULES, type StorageRules } from './rules.js';
 export {
   backupReader,
@@ -25,14 +30,7 @@ export {
 } from './snapshot/backup.js';
 export { LineTooLong, type LineFileReader, type LineFileWriter } from './snapshot/line-file.js';
 export { Refused, type Steps } from './disk/steps.js';
-export {
-  compare,
-  inspect,
-  readState,
-  type Comparison,
-  type Inspection,
-  type NamedInspection,
-  type EntryStatus as Standing,
-} from './inspect.js';
+export { compare, type Comparison, type NamedInspection } from './comparison.js';
+export { inspect, readState, type EntryStatus, type Inspection } from './inspect.js';
 export { crc32, useNativeCrc32 } from './crc32.js';
 export type { LineReader } from './log/evicted-lines.js';

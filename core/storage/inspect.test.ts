@@ -1,8 +1,9 @@
 import { logIndex, nodeId, term } from '../raft/index.js';
 import { commands, StorageHarness } from '../../simulator/cluster/index.js';
 import { voteFile } from './metadata-files.js';
-import { compare, inspect, type Inspection } from './inspect.js';
+import { inspect, type Inspection } from './inspect.js';
 import { segmentPath } from './paths.js';
+import { compare } from './comparison.js';
 
 function written(seed: number, entryTerm = 1): StorageHarness {
   const bench = new StorageHarness(seed);

@@ -1,7 +1,10 @@
-/** The files identity.json, vote.json and log/cut.json. Each has one sealed line. */
+/**
+ * Encodes and parses the small files of a data directory: identity.json names its cluster and node, vote.json has
+ * Raft's term and vote, and log/cut.json announces a truncation of the log. `Storage` writes them, and recovery reads
+ * them. Each file is one line with a checksum (`sealed-line.ts`).
+ */
 import { logIndex, nodeId, term, type LogPosition, type Vote } from '../raft/index.js';
-import { FORMAT, isCount, members } from './log/notes-and-headers.js';
-import { seal, unsealFile } from './sealed-line.js';
+import { seal, unsealFile, asObject, isCount, FORMAT } from './sealed-line.js';
 import type { Identity, Owner } from './types.js';
 
 export const identityFile = (identity: Identity): Uint8Array =>
@@ -19,9 +22,9 @@ export const identityFile = (identity: Identity): Uint8Array =>
 const isValidText = (text: unknown): text is string =>
   typeof text === 'string' && /^[^\0-\x1f\x7f-\x9f]{0,256}$/.test(text);
 
-/** Null if the file is damaged. Only the number of the format if the file is valid, but has another format. */
+/** Returns null if the file is damaged. If it is intact but has another format, returns the number of that format. */
 export function readIdentity(file: Uint8Array): Identity | number | null {
-  const value = members(unsealFile('identity', file));
+  const value = asObject(unsealFile('identity', file));
   const { format, clusterId, nodeId: node, name, storeId, voters, askedToLead } = value;
   if (!isCount(format)) return null;
   if (format !== FORMAT) return format;
@@ -49,13 +52,15 @@ export const voteFile = ({ owner, vote }: OwnedVote): Uint8Array =>
   });
 
 function readPosition(value: unknown): LogPosition | null {
-  const { index, term: of } = members(value);
-  return isCount(index) && isCount(of) ? { index: logIndex(index), term: term(of) } : null;
+  const { index, term: entryTerm } = asObject(value);
+  return isCount(index) && isCount(entryTerm)
+    ? { index: logIndex(index), term: term(entryTerm) }
+    : null;
 }
 
-/** Null if the file is damaged. */
+/** Returns null if the file is damaged. */
 export function readVote(file: Uint8Array): OwnedVote | null {
-  const value = members(unsealFile('vote', file));
+  const value = asObject(unsealFile('vote', file));
   const { clusterId, storeId, term: voteTerm, votedFor, muted } = value;
   if (!isCount(voteTerm) || !(votedFor === null || isCount(votedFor))) return null;
   if (typeof clusterId !== 'string' || typeof storeId !== 'string') return null;
@@ -84,9 +89,9 @@ export interface Cut {
 export const cutFile = ({ owner, from }: Cut): Uint8Array =>
   seal('cut', { clusterId: owner.clusterId, storeId: owner.storeId, from });
 
-/** Null if the file is damaged. */
+/** Returns null if the file is damaged. */
 export function readCut(file: Uint8Array): Cut | null {
-  const { clusterId, storeId, from } = members(unsealFile('cut', file));
+  const { clusterId, storeId, from } = asObject(unsealFile('cut', file));
   if (typeof clusterId !== 'string' || typeof storeId !== 'string') return null;
   return isCount(from) && from > 0 ? { owner: { clusterId, storeId }, from } : null;
 }

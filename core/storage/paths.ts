@@ -1,15 +1,20 @@
-/** The paths in a data directory. They are relative to it, with forward slashes. */
+/**
+ * The names of the files in a node's data directory, which FORMAT.md describes. The paths are relative to that
+ * directory, and have forward slashes on all platforms.
+ */
 
 export const README = 'README.txt';
 export const IDENTITY = 'identity.json';
 export const VOTE = 'vote.json';
-/** An entry that the log must reach. The node writes it, and recovery reads it. */
+/** This file names an entry that the log must reach (`committed.ts`). */
 export const COMMITTED = 'committed.json';
 /** The current keys and values, for people. The node writes it, and storage never reads it. */
 export const KEYS = 'keys.txt';
+/** The directory of the log. Each of its numbered files is a segment. */
 export const LOG = 'log';
-/** Exists while entries are being removed from a file. */
+/** This file exists while a segment is being truncated. */
 export const CUT = 'log/cut.json';
+/** The directory of the snapshots. */
 export const DATA = 'data';
 export const QUARANTINE = 'quarantine';
 /** The suffix of incomplete files. Recovery removes them. */
@@ -19,16 +24,24 @@ export const PARTIAL = '.part';
 
 const SUFFIX = '.jsonl';
 
-const numbered = (value: number): string => String(value).padStart(20, '0') + SUFFIX;
+/** Leading zeros make the names sort like their numbers. */
+const NAME_DIGITS = 20;
+const NUMBERED_NAME = new RegExp(`^[0-9]{${NAME_DIGITS}}\\${SUFFIX}$`);
+
+const numbered = (value: number): string => String(value).padStart(NAME_DIGITS, '0') + SUFFIX;
 
 /** The segment whose first entry is, or will be, `first`. */
 export const segmentPath = (first: number): string => `${LOG}/${numbered(first)}`;
 
 export const snapshotPath = (index: number): string => `${DATA}/${numbered(index)}`;
 
-/** The number in the name of a segment or a snapshot. Null for any other name. */
+/** Returns the number in the name of a segment or a snapshot, or null for any other name. */
 export function numberInName(name: string): number | null {
-  if (!/^[0-9]{20}\.jsonl$/.test(name)) return null;
-  const value = Number(name.slice(0, 20));
+  if (!NUMBERED_NAME.test(name)) return null;
+  const value = Number(name.slice(0, NAME_DIGITS));
   return Number.isSafeInteger(value) ? value : null;
 }
+
+/** Returns the numbers of the segments or snapshots in a directory listing, in ascending order. */
+export const parseFileNumbers = (names: readonly string[]): number[] =>
+  names.flatMap((name) => numberInName(name) ?? []).sort((a, b) => a - b);

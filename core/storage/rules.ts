@@ -1,6 +1,6 @@
 /**
- * The rules of the storage as named predicates. Production uses the frozen table. A test or a lesson replaces a rule to
- * show why it is needed.
+ * The durability rules of the storage, as named functions. Production always uses `RULES`. A test or a lesson replaces
+ * one rule with a wrong one, to show why it is needed. The numbers refer to docs/rules.md.
  */
 import type { DiskResult } from './types.js';
 
@@ -25,7 +25,8 @@ export interface StorageRules {
    */
   reportsAfterCut(writing: number, cutFrom: number): number;
   /**
-   * A failed request counts as not done, and a failed sync is never repeated (USENIX ATC '20). The node stops instead.
+   * Returns the failure of a request, which stops the node. A failed sync is never retried, because the kernel may have
+   * dropped the data (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
    */
   failureOf(result: DiskResult): DiskFailure | null;
   /** Rule 34: a snapshot replaces the log if the log does not have the snapshot's last entry. */

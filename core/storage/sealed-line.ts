@@ -1,8 +1,14 @@
 /**
- * Lines with their own checksum: `{"note":{…},"crc":"0a1b2c3d"}`. The checksum covers the bytes before `,"crc":"`. The
- * rest of the line has a fixed width, so it can be removed without parsing.
+ * A sealed line is a JSON line that ends with its own checksum: `{"note":{…},"crc":"0a1b2c3d"}`. Headers, notes and the
+ * small files of a data directory have this form, so that recovery can verify each line alone.
+ *
+ * The checksum covers the bytes before `,"crc":"`. The rest of the line, its tail, has a fixed width, so it is found
+ * without parsing. The lines of entries have the same tail (`log/entry-line.ts`).
  */
-import { crc32, readHex, writeHex } from './crc32.js';
+import { crc32, readHex, hex } from './crc32.js';
+
+/** The format of the data files. Each header contains it. */
+export const FORMAT = 1;
 
 export const LINE_FEED = 10;
 /** The length of `,"crc":"0a1b2c3d"}`, in bytes. */
@@ -10,37 +16,30 @@ export const TAIL_BYTES = 18;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const TAIL_START = encoder.encode(',"crc":"');
+export const TAIL_START = encoder.encode(',"crc":"');
 const TAIL_END = encoder.encode('"}');
 
-/** Makes a sealed line, including the line feed, with one member. */
+/** Encodes `{name: value}` as a sealed line, including the line feed. */
 export function seal(name: string, value: object): Uint8Array {
   const body = encoder.encode(`{"${name}":${JSON.stringify(value)}`);
   const line = new Uint8Array(body.length + TAIL_BYTES + 1);
   line.set(body);
-  writeTail(line, body.length, crc32(body));
-  line[line.length - 1] = LINE_FEED;
+  line.set(encoder.encode(`,"crc":"${hex(crc32(body))}"}\n`), body.length);
   return line;
-}
-
-/** Writes `,"crc":"…"}`. */
-export function writeTail(bytes: Uint8Array, at: number, crc: number): void {
-  bytes.set(TAIL_START, at);
-  writeHex(bytes, at + TAIL_START.length, crc);
-  bytes.set(TAIL_END, at + TAIL_START.length + 8);
 }
 
 /** The checksum in the line [start, end), or -1 if the line has none. */
 export function checksumAt(bytes: Uint8Array, start: number, end: number): number {
   const tail = end - TAIL_BYTES;
   if (tail < start) return -1;
-  for (let at = 0; at < 8; at++) if (bytes[tail + at] !== TAIL_START[at]) return -1;
+  for (let at = 0; at < TAIL_START.length; at++) if (bytes[tail + at] !== TAIL_START[at]) return -1;
   if (bytes[end - 2] !== TAIL_END[0] || bytes[end - 1] !== TAIL_END[1]) return -1;
-  return readHex(bytes, tail + 8);
+  return readHex(bytes, tail + TAIL_START.length);
 }
 
 /**
- * The value of the only member of the sealed line [start, end), without the line feed. Null if the line is not valid.
+ * Verifies the sealed line [start, end), which excludes the line feed. Returns the value of its field `name`, or null
+ * if the line is invalid.
  */
 export function unseal(name: string, bytes: Uint8Array, start: number, end: number): unknown {
   const expected = checksumAt(bytes, start, end);
@@ -48,8 +47,8 @@ export function unseal(name: string, bytes: Uint8Array, start: number, end: numb
   if (expected < 0 || crc32(bytes, start, body) !== expected) return null;
   const value = parse(bytes.subarray(start, body));
   if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return null;
-  const members = Object.entries(value);
-  return members.length === 1 ? members[0]?.[1] : null;
+  const values: unknown[] = Object.values(value);
+  return values.length === 1 ? values[0] : null;
 }
 
 function parse(body: Uint8Array): unknown {
@@ -61,13 +60,13 @@ function parse(body: Uint8Array): unknown {
 }
 
 /** The UTF-8 of a long text. Lines are mostly ASCII, and `encode` takes twice as long because it counts the bytes first. */
-export function bytesOfLines(text: string): Uint8Array {
+export function encodeUtf8(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
 }
 
-/** Null if the bytes are not UTF-8. */
-export function textOf(bytes: Uint8Array): string | null {
+/** Returns null if the bytes are not UTF-8. */
+export function decodeUtf8(bytes: Uint8Array): string | null {
   try {
     return decoder.decode(bytes);
   } catch {
@@ -80,3 +79,10 @@ export function unsealFile(name: string, bytes: Uint8Array): unknown {
   if (bytes.length === 0 || bytes.indexOf(LINE_FEED) !== bytes.length - 1) return null;
   return unseal(name, bytes, 0, bytes.length - 1);
 }
+
+/** Returns the fields of an unsealed value, or no fields if it is not an object. */
+export const asObject = (value: unknown): Record<string, unknown> =>
+  typeof value === 'object' && value !== null ? { ...value } : {};
+
+export const isCount = (value: unknown): value is number =>
+  typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;

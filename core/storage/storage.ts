@@ -1,4 +1,10 @@
-/** The storage of a node: vote, log and snapshots, on an asynchronous disk. */
+/**
+ * `Storage` keeps what Raft must not lose in a crash: the vote, the log and the snapshots. Each node has one.
+ *
+ * It does no I/O itself. A method such as `append` submits requests to a `Disk`. The node passes each completion to
+ * `complete`, which returns events such as `log-durable`. `LogWriter` writes the log, `Snapshots` the node's own
+ * snapshots, and `SnapshotReceiver` those from the leader. README.md has the contract.
+ */
 import {
   logIndex,
   term,
@@ -14,12 +20,12 @@ import { hex } from './crc32.js';
 import { identityFile, voteFile } from './metadata-files.js';
 import { forget, initialise } from './recovery/initialise.js';
 import { SnapshotReceiver } from './snapshot/snapshot-receiver.js';
-import { LogFile } from './log/log-writer.js';
+import { LogWriter } from './log/log-writer.js';
 import { IDENTITY, VOTE } from './paths.js';
 import { recover } from './recovery/recovery.js';
-import { submitAll, type Purpose, type Requests } from './disk/requests.js';
+import { type Purpose, DiskRequests } from './disk/requests.js';
 import { RULES, type StorageRules } from './rules.js';
-import { replaceFile, SEGMENT_BYTES } from './log/segments.js';
+import { SEGMENT_BYTES } from './log/segments.js';
 import type {
   Disk,
   DiskCompletion,
@@ -31,6 +37,7 @@ import type {
   StateReader,
   StorageEvent,
 } from './types.js';
+import { replaceFile } from './disk/file-operations.js';
 
 export interface StorageOptions {
   readonly rules: StorageRules;
@@ -40,36 +47,33 @@ export interface StorageOptions {
   readonly reader: StateReader;
 }
 
-export const STORAGE_OPTIONS: StorageOptions = Object.freeze({
-  rules: RULES,
-  segmentBytes: SEGMENT_BYTES,
-  reader: NO_READER,
-});
-
 export class Storage {
-  readonly #requests: Requests;
+  readonly #requests: DiskRequests;
   readonly #rules: StorageRules;
   readonly #owner: Owner;
-  readonly #log: LogFile;
+  readonly #log: LogWriter;
   readonly #snapshots: Snapshots;
   readonly #receiver: SnapshotReceiver;
   /** Events that do not result from a completion. The next `tick` or `complete` returns them. */
   #events: StorageEvent[] = [];
   #now = 0;
 
-  /** `from`: the result of `Storage.recover` for the same directory. */
+  /** Continues from the result of `Storage.recover` for the same directory. */
   constructor(
     disk: Disk,
     { identity, log, snapshot, snapshotHash }: Recovered,
-    options: Partial<StorageOptions> = {},
+    {
+      rules = RULES,
+      segmentBytes = SEGMENT_BYTES,
+      reader = NO_READER,
+    }: Partial<StorageOptions> = {},
   ) {
-    const { rules, segmentBytes, reader } = { ...STORAGE_OPTIONS, ...options };
     const { clusterId, storeId } = identity;
     const owner = { clusterId, storeId };
     this.#rules = rules;
     this.#owner = owner;
-    this.#requests = { disk, next: 1, waiting: new Map(), stopped: false };
-    this.#log = new LogFile(this.#requests, rules, owner, log, segmentBytes);
+    this.#requests = new DiskRequests(disk);
+    this.#log = new LogWriter(this.#requests, rules, owner, log, segmentBytes);
     this.#snapshots = new Snapshots(this.#requests, rules, owner, { snapshot, snapshotHash });
     this.#receiver = new SnapshotReceiver(this.#requests, rules, owner, reader);
   }
@@ -79,21 +83,25 @@ export class Storage {
 
   /** Creates a new directory. Call `recover` after it. */
   static readonly initialise = initialise;
+  /** Makes the directory of a node without data blank again. */
   static readonly forget = forget;
 
-  /** Reports `vote-durable` when it is done. */
+  /** Replaces vote.json, and reports `vote-durable` when that is done. */
   saveVote(vote: Vote): void {
     const operations = replaceFile(VOTE, voteFile({ owner: this.#owner, vote }), '.', this.#rules);
-    submitAll(this.#requests, 'vote', operations, { for: 'vote', vote });
+    this.#requests.submitAll('vote', operations, { for: 'vote', vote });
   }
 
-  /** Reports `identity-saved` when it is done. */
+  /** Replaces identity.json, and reports `identity-saved` when that is done. */
   saveIdentity(identity: Identity): void {
     const operations = replaceFile(IDENTITY, identityFile(identity), '.', this.#rules);
-    submitAll(this.#requests, 'vote', operations, { for: 'identity', identity });
+    this.#requests.submitAll('vote', operations, { for: 'identity', identity });
   }
 
-  /** Reports `log-durable`, once for several appends. Throws if the entries do not continue the log. */
+  /**
+   * Writes entries to the log. One `log-durable` may report several appends. Throws if the entries do not continue the
+   * log.
+   */
   append(entries: readonly Entry[]): void {
     this.#log.append(entries);
   }
@@ -103,6 +111,9 @@ export class Storage {
     this.#log.truncate(from);
   }
 
+  /**
+   * Records the commit index. The next note in the log contains it, so that a restarted node can apply entries at once.
+   */
   noteCommit(index: LogIndex): void {
     this.#log.noteCommit(index);
   }
@@ -127,8 +138,8 @@ export class Storage {
   }
 
   /**
-   * The id of the oldest write of the log or the vote without a completion, or null. Snapshots do not count: a large one may take
-   * long on a good disk, and nobody waits for it.
+   * The id of the oldest incomplete write of the log or the vote, or null. The node uses it to detect a stalled disk.
+   * Snapshots do not count, because a large one may take long on a good disk.
    */
   get oldestRequest(): number | null {
     for (const [id, purpose] of this.#requests.waiting) {
@@ -141,7 +152,7 @@ export class Storage {
   deadline(): number {
     if (this.#requests.stopped) return Infinity;
     if (this.#events.length > 0) return this.#now;
-    if (this.#receiver.incoming !== null && this.#receiver.isFinishing) return this.#now;
+    if (this.#receiver.isFinishing) return this.#now;
     return Math.min(this.#log.deadline, this.#snapshots.deadline);
   }
 
@@ -150,7 +161,7 @@ export class Storage {
     if (this.#requests.stopped) return [];
     this.#log.tick(now);
     if (now >= this.#snapshots.deadline) this.#snapshots.sweep(now);
-    if (this.#receiver.incoming !== null) this.#events.push(...this.#receiver.finish());
+    if (this.#receiver.isFinishing) this.#events.push(...this.#receiver.finish());
     return this.#events.length > 0 ? this.#takeEvents() : [];
   }
 
@@ -166,17 +177,16 @@ export class Storage {
   }
 
   /**
-   * The chain value of the entry: eight hexadecimal digits. Index 0 has the first value of the chain. Throws if the
-   * entry is no longer in the log.
+   * Returns the checksum of the entry's line as eight hexadecimal digits. It covers all earlier entries too, and is all
+   * zeros for index 0. Throws if the entry is no longer in the log.
    */
   chainAt(index: LogIndex): string {
     return hex(this.#log.cache.position(index).chain);
   }
 
   /**
-   * Starts to write a snapshot at a marker in the log. `work` continues it, and `snapshot-saved` reports its end. Only
-   * one snapshot can be in progress: an older one is abandoned. The storage closes the source when it no longer needs
-   * it.
+   * Starts to write a snapshot of the state at a marker, which is an entry of the log. `work` continues it, and
+   * `snapshot-saved` reports its end. An older snapshot in progress is abandoned. The storage closes the source.
    */
   beginSnapshot(marker: Marker, source: SnapshotSource): void {
     this.#snapshots.begin(marker, this.#log.cache.position(marker.index), source);
@@ -262,11 +272,15 @@ export class Storage {
       this.#requests.stopped = true;
       return [{ type: 'failed', code: failure.code, message: failure.message }];
     }
-    const events = this.#done(purpose, result.ok ? result : { ok: true }, now);
+    const events = this.#handleCompletion(purpose, result.ok ? result : { ok: true }, now);
     return this.#events.length > 0 ? [...this.#takeEvents(), ...events] : events;
   }
 
-  #done(purpose: Purpose, result: DiskResult & { ok: true }, now: number): StorageEvent[] {
+  #handleCompletion(
+    purpose: Purpose,
+    result: DiskResult & { ok: true },
+    now: number,
+  ): StorageEvent[] {
     switch (purpose.for) {
       case 'step':
         return [];
@@ -275,22 +289,22 @@ export class Storage {
       case 'identity':
         return [{ type: 'identity-saved', identity: purpose.identity }];
       case 'log-write': {
-        const last = this.#log.written(now);
+        const last = this.#log.onWritten(now);
         if (last === null) return [];
         const position = { index: logIndex(last.index), term: term(last.term) };
         return [{ type: 'log-durable', last: position }];
       }
       case 'snapshot-write':
-        this.#snapshots.written(purpose.index);
+        this.#snapshots.onWritten(purpose.index);
         return [];
       case 'snapshot-rename':
-        return savedEvents(this.#snapshots.renamed(purpose.index, now));
+        return savedEvents(this.#snapshots.onRenamed(purpose.index, now));
       case 'snapshot-clean':
-        return savedEvents(this.#snapshots.cleaned());
+        return savedEvents(this.#snapshots.onCleaned());
       case 'incoming-write':
-        return this.#receiver.written(purpose.index, purpose.offset);
+        return this.#receiver.onWritten(purpose.index, purpose.offset);
       case 'incoming-rename':
-        return this.#installed(this.#receiver.renamed(purpose.index), now);
+        return this.#installSnapshot(this.#receiver.onRenamed(purpose.index), now);
       case 'read': {
         const { index, offset, token } = purpose;
         const data = result.data ?? NOTHING;
@@ -299,7 +313,7 @@ export class Storage {
     }
   }
 
-  #installed(contents: SnapshotContents | null, now: number): StorageEvent[] {
+  #installSnapshot(contents: SnapshotContents | null, now: number): StorageEvent[] {
     if (contents === null) return [];
     const { header, meta } = contents;
     const { committed } = this.#log;

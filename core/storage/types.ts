@@ -1,4 +1,7 @@
-/** The two ports of the storage: the disk that it uses, and the events that it reports. */
+/**
+ * The interfaces between the storage and the node: the `Disk` that executes its requests, the result of recovery, and
+ * the events that it reports. Production, the simulator and the power-cut tests each implement their own `Disk`.
+ */
 import type { SnapshotMeta, Entry, LogIndex, LogPosition, NodeId, Vote } from '../raft/index.js';
 import type { LogState } from './log/log-state.js';
 
@@ -10,7 +13,7 @@ import type { LogState } from './log/log-state.js';
  */
 export type DiskRequest = { readonly id: number; readonly lane: DiskLane } & DiskOperation;
 
-/** `log`: segments. `vote`: vote.json and identity.json. `snapshot`: data/. `start`: recovery, before all others. */
+/** A lane is a queue of requests. Recovery uses `start`, and identity.json shares the lane of the vote. */
 export type DiskLane = 'start' | 'log' | 'vote' | 'snapshot';
 
 export type DiskOperation =
@@ -65,8 +68,8 @@ export interface DiskCompletion {
 export interface Disk {
   submit(request: DiskRequest): void;
   /**
-   * Reads synced bytes of a segment without a request, for a follower that is far behind. Throws if that fails. Absent: the whole log
-   * stays in memory.
+   * Reads synced bytes of a segment synchronously, for a follower that is far behind. Throws if that fails. If a disk
+   * does not have this method, the whole log stays in memory.
    */
   readNow?(path: string, offset: number, length: number): Uint8Array;
 }
@@ -81,10 +84,10 @@ export interface StateReader {
   /** The next line, without its line feed. */
   add(line: string): void;
   /**
-   * Called after the last line of another node's snapshot. Does part of the remaining work. Returns true at its end.
+   * Does a slice of the work that remains after the last line of a received snapshot. Returns true when it is finished.
    */
   finish?(): boolean;
-  /** After `finish`: why the lines are no valid state, or null. Such a snapshot is rejected, and replaces nothing. */
+  /** After `finish`, this says why the lines are not a valid state, or is null. An invalid snapshot is rejected. */
   readonly fault?: string | null;
 }
 
@@ -133,8 +136,7 @@ export interface Recovered {
   readonly log: LogState;
 }
 
-/** The identity that the directory must have. */
-/** `clusterId` may also be the name of the cluster; empty: any cluster. */
+/** The identity that the directory must have. `clusterId` may also be the name of the cluster, or empty to accept any. */
 export type ExpectedIdentity = Pick<Identity, 'clusterId' | 'nodeId' | 'name'>;
 
 /** The directory has no data yet. `Storage.initialise` creates it. */

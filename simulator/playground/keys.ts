@@ -43,7 +43,7 @@ export function readRange(store: Store, query: KeyQuery): RangeResult | null {
  */
 export function findDeletions(store: Store, key: string): readonly number[] {
   const from = { revision: store.compactedRevision + 1, sub: 0, key: '' };
-  const history = store.changesFrom(from, Infinity);
+  const history = store.history.changesFrom(from, Infinity);
   return ('kind' in history ? [] : history.changes)
     .filter(({ pair }) => pair.key === key && pair.version === 0)
     .map(({ pair }) => pair.modRevision);

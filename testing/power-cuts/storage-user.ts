@@ -17,7 +17,7 @@ import {
 import { snapshotHeader } from '../../core/storage/snapshot/snapshot-file.js';
 import { footerOf } from '../../core/storage/snapshot/line-file.js';
 import { crc32, fromHex } from '../../core/storage/crc32.js';
-import { concatenate } from '../../core/storage/log/log-cache.js';
+import { concatenate } from '../../core/collections/concatenate.js';
 import type { Promises } from './promises.js';
 import type { Outcome } from './recoveries.js';
 

@@ -5,10 +5,9 @@
  * The state has no password and no token: only the bcrypt hash of each password (`verifier.ts`), and the digest of each token
  * (`login-table.ts`).
  */
-import { endOf } from '../data/keyspace.js';
 import { LoginTable, type Login } from './login-table.js';
 import * as refusal from '../refusal.js';
-import { firstPlace } from '../../collections/binary-search.js';
+import { binarySearch } from '../../collections/binary-search.js';
 import type {
   AuthChange,
   AuthView,
@@ -19,17 +18,21 @@ import type {
   Refused,
 } from '../types.js';
 import { BCRYPT_COST, costOf, LOCKED } from './verifier.js';
+import { exclusiveEnd } from '../data/key-range.js';
 
 /** The name of the user and of the role that may do everything. */
 export const ROOT = 'root';
 
-/** In place of the user of a write: the login has ended. */
+/** Stands in place of the user's name if the login of a request has ended. */
 export const LOGIN_ENDED = '';
 
 export interface User {
-  /** Empty: the user was added without a password, and never gets one. See also `LOCKED`. */
+  /**
+   * The bcrypt hash of the password, or `LOCKED`. It is empty for a user who was added without a password, and never
+   * gets one.
+   */
   readonly verifier: string;
-  /** The revision of the tables at which the password was set; 0: before the cluster was restored. */
+  /** The revision of the tables at which the password was set, or 0 if it came from etcd's snapshot. */
   readonly passwordRevision: number;
   readonly roles: readonly string[];
 }
@@ -48,7 +51,7 @@ export interface AuthContents {
   readonly logins: readonly Login[];
 }
 
-const NOBODY: AuthTables = {
+const EMPTY_TABLES: AuthTables = {
   enabled: false,
   revision: 1,
   users: new Map(),
@@ -62,7 +65,10 @@ interface UserRights {
   readonly write: readonly KeyRange[];
 }
 
-/** Only its logins change in place: `changed` returns another object. */
+/**
+ * The tables are immutable, so that an open snapshot can read them: a change returns a new `Auth`. Only the logins
+ * change in place.
+ */
 export class Auth {
   readonly tables: AuthTables;
   readonly logins: LoginTable;
@@ -70,10 +76,10 @@ export class Auth {
   readonly #rights = new Map<string, UserRights>();
   #highestCost: number | undefined;
 
-  constructor(tables: AuthTables = NOBODY, logins = new LoginTable()) {
+  constructor(tables: AuthTables = EMPTY_TABLES, logins = new LoginTable()) {
     this.tables = tables;
     this.logins = logins;
-    this.#memoryOfTables = memoryOf(tables);
+    this.#memoryOfTables = estimateTablesMemory(tables);
   }
 
   /** Approximately how much memory it takes, in bytes. The same on all replicas. */
@@ -93,48 +99,51 @@ export class Auth {
     return this.tables.enabled;
   }
 
-  /** For a snapshot, which is written while logins begin and end. */
+  /** Returns a copy for a snapshot, which is written while logins begin and end. */
   contents(): AuthContents {
     return { tables: this.tables, logins: this.logins.all() };
   }
 
-  /** For a backup: the restored cluster has other clients. */
+  /** Returns the contents for a backup. Logins are left out, because the restored cluster has other clients. */
   withoutLogins(): AuthContents {
     return { tables: this.tables, logins: [] };
   }
 
-  /** The user with this login; undefined if there is none. `token`: its digest. */
-  userOf(token: string): string | undefined {
-    return this.logins.withDigest(token)?.user;
+  /** Returns the user whose token has this digest, or undefined if there is no such login. */
+  userOf(digest: string): string | undefined {
+    return this.logins.withDigest(digest)?.user;
   }
 
-  /** The user has the role root. */
+  /** Returns whether the user has the role root. */
   isRoot(user: string): boolean {
-    return this.#rightsOf(user).isRoot;
+    return this.#getRights(user).isRoot;
   }
 
   mayRead(user: string, range: KeyRange): boolean {
-    const { isRoot, read } = this.#rightsOf(user);
-    return isRoot || avoids(read, range);
+    const { isRoot, read } = this.#getRights(user);
+    return isRoot || avoidsGaps(read, range);
   }
 
   mayWrite(user: string, range: KeyRange): boolean {
-    const { isRoot, write } = this.#rightsOf(user);
-    return isRoot || avoids(write, range);
+    const { isRoot, write } = this.#getRights(user);
+    return isRoot || avoidsGaps(write, range);
   }
 
   /** The parts of the keyspace that the user may not read, or may not write, in order. */
   forbidden(user: string, access: 'read' | 'write'): readonly KeyRange[] {
-    const rights = this.#rightsOf(user);
+    const rights = this.#getRights(user);
     return rights.isRoot ? [] : rights[access];
   }
 
-  /** What the user may know about users and roles. `secrets`: with the verifiers, if the user may see all. */
+  /**
+   * Lists the users and roles that this user may see. With `secrets`, a user who may see all also gets the password
+   * hashes.
+   */
   viewFor(user: string | undefined, secrets = false): AuthView {
     const { enabled, revision, users, roles } = this.tables;
     const all = !enabled || (user !== undefined && this.isRoot(user));
-    const own = user === undefined ? undefined : users.get(user);
-    const isShown = (name: string): boolean => all || own?.roles.includes(name) === true;
+    const caller = user === undefined ? undefined : users.get(user);
+    const isVisible = (name: string): boolean => all || caller?.roles.includes(name) === true;
     return {
       enabled,
       revision,
@@ -149,15 +158,15 @@ export class Auth {
         }))
         .sort(byName),
       roles: [...roles]
-        .filter(([name]) => isShown(name))
+        .filter(([name]) => isVisible(name))
         .map(([name, permissions]) => ({ name, permissions }))
         .sort(byName),
     };
   }
 
   /** Returns the state after the change, or why it is refused. */
-  changed(change: AuthChange): Auth | Refused {
-    const tables = this.#changedTables(change);
+  withChange(change: AuthChange): Auth | Refused {
+    const tables = this.#changeTables(change);
     if ('kind' in tables) return tables;
     if (tables === this.tables) return this;
     const revision = tables.revision + (change.change === 'enable' ? 0 : 1);
@@ -167,8 +176,9 @@ export class Auth {
   /** Begins the login of the log entry `index`. Returns why it is refused, or null. */
   logIn({ user, digest, checkedAt }: LogIn, index: number): Refused | null {
     if (!this.enabled) return refusal.authDisabled();
-    const known = this.tables.users.get(user);
-    if (known === undefined || known.passwordRevision > checkedAt) return refusal.loginFailed();
+    const existing = this.tables.users.get(user);
+    if (existing === undefined || existing.passwordRevision > checkedAt)
+      return refusal.loginFailed();
     this.logins.add({ index, digest, user });
     return null;
   }
@@ -180,12 +190,12 @@ export class Auth {
   }
 
   /** Returns the present tables if there is nothing to change. */
-  #changedTables(change: AuthChange): AuthTables | Refused {
+  #changeTables(change: AuthChange): AuthTables | Refused {
     const { tables } = this;
     const { enabled, users } = tables;
     const { user, role, verifier } = change;
     const passwordRevision = tables.revision + 1;
-    const known = users.get(user);
+    const existing = users.get(user);
     switch (change.change) {
       case 'enable':
         if (!users.has(ROOT)) return refusal.noRootUser();
@@ -195,46 +205,48 @@ export class Auth {
         return enabled ? { ...tables, enabled: false } : tables;
       case 'add-user':
         if (user === '') return refusal.emptyName('user');
-        if (known !== undefined) return refusal.userExists(user);
+        if (existing !== undefined) return refusal.userExists(user);
         return this.#withUser(user, { verifier, passwordRevision, roles: [] });
       case 'add-role':
       case 'remove-role':
       case 'grant-permission':
       case 'revoke-permission':
-        return this.#changedRole(change);
+        return this.#changeRole(change);
       default:
     }
-    if (known === undefined) return refusal.noUser(user);
-    const { roles } = known;
+    if (existing === undefined) return refusal.noUser(user);
+    const { roles } = existing;
     switch (change.change) {
       case 'remove-user':
         if (enabled && user === ROOT) return refusal.rootIsNeeded();
         return { ...tables, users: without(users, user) };
       case 'set-password':
-        // As in etcd, a user who may use only a certificate stays so.
-        if (known.verifier === '') return this.#withUser(user, { ...known, passwordRevision });
+        // As in etcd, a user who was added without a password never gets one.
+        if (existing.verifier === '')
+          return this.#withUser(user, { ...existing, passwordRevision });
         return this.#withUser(user, { verifier: verifier || LOCKED, passwordRevision, roles });
       case 'grant-role':
         if (role !== ROOT && !tables.roles.has(role)) return refusal.noRole(role);
         if (roles.includes(role)) return tables;
-        return this.#withUser(user, { ...known, roles: [...roles, role].sort() });
+        return this.#withUser(user, { ...existing, roles: [...roles, role].sort() });
       case 'revoke-role':
         if (enabled && user === ROOT && role === ROOT) return refusal.rootIsNeeded();
         if (!roles.includes(role)) return refusal.roleNotGranted(user, role);
-        return this.#withUser(user, { ...known, roles: roles.filter((each) => each !== role) });
+        return this.#withUser(user, { ...existing, roles: roles.filter((each) => each !== role) });
     }
   }
 
-  #changedRole({ change, role, permission }: AuthChange): AuthTables | Refused {
+  #changeRole({ change, role, permission }: AuthChange): AuthTables | Refused {
     const { enabled, roles, users } = this.tables;
-    const known = roles.get(role);
+    const existing = roles.get(role);
     if (change === 'add-role') {
       if (role === '') return refusal.emptyName('role');
-      return known === undefined ? this.#withRole(role, []) : refusal.roleExists(role);
+      return existing === undefined ? this.#withRole(role, []) : refusal.roleExists(role);
     }
     if (change === 'remove-role' && enabled && role === ROOT) return refusal.rootIsNeeded();
-    if (change === 'grant-permission' && !isRange(permission)) return refusal.badPermission();
-    if (known === undefined) return refusal.noRole(role);
+    if (change === 'grant-permission' && !isNonEmptyRange(permission))
+      return refusal.badPermission();
+    if (existing === undefined) return refusal.noRole(role);
     if (change === 'remove-role') {
       const others = [...users].map(([name, user]): [string, User] => {
         return [name, { ...user, roles: user.roles.filter((each) => each !== role) }];
@@ -242,13 +254,13 @@ export class Auth {
       return { ...this.tables, users: new Map(others), roles: without(roles, role) };
     }
     if (permission === null) return refusal.badPermission();
-    const same = known.find((each) => isSameRange(each, permission));
+    const same = existing.find((each) => isSameRange(each, permission));
     if (change === 'grant-permission') {
-      const replaced = known.map((each) => (each === same ? permission : each));
-      return this.#withRole(role, same ? replaced : [...known, permission].sort(byKey));
+      const replaced = existing.map((each) => (each === same ? permission : each));
+      return this.#withRole(role, same ? replaced : [...existing, permission].sort(byKey));
     }
     if (same === undefined) return refusal.permissionNotGranted(role, permission.key);
-    const others = known.filter((each) => each !== same);
+    const others = existing.filter((each) => each !== same);
     return this.#withRole(role, others);
   }
 
@@ -260,16 +272,16 @@ export class Auth {
     return { ...this.tables, roles: new Map(this.tables.roles).set(name, permissions) };
   }
 
-  #rightsOf(name: string): UserRights {
-    const known = this.#rights.get(name);
-    if (known !== undefined) return known;
+  #getRights(name: string): UserRights {
+    const existing = this.#rights.get(name);
+    if (existing !== undefined) return existing;
     const { users, roles } = this.tables;
     const user = users.get(name);
     const permissions = (user?.roles ?? []).flatMap((role) => roles.get(role) ?? []).sort(byKey);
     const rights = {
       isRoot: isRoot(user),
-      read: gapsOf(permissions.filter(({ access }) => access !== 'write')),
-      write: gapsOf(permissions.filter(({ access }) => access !== 'read')),
+      read: findGaps(permissions.filter(({ access }) => access !== 'write')),
+      write: findGaps(permissions.filter(({ access }) => access !== 'read')),
     };
     this.#rights.set(name, rights);
     return rights;
@@ -280,36 +292,36 @@ function isRoot(user: User | undefined): boolean {
   return user?.roles.includes(ROOT) === true;
 }
 
-/** The ranges between the permissions, which are sorted by key. */
-function gapsOf(permissions: readonly Permission[]): KeyRange[] {
+/** Returns the gaps: the ranges of keys that no permission covers. The permissions must be sorted by key. */
+function findGaps(permissions: readonly Permission[]): KeyRange[] {
   const gaps: KeyRange[] = [];
   let covered: ByteString = '\0';
   for (const permission of permissions) {
     if (permission.key > covered) gaps.push({ key: covered, end: permission.key });
-    const upTo = endOf(permission);
+    const upTo = exclusiveEnd(permission);
     if (upTo === null) return gaps;
     if (upTo > covered) covered = upTo;
   }
   return [...gaps, { key: covered, end: '\0' }];
 }
 
-/** The gap that contains the key, or else the next one. */
-export function gapFrom(gaps: readonly KeyRange[], key: ByteString): KeyRange | undefined {
+/** Returns the gap that contains the key, or else the next gap. */
+export function findNextGap(gaps: readonly KeyRange[], key: ByteString): KeyRange | undefined {
   const endsLater = (at: number): boolean => {
-    const end = endOf(gaps[at] as KeyRange);
+    const end = exclusiveEnd(gaps[at] as KeyRange);
     return end === null || end > key;
   };
-  return gaps[firstPlace(0, gaps.length, endsLater)];
+  return gaps[binarySearch(0, gaps.length, endsLater)];
 }
 
 /** Whether no key of the range is in a gap. As in etcd, an empty range counts as its first key. No permission has the empty key. */
-function avoids(gaps: readonly KeyRange[], range: KeyRange): boolean {
+function avoidsGaps(gaps: readonly KeyRange[], range: KeyRange): boolean {
   if (range.key === '') return false;
-  const [gap, end] = [gapFrom(gaps, range.key), endOf(range)];
+  const [gap, end] = [findNextGap(gaps, range.key), exclusiveEnd(range)];
   return gap === undefined || (gap.key > range.key && end !== null && gap.key >= end);
 }
 
-function isRange(range: KeyRange | null): boolean {
+function isNonEmptyRange(range: KeyRange | null): boolean {
   if (range === null) return false;
   const { key, end } = range;
   return key !== '' && (end === null || end === '\0' || key < end);
@@ -333,13 +345,15 @@ function without<Value>(map: ReadonlyMap<string, Value>, name: string): Readonly
   return rest;
 }
 
-/** What a user, a role or a permission takes besides its texts. */
+/** The approximate memory of a user, a role or a permission without its strings, in bytes. */
 const MEMORY_OF_ENTRY = 300;
 
-/** A name may need two bytes for each character. */
-const memoryOfName = (name: string): number => 32 + 2 * name.length;
+const MEMORY_OF_STRING = 32;
 
-function memoryOf({ users, roles }: AuthTables): number {
+/** A name may need two bytes for each character. */
+const memoryOfName = (name: string): number => MEMORY_OF_STRING + 2 * name.length;
+
+function estimateTablesMemory({ users, roles }: AuthTables): number {
   let bytes = 0;
   for (const [name, user] of users) {
     bytes += MEMORY_OF_ENTRY + memoryOfName(name) + user.verifier.length;

@@ -1,4 +1,8 @@
-/** The users that are logged in. The state has only the digest of each token, so a data file is not enough to use a login. */
+/**
+ * The logins of users, as part of `Auth`. They are replicated, so that every node accepts a token. The table has only
+ * the digest of each token, so a stolen data file is not enough to use a login.
+ */
+import { binarySearch } from '../../collections/binary-search.js';
 
 export interface Login {
   /** The index of the log entry that began it. It is also its id. */
@@ -8,20 +12,20 @@ export interface Login {
   readonly user: string;
 }
 
-/** Logins expire, so only a flood reaches this number. It takes about 20 MB. */
+/** Logins expire, so only a flood reaches this limit. A full table takes about 20 MB. */
 export const LOGINS_MAX = 50_000;
-/** In bytes, without the name of the user. */
+/** The approximate memory of a login without the name of its user, in bytes. */
 const MEMORY_OF_LOGIN = 400;
 
 export class LoginTable {
-  /** Ascending by index. */
+  /** All logins, the oldest first. */
   readonly #all: Login[] = [];
   readonly #byDigest = new Map<string, Login>();
-  /** Each set has the oldest first. */
+  /** The logins of each user, the oldest first. */
   readonly #byUser = new Map<string, Set<Login>>();
   #memory = 0;
 
-  /** `logins`: ascending by index. */
+  /** `logins` must be sorted by index. */
   constructor(logins: Iterable<Login> = []) {
     for (const login of logins) this.add(login);
   }
@@ -31,7 +35,7 @@ export class LoginTable {
     return this.#memory;
   }
 
-  /** A copy, ascending by index. */
+  /** Returns a copy of all logins, the oldest first. */
   all(): readonly Login[] {
     return this.#all.slice();
   }
@@ -63,7 +67,7 @@ export class LoginTable {
     this.#all.push(login);
     this.#byDigest.set(login.digest, login);
     this.#byUser.set(login.user, (this.#byUser.get(login.user) ?? new Set<Login>()).add(login));
-    this.#memory += memoryOf(login);
+    this.#memory += estimateLoginMemory(login);
   }
 
   /** Does nothing if there is no such login. */
@@ -72,10 +76,10 @@ export class LoginTable {
     if (login === undefined) return;
     this.#all.splice(this.#countUpTo(index) - 1, 1);
     this.#byDigest.delete(login.digest);
-    const own = this.#byUser.get(login.user);
-    own?.delete(login);
-    if (own?.size === 0) this.#byUser.delete(login.user);
-    this.#memory -= memoryOf(login);
+    const userLogins = this.#byUser.get(login.user);
+    userLogins?.delete(login);
+    if (userLogins?.size === 0) this.#byUser.delete(login.user);
+    this.#memory -= estimateLoginMemory(login);
   }
 
   /** Returns a table without the logins of this user. */
@@ -87,25 +91,19 @@ export class LoginTable {
   /** The order of `#byUser` differs after a snapshot, so the result must not depend on it. */
   #oldestOfLargestUser(): Login | undefined {
     let found: Login | undefined;
-    let most = 0;
-    for (const own of this.#byUser.values()) {
-      if (own.size < most) continue;
-      const [oldest] = own;
-      if (own.size > most || (oldest?.index ?? 0) < (found?.index ?? 0)) found = oldest;
-      most = own.size;
+    let countMax = 0;
+    for (const userLogins of this.#byUser.values()) {
+      if (userLogins.size < countMax) continue;
+      const [oldest] = userLogins;
+      if (userLogins.size > countMax || (oldest?.index ?? 0) < (found?.index ?? 0)) found = oldest;
+      countMax = userLogins.size;
     }
     return found;
   }
 
   #countUpTo(index: number): number {
-    let [low, high] = [0, this.#all.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#all[middle]?.index ?? Infinity) <= index) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return binarySearch(0, this.#all.length, (at) => (this.#all[at] as Login).index > index);
   }
 }
 
-const memoryOf = ({ user }: Login): number => MEMORY_OF_LOGIN + 2 * user.length;
+const estimateLoginMemory = ({ user }: Login): number => MEMORY_OF_LOGIN + 2 * user.length;

@@ -1,13 +1,17 @@
-import { gapFrom } from './auth.js';
+/**
+ * The permission checks for one request. The `authorize` function of each operation receives a `Rights`, and asks it
+ * for what the operation needs. It is only created for a user who is logged in and does not have the role root.
+ */
+import { findNextGap } from './auth.js';
 import * as refusal from '../refusal.js';
 import type { State } from '../state.js';
 import type { KeyRange, LeaseId, Refused } from '../types.js';
 
-/** The rights of a user who is logged in, and does not have the role root. Each check returns why it is refused, or null. */
+/** `read`, `write` and `root` return the refusal if the user lacks the right, and otherwise null. */
 export class Rights {
   readonly #state: State;
-  /** Thousands of puts in one transaction may name the same lease. */
-  #usable: Set<string> | undefined;
+  /** Caches the successful checks of leases, because thousands of puts in one transaction may name the same lease. */
+  #permittedLeases: Set<string> | undefined;
 
   constructor(
     readonly user: string,
@@ -16,7 +20,7 @@ export class Rights {
     this.#state = state;
   }
 
-  /** Needed for every key that the response, or a refusal, tells anything about. */
+  /** An operation must check this for every key about which its response or its refusal reveals anything. */
   read(range: KeyRange): Refused | null {
     const { user } = this;
     return this.#state.auth.mayRead(user, range) ? null : refusal.mayNotRead(user, range);
@@ -27,7 +31,7 @@ export class Rights {
     return this.#state.auth.mayWrite(user, range) ? null : refusal.mayNotWrite(user, range);
   }
 
-  /** For what only the role root may do. */
+  /** Always refuses, because this user does not have the role root. */
   root(): Refused {
     return refusal.needsRoot(this.user);
   }
@@ -39,17 +43,17 @@ export class Rights {
   /** Whether the user may read or write all keys of a lease. It visits at most one key for each permission. */
   mayUseKeysOf(lease: LeaseId, access: 'read' | 'write'): boolean {
     const { auth, leases, keyspace } = this.#state;
-    const use = `${access} ${lease}`;
-    if (this.#usable?.has(use) === true) return true;
+    const cacheKey = `${access} ${lease}`;
+    if (this.#permittedLeases?.has(cacheKey) === true) return true;
     const gaps = auth.forbidden(this.user, access);
     for (let key = leases.nextKeyOf(lease, ''); key !== undefined;) {
       keyspace.counter.total++;
-      const gap = gapFrom(gaps, key);
+      const gap = findNextGap(gaps, key);
       if (gap === undefined) break;
       if (gap.key <= key) return false;
       key = leases.nextKeyOf(lease, gap.key);
     }
-    (this.#usable ??= new Set()).add(use);
+    (this.#permittedLeases ??= new Set()).add(cacheKey);
     return true;
   }
 }

@@ -44,15 +44,15 @@ function readProblem(command: Command, text: string): CommandProblem | null {
   if (text.includes('\n') || !text.isWellFormed()) {
     return unreadable(command, 'it is not one line of UTF-8');
   }
-  const path = difference(command, decodeCommand(text));
+  const path = findDifference(command, decodeCommand(text));
   return path === null ? null : unreadable(command, `command${path} differs`);
 }
 
-function unreadable(command: Command, why: string): CommandProblem {
+function unreadable(command: Command, reason: string): CommandProblem {
   const { kind } = command.kind === 'write' ? command.operation : command;
   return {
     code: 'unreadable',
-    message: `the text of a ${kind} command does not read back: ${why}`,
+    message: `the text of a ${kind} command does not read back: ${reason}`,
   };
 }
 
@@ -62,17 +62,17 @@ type Fields = Readonly<Record<string, unknown>>;
  * The path to the first field that differs, such as `.operation.key`; null if there is none. It knows no field by name, so
  * it also finds a new one that the codec forgets. A missing field equals an undefined one.
  */
-function difference(one: unknown, other: unknown): string | null {
+function findDifference(one: unknown, other: unknown): string | null {
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) {
     return one === other ? null : '';
   }
   let fields = 0;
   for (const name in one) {
-    const own = (one as Fields)[name];
-    const others = (other as Fields)[name];
-    const path = own === others ? null : difference(own, others);
+    const value = (one as Fields)[name];
+    const otherValue = (other as Fields)[name];
+    const path = value === otherValue ? null : findDifference(value, otherValue);
     if (path !== null) return `.${name}${path}`;
-    if (own !== undefined) fields++;
+    if (value !== undefined) fields++;
   }
   // Counting is faster than looking each name up.
   for (const name in other) if ((other as Fields)[name] !== undefined) fields--;

@@ -1,8 +1,11 @@
-/** Commands for people, such as `put x = 1`. They leave out the bookkeeping of sessions, and all secrets. */
+/**
+ * Describes a command for people, such as `put x = 1`. `relevo inspect` prints the log in this form. A description
+ * omits sequence numbers and all secrets, such as session ids and password hashes.
+ */
 import type { Command } from './command.js';
 import { writeDefinition } from '../operations/index.js';
 
-/** One line. Keys and values are escaped as in keys.txt; names are not escaped. */
+/** Returns one line. Keys and values are escaped as in keys.txt. The caller must escape names before it prints them. */
 export function describeCommand(command: Command): string {
   switch (command.kind) {
     case 'write':

@@ -1,10 +1,11 @@
 /**
- * The text form of commands: the members of a JSON object without its braces, as they appear in a log line. Each
- * command has exactly one text. The text of a write is declared with its operation (`log-text.ts`).
+ * Converts a command to the text that the leader proposes to Raft, such as `"put":{"key":"a","value":"b"}`. The text is
+ * a JSON object without its braces. core/storage/log/entry-line.ts adds index, term and checksum to make a log line.
+ * Each command has exactly one text, and `command-decoding.ts` parses it.
  */
 import type { Command } from './command.js';
-import { int64Text } from '../text/json-members.js';
-import { memberTexts } from '../members.js';
+import { encodeInt64 } from '../text/json-members.js';
+import { encodeMember } from '../members.js';
 import { writeDefinition } from '../operations/index.js';
 
 export function encodeCommand(command: Command): string {
@@ -24,7 +25,7 @@ export function encodeCommand(command: Command): string {
     case 'expire-session':
       return `"expire-session":{"session":${command.session},"last":${command.lastActivity}}`;
     case 'expire-lease':
-      return `"expire-lease":{"lease":${int64Text(command.lease)},"granted":${command.granted}}`;
+      return `"expire-lease":{"lease":${encodeInt64(command.lease)},"granted":${command.granted}}`;
     case 'login': {
       const [user, digest] = [JSON.stringify(command.user), JSON.stringify(command.digest)];
       return `"login":{"user":${user},"digest":${digest},"checked":${command.checkedAt}}`;
@@ -32,7 +33,7 @@ export function encodeCommand(command: Command): string {
     case 'expire-login':
       return `"expire-login":{"login":${command.login}}`;
     case 'member': {
-      return `"member":{"node":${command.node},${memberTexts(command)}}`;
+      return `"member":{"node":${command.node},${encodeMember(command)}}`;
     }
     case 'begin-epoch':
       return `"begin-epoch":{"id":${command.id},"clock":${command.clockUs}}`;
@@ -41,7 +42,7 @@ export function encodeCommand(command: Command): string {
   }
 }
 
-/** The command with which the leader removes old revisions by itself. `user`: only if authentication is enabled. */
+/** Creates the command of an automatic compaction. It needs a `user` only while authentication is enabled. */
 export function compaction(revision: number, user?: string): Command {
   const operation = { kind: 'compact', revision, auto: true } as const;
   const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation } as const;

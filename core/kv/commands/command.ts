@@ -1,4 +1,7 @@
-/** What log entries contain. */
+/**
+ * A command is the content of a Raft log entry. It is either the write of a client, or bookkeeping that the leader
+ * proposes. `Store` applies each committed command, and returns an `Applied`.
+ */
 import type { Member } from '../members.js';
 import type { WriteOperation, WriteResult } from '../operations/index.js';
 import type { LeaseId, LogIn, Refused } from '../types.js';
@@ -6,28 +9,35 @@ import type { LeaseId, LogIn, Refused } from '../types.js';
 export type Command =
   | {
       readonly kind: 'write';
+      /**
+       * The session and the sequence number identify the write, so that a retry is deduplicated. Both are 0 without a
+       * session.
+       */
       readonly session: number;
       readonly sequence: number;
+      /** The client has received the answers to all lower sequence numbers. */
       readonly lowestAwaited: number;
       readonly operation: WriteOperation;
-      /** A checksum of the request. A stored answer is only given for the same one. Absent: 0, and always without a session. */
+      /** The checksum of the request, by default 0. A retry gets the stored answer only if its checksum is the same. */
       readonly sum?: number | undefined;
-      /** The user who sent it; absent: no user was logged in. */
+      /** The user who sent the write, if one was logged in. */
       readonly user?: string;
     }
-  /** `session`: the id of the session; absent: made from the epoch and the index of this entry. `owner`: as in `SessionView`. */
+  /**
+   * Without `session`, the id is derived from the epoch and the index of this entry. `SessionView` explains `owner`.
+   */
   | { readonly kind: 'open-session'; readonly session?: number; readonly owner?: string }
   | { readonly kind: 'close-session'; readonly session: number }
-  /** Ignored if the session was active after the entry `lastActivity`. */
+  /** Ends a session, unless it was active after the entry `lastActivity`. */
   | { readonly kind: 'expire-session'; readonly session: number; readonly lastActivity: number }
-  /** Ignored unless the lease still is the one that was granted by the entry `granted`. */
+  /** Ends a lease, unless the same id was granted again after the entry `granted`. */
   | { readonly kind: 'expire-lease'; readonly lease: LeaseId; readonly granted: number }
   | LogIn
-  /** `login`: the index of the entry that began it. */
+  /** Ends the login that began with the entry whose index is `login`. */
   | { readonly kind: 'expire-login'; readonly login: number }
   /** Records what is known of a member, so that an empty disk under a known id is noticed, and others find the node. */
   | ({ readonly kind: 'member'; readonly node: number } & Member)
-  /** The first command of each leader (`epoch.ts`). `clockUs`: microseconds since 1970. */
+  /** Each leader proposes this first (`epoch.ts`). `clockUs` is its time, in microseconds since 1970. */
   | { readonly kind: 'begin-epoch'; readonly id: number; readonly clockUs: number }
   /** After this entry, the log and the state may use the forms of this format level. The level never decreases. */
   | { readonly kind: 'raise-format'; readonly level: number };

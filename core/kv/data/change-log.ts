@@ -1,12 +1,13 @@
 /**
- * All changes from the compacted revision on, ordered by revision and sub-revision. Compaction uses it to find what to remove, the size of
- * the history is computed from it, and watches read their changes here.
+ * An index of all changes of keys that are still in memory, ordered by revision and sub-revision. It is not the Raft
+ * log. `Keyspace` uses it to serve watches, to compute the size of the history, and to find the versions that a
+ * compaction frees. An entry only refers to the item of its key (`item.ts`), which has the versions.
  */
 import { Column } from './column.js';
 import { isTombstone, type Item, type Items } from './item.js';
 import { KeyIndex } from './key-index.js';
 import { startOf } from './history-position.js';
-import { firstPlace } from '../../collections/binary-search.js';
+import { binarySearch } from '../../collections/binary-search.js';
 import type { Handle } from './slabs.js';
 import { dataBytesOf } from './stored-pair.js';
 import type { ByteString, ChangesRead, HistoryChange, HistoryPosition } from '../types.js';
@@ -15,24 +16,24 @@ import { unitsOf, type WorkCounter } from '../work.js';
 /** Approximate size of an entry in this log, and of a version without key and value, in bytes. */
 export const BYTES_OF_ENTRY = 32;
 export const BYTES_OF_VERSION = 104;
-/** Fewer keys are sorted again for each read. */
-const SORTED_KEPT_FROM = 256;
+/** `#sorted` caches a sub-revision only if it has at least this many keys. */
+const CACHED_KEYS_MIN = 256;
 
 /** The key that changed, or all the keys that one large deletion removed. */
-export type Changed = Handle | KeyIndex;
+export type ChangedKeys = Handle | KeyIndex;
 
 export class ChangeLog {
   readonly #items: Items;
   /** The item that changed, or 0 for a tree. `#revisions` and `#subs` have the revision and the sub-revision at the same position. */
   readonly #changed = new Column();
-  /** By position. */
+  /** The trees of large deletions, by the position of their entry. */
   readonly #trees = new Map<number, KeyIndex>();
   readonly #revisions = new Column();
   readonly #subs = new Column();
   /** For each change: how many bytes a compaction up to it frees, in total since the log began. */
   readonly #freed = new Column();
   #first = 0;
-  #freedInAll = 0;
+  #freedTotal = 0;
   /** Compacted changes are no longer counted, even if they are not removed yet. */
   #freedByCompaction = 0;
   /** What the changes before `#first` have freed. */
@@ -49,42 +50,47 @@ export class ChangeLog {
     this.#add(item, revision, sub, superseded === 0 ? 0 : BYTES_OF_VERSION + superseded, 1);
   }
 
-  /** Adds the deletion of one or many keys, whose pairs had so many bytes. */
-  addDeletion(deleted: Changed, revision: number, sub: number, bytes: number): void {
+  /** Adds the deletion of one or many keys. `bytes` is the size of their keys and values. */
+  addDeletion(deleted: ChangedKeys, revision: number, sub: number, bytes: number): void {
     const keys = deleted instanceof KeyIndex ? deleted.size : 1;
     this.#add(deleted, revision, sub, bytes + 2 * BYTES_OF_VERSION * keys, keys);
   }
 
-  #add(changed: Changed, revision: number, sub: number, bytes: number, keys: number): void {
-    this.#freedInAll += BYTES_OF_ENTRY * keys + bytes;
+  #add(changed: ChangedKeys, revision: number, sub: number, bytes: number, keys: number): void {
+    this.#freedTotal += BYTES_OF_ENTRY * keys + bytes;
     if (changed instanceof KeyIndex) this.#trees.set(this.#changed.length, changed);
     this.#changed.push(changed instanceof KeyIndex ? 0 : changed);
     this.#revisions.push(revision);
     this.#subs.push(sub);
-    this.#freed.push(this.#freedInAll);
+    this.#freed.push(this.#freedTotal);
   }
 
   /** Approximately how many bytes a compaction of all changes would free. */
   get bytes(): number {
-    return this.#freedInAll - this.#freedByCompaction;
+    return this.#freedTotal - this.#freedByCompaction;
   }
 
   compact(revision: number): void {
     this.#freedByCompaction = this.#freedUpTo(revision);
   }
 
-  /** The share of the revisions from `first` to `last` in what a compaction frees, in bytes. */
+  /** Returns how many bytes a compaction frees for the revisions from `first` to `last`. */
   bytesBetween(first: number, last: number): number {
     return first > last ? 0 : this.#freedUpTo(last) - this.#freedUpTo(first - 1);
   }
 
-  /** The lowest revision after which the changes have at most `bytes`; 0 if all have. */
+  /**
+   * Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if no compaction is needed.
+   */
   revisionLeaving(bytes: number): number {
-    const wanted = this.#freedInAll - bytes;
+    const wanted = this.#freedTotal - bytes;
     return wanted <= this.#freedByCompaction ? 0 : this.#revisionFreeing(wanted);
   }
 
-  /** The lowest revision after which the changes up to `last` have at most `bytes`; 0 if all have that are not removed. */
+  /**
+   * Returns the lowest revision after which the changes up to `last` fit into `bytes`, or 0 if all changes in memory
+   * fit.
+   */
   revisionHolding(bytes: number, last: number): number {
     const wanted = this.#freedUpTo(last) - bytes;
     return wanted <= this.#freedByRemoval ? 0 : this.#revisionFreeing(wanted);
@@ -94,7 +100,7 @@ export class ChangeLog {
     const isEnough = (at: number): boolean => this.#freed.get(at) >= bytes;
     const { length } = this.#freed;
     return this.#first < length
-      ? this.#revisions.get(firstPlace(this.#first, length - 1, isEnough))
+      ? this.#revisions.get(binarySearch(this.#first, length - 1, isEnough))
       : 0;
   }
 
@@ -104,11 +110,11 @@ export class ChangeLog {
   }
 
   /** The oldest change, if it is not newer than `revision`. */
-  oldest(revision: number): Changed | undefined {
+  oldest(revision: number): ChangedKeys | undefined {
     return this.oldestRevision <= revision ? this.#changedAt(this.#first) : undefined;
   }
 
-  /** The revision of the oldest change. Infinity: there is none. */
+  /** The revision of the oldest change, or Infinity if there is none. */
   get oldestRevision(): number {
     return this.#revisionAt(this.#first);
   }
@@ -126,7 +132,7 @@ export class ChangeLog {
     return this.#revisions.length - this.#placeAfter(revision);
   }
 
-  /** By how many keys [from, to) has grown since this revision. It visits each entry after it. */
+  /** Returns by how many keys the range [from, to) has grown since this revision. It visits each later entry. */
   growthAfter(revision: number, from: ByteString, to: ByteString | null): number {
     const items = this.#items;
     let growth = 0;
@@ -163,11 +169,11 @@ export class ChangeLog {
       const isAlone = this.#revisionAt(at + 1) !== revision || this.#subs.get(at + 1) !== sub;
       const after = isAlone ? at + 1 : this.#placeFrom(revision, sub + 1);
       const from = revision === place.revision && sub === place.sub ? place.key : '';
-      for (const item of this.#itemsOf(at, after, from)) {
+      for (const item of this.#listItems(at, after, from)) {
         if (work.total >= end && changes.length > 0) {
           return { changes, next: { revision, sub, key: item.key } };
         }
-        const change = changeOf(item, revision, sub);
+        const change = readChange(item, revision, sub);
         const { pair, previous } = change;
         work.total +=
           1 + unitsOf(dataBytesOf(pair) + (previous === null ? 0 : dataBytesOf(previous)));
@@ -179,7 +185,7 @@ export class ChangeLog {
   }
 
   /** The keys of the entries [at, after), which are one sub-revision, in order from `key` on. */
-  *#itemsOf(at: number, after: number, key: string): Generator<Item> {
+  *#listItems(at: number, after: number, key: string): Generator<Item> {
     const changed = after === at + 1 ? this.#changedAt(at) : this.#sort(at, after);
     if (!(changed instanceof KeyIndex)) {
       if (this.#items.compare(changed, key) >= 0) yield this.#items.get(changed);
@@ -201,22 +207,22 @@ export class ChangeLog {
       const id = this.#changed.get(at);
       items.set(this.#items.keyOf(id), id);
     }
-    if (items.size >= SORTED_KEPT_FROM) this.#sorted = { revision, sub, items };
+    if (items.size >= CACHED_KEYS_MIN) this.#sorted = { revision, sub, items };
     return items;
   }
 
-  #changedAt(at: number): Changed {
+  #changedAt(at: number): ChangedKeys {
     return this.#changed.get(at) || (this.#trees.get(at) as KeyIndex);
   }
 
-  /** Infinity after the last change. */
+  /** Returns Infinity for a position after the last change. */
   #revisionAt(at: number): number {
     return at < this.#revisions.length ? this.#revisions.get(at) : Infinity;
   }
 
   /** The place of the first change that is not before this revision and sub-revision. */
   #placeFrom(revision: number, sub: number): number {
-    return firstPlace(this.#first, this.#revisions.length, (at) => {
+    return binarySearch(this.#first, this.#revisions.length, (at) => {
       const other = this.#revisions.get(at);
       return other === revision ? this.#subs.get(at) >= sub : other > revision;
     });
@@ -227,8 +233,8 @@ export class ChangeLog {
   }
 }
 
-function changeOf(item: Item, revision: number, sub: number): HistoryChange {
-  const at = item.placeOf(revision);
+function readChange(item: Item, revision: number, sub: number): HistoryChange {
+  const at = item.findVersion(revision);
   const before = at > 0 ? item.versionAt(at - 1) : null;
   return { pair: item.versionAt(at), previous: before && isTombstone(before) ? null : before, sub };
 }

@@ -38,7 +38,7 @@ describe('compaction', () => {
             else if (change < 10) {
               if (!removed(keyspace, key, revision)) continue;
             } else if (finish(keyspace.remove({ key: 'k1', end: key }, revision)) === 0) continue;
-            keyspace.changed(revision);
+            keyspace.completeRevision(revision);
           }
           const all = versionsIn(keyspace);
           const compacted = 1 + (upTo % keyspace.revision);
@@ -62,7 +62,7 @@ describe('compaction', () => {
     const keyspace = new Keyspace();
     for (let revision = 2; revision <= 11; revision++) {
       keyspace.put('a', '', 0, revision);
-      keyspace.changed(revision);
+      keyspace.completeRevision(revision);
     }
     expect(keyspace.work(5, Infinity)).toBe(false);
     keyspace.compact(11);
@@ -76,20 +76,20 @@ describe('compaction', () => {
 
   test('the history is small again as soon as it is compacted, before anything is removed', () => {
     const driver = new Driver();
-    expect(driver.store.historyBytes).toBe(0);
+    expect(driver.store.sizes.historyBytes).toBe(0);
     for (let i = 0; i < 100; i++) driver.do(put('a', 'x'.repeat(1000)));
-    const bytes = driver.store.historyBytes;
+    const bytes = driver.store.sizes.historyBytes;
     expect(bytes).toBeGreaterThan(99_000);
     expect(bytes).toBeLessThan(120_000);
     driver.compact(51);
-    expect(driver.store.historyBytes / bytes).toBeCloseTo(0.5, 1);
+    expect(driver.store.sizes.historyBytes / bytes).toBeCloseTo(0.5, 1);
     driver.compact(101);
-    expect(driver.store.historyBytes).toBe(0);
+    expect(driver.store.sizes.historyBytes).toBe(0);
     driver.do(put('b', '1'));
-    const one = driver.store.historyBytes;
+    const one = driver.store.sizes.historyBytes;
     expect(one).toBeGreaterThan(0);
     while (driver.store.work(7));
-    expect(driver.store.historyBytes).toBe(one);
+    expect(driver.store.sizes.historyBytes).toBe(one);
   });
 
   test('200,000 overwrites and re-creations, compacted as they go, leave nothing behind', () => {
@@ -98,10 +98,10 @@ describe('compaction', () => {
       const revision = keyspace.revision + 1;
       const key = `k${i % 7}`;
       if (i % 3 === 2 && removed(keyspace, key, revision)) {
-        keyspace.changed(revision);
+        keyspace.completeRevision(revision);
       } else {
         keyspace.put(key, 'x', 0, revision);
-        keyspace.changed(revision);
+        keyspace.completeRevision(revision);
       }
       if (i % 100 === 99) keyspace.compact(keyspace.revision);
       keyspace.work(2, Infinity);
@@ -123,7 +123,7 @@ describe('the history as a watch wants it', () => {
     driver.do(put('a', '1'));
     driver.do(txn([], [put('c', '3'), put('b', '2'), remove('a')]));
     driver.do(put('a', '4'));
-    expect(driver.store.changesFrom(from(2), 100)).toMatchObject({
+    expect(driver.store.history.changesFrom(from(2), 100)).toMatchObject({
       changes: [
         { pair: { key: 'a', value: '1', modRevision: 2 }, previous: null },
         { pair: { key: 'c', modRevision: 3 } },
@@ -133,7 +133,7 @@ describe('the history as a watch wants it', () => {
       ],
       next: from(5),
     });
-    expect(driver.store.changesFrom(from(5), 10)).toEqual({ changes: [], next: from(5) });
+    expect(driver.store.history.changesFrom(from(5), 10)).toEqual({ changes: [], next: from(5) });
   });
 
   test('in pieces of any size it is the same, also within the revision of a large deletion', () => {
@@ -141,14 +141,14 @@ describe('the history as a watch wants it', () => {
     for (let at = 0; at < 200; at += 1) driver.do(put(`k${at}`, 'v'.repeat(at)));
     driver.do(txn([], [put('a', '1'), put('k5', '2'), remove('k6', 'l'), put('z', '3')]));
     const { store } = driver;
-    const whole = store.changesFrom(from(2), Infinity);
+    const whole = store.history.changesFrom(from(2), Infinity);
     if ('kind' in whole) throw new Error(whole.message);
     expect(whole.changes.length).toBeGreaterThan(230);
 
     for (const units of [0, 3, 50]) {
       const pieces: Change[] = [];
       for (let place = from(2); place.revision <= store.revision;) {
-        const piece = store.changesFrom(place, units);
+        const piece = store.history.changesFrom(place, units);
         if ('kind' in piece) throw new Error(piece.message);
         pieces.push(...piece.changes);
         place = piece.next;
@@ -161,14 +161,16 @@ describe('the history as a watch wants it', () => {
     const driver = new Driver();
     for (const value of ['1', '2', '3']) driver.do(put('a', value));
     driver.compact(3);
-    expect(driver.store.changesFrom(from(2), 10)).toMatchObject({ code: 'revision-compacted' });
-    expect(driver.store.changesFrom(from(3), 10)).toMatchObject({
+    expect(driver.store.history.changesFrom(from(2), 10)).toMatchObject({
+      code: 'revision-compacted',
+    });
+    expect(driver.store.history.changesFrom(from(3), 10)).toMatchObject({
       changes: [
         { pair: { value: '2' }, previous: null },
         { pair: { value: '3' }, previous: { value: '2' } },
       ],
     });
-    expect(driver.store.changesFrom(from(9), 10)).toMatchObject({ changes: [] });
+    expect(driver.store.history.changesFrom(from(9), 10)).toMatchObject({ changes: [] });
     expect(driver.read(range(EVERYTHING.key, EVERYTHING.end))).toMatchObject({ count: 1 });
   });
 });
@@ -192,7 +194,7 @@ test.each([
   driver.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity });
   const { store } = driver;
   const value = 'x'.repeat(1024 * 1024);
-  store.holdChanges(2);
+  store.history.holdChanges(2);
   const isHeldAfter = (puts: number): boolean => {
     for (let left = puts; left > 0; left--) {
       const operation = put('a', value);
@@ -206,7 +208,7 @@ test.each([
     }
     store.apply(store.appliedIndex + 1, '', compaction(store.revision));
     while (store.work(100));
-    return 'changes' in store.heldChangesFrom({ revision: 2, sub: 0, key: '' }, 1);
+    return 'changes' in store.history.heldChangesFrom({ revision: 2, sub: 0, key: '' }, 1);
   };
   expect([20, 20, 20].map(isHeldAfter)).toEqual(expected);
 });

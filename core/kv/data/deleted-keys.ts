@@ -1,8 +1,10 @@
 /**
- * The deleted keys whose versions are still in the history. A large deletion adds all its keys at once, as the tree that
- * was cut out of the current keys. So it does not have to move a million keys from one tree to another.
+ * The deleted keys whose versions are still in the history. `Keyspace` looks here when it reads an old revision.
+ *
+ * A large deletion adds all its keys at once, as the tree that was cut out of the current keys. So it does not have to
+ * move a million keys from one tree to another.
  */
-import type { KeyIndex, Walk } from './key-index.js';
+import type { KeyIndex, KeyIterator } from './key-index.js';
 import type { Handle } from './slabs.js';
 import type { ByteString } from '../types.js';
 
@@ -10,6 +12,7 @@ import type { ByteString } from '../types.js';
 const KEYS_PER_TREE = 16;
 
 export class DeletedKeys {
+  /** The keys that were added one by one. */
   readonly #single: KeyIndex;
   /** The keys of large deletions. Some may exist again, and some may be in several trees, with the same item. */
   readonly #trees = new Set<KeyIndex>();
@@ -21,6 +24,7 @@ export class DeletedKeys {
     this.isEmpty = keys.size === 0;
   }
 
+  /** Returns whether a deletion of this many keys is large enough for `addTree`. */
   keepsTree(keys: number): boolean {
     return keys > KEYS_PER_TREE * this.#trees.size;
   }
@@ -60,7 +64,8 @@ export class DeletedKeys {
     return count;
   }
 
-  walks(from: ByteString, to: ByteString | null): Walk[] {
+  /** Returns one iterator over [from, to) for each tree. `ItemWalk` merges them. */
+  walks(from: ByteString, to: ByteString | null): KeyIterator[] {
     return [this.#single, ...this.#trees].map((tree) => tree.walk(from, to));
   }
 }

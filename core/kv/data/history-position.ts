@@ -1,12 +1,15 @@
-/** The order of places in the history. */
+/**
+ * Creates and compares positions in the history of changes. A watch is such a position, so it can stop in the middle of
+ * a large revision, and continue on another node.
+ */
 import type { HistoryPosition } from '../types.js';
 
-/** The place before all changes of the revision. */
+/** Returns the position before all changes of the revision. */
 export function startOf(revision: number): HistoryPosition {
   return { revision, sub: 0, key: '' };
 }
 
-/** Whether changes of its revision may come before this place. */
+/** Returns whether some changes of the same revision may come before this position. */
 export function isInsideRevision({ sub, key }: HistoryPosition): boolean {
   return sub > 0 || key !== '';
 }

@@ -1,22 +1,28 @@
 /**
- * The keys with their versions, in slabs. Each version is one block: a head, and the encoded pair. The handle of the newest
- * version names the key, so a key with one version is one block. A deletion among the older versions is a pair with version 0.
- * Each version also has a sub-revision (`HistoryPosition`), which only watches need.
+ * An item is one key with all its versions. `Keyspace` keeps the items in slabs (`slabs.ts`), outside the JavaScript
+ * heap.
+ *
+ * Each version is one block: a header and the encoded pair. The handle of the newest version is the id of the item, so
+ * a key with one version needs only one block. A deletion among the older versions is a tombstone: a pair with version
+ * 0. Each version also has a sub-revision (`HistoryPosition`), which only watches need.
  */
 import type { KeysOfItems } from './key-index.js';
-import { firstPlace } from '../../collections/binary-search.js';
+import { binarySearch } from '../../collections/binary-search.js';
 import { lengthAt, Slabs, type Handle } from './slabs.js';
 import { compareKeyAt, dataBytesOf, encodedBytesOf, StoredPair, writePair } from './stored-pair.js';
 import type { ByteString, LeaseId, Pair } from '../types.js';
 
-/** Where the parts of a version are. Only the newest version uses `older`, `deletedAt` and `deletedSub`. */
+/** The byte offsets in the block of a version. Only the newest version uses `older`, `deletedAt` and `deletedSub`. */
 const Version = { sub: 0, older: 4, deletedAt: 8, deletedSub: 16, pair: 20 } as const;
-/** The block `older` has the handles of the older versions, the oldest first. They are at the positions [first, end). */
+/**
+ * The byte offsets in the block that lists the handles of the older versions. The positions [first, end) are in use,
+ * the oldest first.
+ */
 const Older = { first: 0, end: 4, handles: 8 } as const;
 const HANDLE_BYTES = 4;
 
-/** A deletion. Only its key and its revision have a meaning. */
-function tombstone(key: ByteString, revision: number): Pair {
+/** Creates the version that marks a deletion. Only its key and its revision have a meaning. */
+export function tombstone(key: ByteString, revision: number): Pair {
   return { key, value: '', createRevision: 0, modRevision: revision, version: 0, lease: 0 };
 }
 
@@ -28,10 +34,10 @@ export function isTombstone(version: Pair): boolean {
 export class Items implements KeysOfItems {
   readonly slabs = new Slabs();
 
-  /** A key with one version. If that is a deletion, the history is compacted at its revision. */
+  /** Adds a key with its first version. That is a tombstone only in a snapshot that was compacted at the deletion. */
   add(version: Pair, sub: number): Item {
-    if (!isTombstone(version)) return this.get(newVersion(this.slabs, version, sub));
-    const item = this.get(newVersion(this.slabs, tombstone(version.key, 0), 0));
+    if (!isTombstone(version)) return this.get(allocateVersion(this.slabs, version, sub));
+    const item = this.get(allocateVersion(this.slabs, tombstone(version.key, 0), 0));
     item.delete(version.modRevision, sub);
     return item;
   }
@@ -41,7 +47,7 @@ export class Items implements KeysOfItems {
   }
 
   keyOf(id: Handle): ByteString {
-    return pairOf(this.slabs, id).key;
+    return readPair(this.slabs, id).key;
   }
 
   compare(id: Handle, key: ByteString): number {
@@ -49,7 +55,7 @@ export class Items implements KeysOfItems {
   }
 }
 
-/** Gives access to one key, until `free`. It holds no data, so keep only its `id` for long. */
+/** A temporary accessor for one key, valid until `free`. It holds no data, so indexes store only its `id`. */
 export class Item {
   readonly id: Handle;
   readonly #slabs: Slabs;
@@ -65,7 +71,7 @@ export class Item {
 
   /** The newest pair, which may be deleted. */
   get newest(): StoredPair {
-    return pairOf(this.#slabs, this.id);
+    return readPair(this.#slabs, this.id);
   }
 
   /** The size of key and value of the newest pair. */
@@ -73,7 +79,10 @@ export class Item {
     return dataBytesOf(this.newest);
   }
 
-  /** The revision at which the key was deleted after its newest pair; 0 if it exists. One deletion may remove a million keys, so it copies nothing. */
+  /**
+   * The revision that deleted the key, or 0 if the key exists. A deletion only sets this number, because it may remove
+   * a million keys.
+   */
   get deletedAt(): number {
     const slabs = this.#slabs;
     return slabs
@@ -117,23 +126,23 @@ export class Item {
   /** Makes the newer `pair` the current version. */
   supersede(pair: Pair, sub: number): void {
     const { deletedAt } = this;
-    const other = newVersion(this.#slabs, pair, sub);
+    const other = allocateVersion(this.#slabs, pair, sub);
     this.#slabs.swap(this.id, other);
     this.#write(this.id, Version.older, this.#read(other, Version.older));
     this.#addOlder(other);
     if (deletedAt !== 0)
-      this.precede(tombstone(pair.key, deletedAt), this.#read(other, Version.deletedSub));
+      this.addOldVersion(tombstone(pair.key, deletedAt), this.#read(other, Version.deletedSub));
   }
 
   /** Adds an old version that is newer than the other old ones. */
-  precede(version: Pair, sub: number): void {
-    this.#addOlder(newVersion(this.#slabs, version, sub));
+  addOldVersion(version: Pair, sub: number): void {
+    this.#addOlder(allocateVersion(this.#slabs, version, sub));
   }
 
   /** The version at position `at`: 0 is the oldest, count - 1 the current one. */
   versionAt(at: number): Pair {
     const handle = this.#handleAt(at);
-    return handle === 0 ? tombstone(this.key, this.deletedAt) : pairOf(this.#slabs, handle);
+    return handle === 0 ? tombstone(this.key, this.deletedAt) : readPair(this.#slabs, handle);
   }
 
   /** The sub-revision of the version at position `at`. */
@@ -143,12 +152,12 @@ export class Item {
   }
 
   /** The position of the newest version that is not newer than `revision`; -1 if there is none. */
-  placeOf(revision: number): number {
+  findVersion(revision: number): number {
     const count = this.#olderCount;
     const { deletedAt } = this;
     if (deletedAt !== 0 && deletedAt <= revision) return count + 1;
     if (this.newest.modRevision <= revision) return count;
-    return firstPlace(0, count, (at) => this.versionAt(at).modRevision > revision) - 1;
+    return binarySearch(0, count, (at) => this.versionAt(at).modRevision > revision) - 1;
   }
 
   /** The pair at `revision`, or undefined if the key did not exist then. */
@@ -157,9 +166,9 @@ export class Item {
     if (deletedAt !== 0 && deletedAt <= revision) return undefined;
     let version = this.newest;
     if (version.modRevision > revision) {
-      const place = this.placeOf(revision);
+      const place = this.findVersion(revision);
       if (place < 0) return undefined;
-      version = pairOf(this.#slabs, this.#handleAt(place));
+      version = readPair(this.#slabs, this.#handleAt(place));
     }
     return isTombstone(version) ? undefined : version;
   }
@@ -171,11 +180,12 @@ export class Item {
     let count = this.#olderCount;
     for (; count > 0; count--) {
       const handle = this.#handleAt(0);
-      const version = pairOf(this.#slabs, handle);
+      const version = readPair(this.#slabs, handle);
       if (version.modRevision >= revision + (isTombstone(version) ? 1 : 0)) break;
       this.#slabs.free(handle);
       this.#write(older, Older.first, this.#read(older, Older.first) + 1);
     }
+    // The list shrinks when less than a quarter of it is in use.
     if (4 * count < this.#capacityOf(older)) this.#resizeOlder(2 * count);
   }
 
@@ -190,12 +200,12 @@ export class Item {
     return older === 0 ? 0 : this.#read(older, Older.end) - this.#read(older, Older.first);
   }
 
-  /** 0 for the deletion after the newest pair. */
+  /** Returns the block of the version at this position, or 0 for the deletion after the newest pair. */
   #handleAt(at: number): Handle {
     const count = this.#olderCount;
     if (at >= count) return at === count ? this.id : 0;
     const older = this.#read(this.id, Version.older);
-    return this.#read(older, offsetOf(this.#read(older, Older.first) + at));
+    return this.#read(older, handleOffset(this.#read(older, Older.first) + at));
   }
 
   #addOlder(version: Handle): void {
@@ -204,7 +214,7 @@ export class Item {
       older = this.#resizeOlder(2 * this.#olderCount + 2);
     }
     const end = this.#read(older, Older.end);
-    this.#write(older, offsetOf(end), version);
+    this.#write(older, handleOffset(end), version);
     this.#write(older, Older.end, end + 1);
   }
 
@@ -216,9 +226,9 @@ export class Item {
   #resizeOlder(capacity: number): Handle {
     const slabs = this.#slabs;
     const [before, count] = [this.#read(this.id, Version.older), this.#olderCount];
-    const older = capacity === 0 ? 0 : slabs.allocate(offsetOf(capacity));
+    const older = capacity === 0 ? 0 : slabs.allocate(handleOffset(capacity));
     if (count > 0) {
-      const start = slabs.startOf(before) + offsetOf(this.#read(before, Older.first));
+      const start = slabs.startOf(before) + handleOffset(this.#read(before, Older.first));
       const handles = slabs.slabOf(before).bytes.subarray(start, start + count * HANDLE_BYTES);
       slabs.slabOf(older).bytes.set(handles, slabs.startOf(older) + Older.handles);
       this.#write(older, Older.end, count);
@@ -237,9 +247,9 @@ export class Item {
   }
 }
 
-const offsetOf = (position: number): number => Older.handles + position * HANDLE_BYTES;
+const handleOffset = (position: number): number => Older.handles + position * HANDLE_BYTES;
 
-function newVersion(slabs: Slabs, pair: Pair, sub: number): Handle {
+function allocateVersion(slabs: Slabs, pair: Pair, sub: number): Handle {
   const handle = slabs.allocate(Version.pair + encodedBytesOf(pair));
   const { bytes, numbers } = slabs.slabOf(handle);
   const start = slabs.startOf(handle);
@@ -248,7 +258,7 @@ function newVersion(slabs: Slabs, pair: Pair, sub: number): Handle {
   return handle;
 }
 
-function pairOf(slabs: Slabs, version: Handle): StoredPair {
+function readPair(slabs: Slabs, version: Handle): StoredPair {
   const slab = slabs.slabOf(version);
   const start = slabs.startOf(version);
   return new StoredPair(slab.bytes, start + Version.pair, start + lengthAt(slab, start));

@@ -1,14 +1,19 @@
 /**
- * Items in the order of their keys: a B+-tree whose leaves are linked from left to right. A leaf has only the ids of up to 64
- * items, so a key takes about 12 bytes of the JavaScript heap, and the garbage collector has no object to visit for it.
+ * The ordered index from keys to their items (`item.ts`). `Keyspace` and `LeaseTable` use it for lookups and ranges.
+ *
+ * It is a B+-tree whose leaves are linked from left to right. A leaf has only the ids of up to 64 items, so a key takes
+ * about 12 bytes of the JavaScript heap, and the garbage collector has no object to visit for it.
  */
-import { flattened } from '../text/conversions.js';
+import { flatten } from '../text/conversions.js';
 import type { Handle } from './slabs.js';
 
-/** Knows the key of each item. Keys are byte-strings. */
+/** Gives the tree access to the keys, which it does not store itself. */
 export interface KeysOfItems {
   keyOf(id: Handle): string;
-  /** Below 0 if the key of the item is before `key`, and 0 if they are equal. */
+  /**
+   * Returns a negative number if the key of the item is before `key`, 0 if they are equal, and otherwise a positive
+   * one.
+   */
   compare(id: Handle, key: string): number;
 }
 
@@ -26,9 +31,12 @@ interface Leaf {
 
 interface Branch {
   readonly kind: 'branch';
-  /** In ascending order. Child i has the keys below `keys[i]`, child i+1 has `keys[i]` and the keys after it. See `isAtOrAfter` for long ones. */
+  /**
+   * The separators in ascending order. Child i has the keys below `keys[i]`. `isAtOrAfter` handles shortened
+   * separators.
+   */
   readonly keys: string[];
-  /** One more than `keys`. */
+  /** There is one more child than there are separators. */
   readonly children: Node[];
   /** The number of entries in all leaves below this node. */
   size: number;
@@ -43,7 +51,7 @@ interface Split {
 }
 
 /** Walks through items in the order of their keys. Do not use it after the index has changed. */
-export class Walk {
+export class KeyIterator {
   readonly #keys: KeysOfItems;
   readonly #to: string | null;
   #leaf: Leaf | null = null;
@@ -56,15 +64,15 @@ export class Walk {
     this.#to = to;
     this.#enter(leaf);
     this.#at = at;
-    this.#settle();
+    this.#skipFinishedLeaves();
   }
 
-  /** Undefined at the end. */
+  /** The current item, or undefined at the end. */
   get id(): Handle | undefined {
     return this.#leaf?.ids[this.#at];
   }
 
-  /** Undefined at the end. */
+  /** The current key, or undefined at the end. */
   get key(): string | undefined {
     const { id } = this;
     return id === undefined ? undefined : this.#keys.keyOf(id);
@@ -72,19 +80,19 @@ export class Walk {
 
   advance(): void {
     this.#at++;
-    this.#settle();
+    this.#skipFinishedLeaves();
   }
 
-  /** Up to `limit` items from the current one on, all from one leaf. Goes on after them. Empty at the end. */
+  /** Returns up to `limit` items of the current leaf, and advances past them. The result is empty at the end. */
   take(limit: number): readonly Handle[] {
     if (this.#leaf === null) return [];
     const taken = this.#leaf.ids.slice(this.#at, Math.min(this.#end, this.#at + limit));
     this.#at += taken.length;
-    this.#settle();
+    this.#skipFinishedLeaves();
     return taken;
   }
 
-  #settle(): void {
+  #skipFinishedLeaves(): void {
     while (this.#leaf !== null && this.#at >= this.#end) {
       this.#enter(this.#end < this.#leaf.ids.length ? null : this.#leaf.next);
     }
@@ -115,14 +123,14 @@ export class KeyIndex {
   }
 
   get(key: string): Handle | undefined {
-    const leaf = this.#leafOf(key);
-    return leaf.ids[placeIn(this.#keys, leaf, key)];
+    const leaf = this.#findLeaf(key);
+    return leaf.ids[findInLeaf(this.#keys, leaf, key)];
   }
 
-  /** `key` must be that of the item. */
+  /** Adds or replaces an entry. `key` must be the key of the item. */
   set(key: string, id: Handle): void {
     const split = this.#insert(this.#root, key, id);
-    if (split !== null) this.#root = parentOf(this.#root, split);
+    if (split !== null) this.#root = createParent(this.#root, split);
   }
 
   /** Like `set`, but mostly without a search. `key` must come after all keys that the index ever had. */
@@ -161,8 +169,8 @@ export class KeyIndex {
     if (to !== null && to <= from) return taken;
     const root = splitAt(this.#keys, this.#root, from);
     if (to !== null) {
-      const split = join(this.#root, splitAt(this.#keys, root, to), separatorOf(to));
-      if (split !== null) this.#root = parentOf(this.#root, split);
+      const split = join(this.#root, splitAt(this.#keys, root, to), toSeparator(to));
+      if (split !== null) this.#root = createParent(this.#root, split);
     }
     taken.#setRoot(root);
     this.#setRoot(this.#root);
@@ -171,7 +179,7 @@ export class KeyIndex {
 
   #setRoot(root: Node): void {
     this.#root = withoutSingleChildren(root);
-    this.#size = entriesIn(root);
+    this.#size = countEntries(root);
   }
 
   /** Removes `count` entries of one leaf, from `key` on. Returns true if `key` existed. */
@@ -183,9 +191,9 @@ export class KeyIndex {
   }
 
   /** Walks through the keys from `from` up to but not including `to`. If `to` is null, up to the last key. */
-  walk(from: string, to: string | null): Walk {
-    const leaf = this.#leafOf(from);
-    return new Walk(this.#keys, leaf, lowerBound(this.#keys, leaf, from), to);
+  walk(from: string, to: string | null): KeyIterator {
+    const leaf = this.#findLeaf(from);
+    return new KeyIterator(this.#keys, leaf, lowerBound(this.#keys, leaf, from), to);
   }
 
   /** The number of keys in [from, to). Takes O(log size) time. */
@@ -199,8 +207,8 @@ export class KeyIndex {
     let rank = 0;
     let node = this.#root;
     while (node.kind === 'branch') {
-      const at = childFor(this.#keys, node, key);
-      for (let left = 0; left < at; left++) rank += entriesIn(node.children[left] as Node);
+      const at = findChild(this.#keys, node, key);
+      for (let left = 0; left < at; left++) rank += countEntries(node.children[left] as Node);
       node = node.children[at] as Node;
     }
     return rank + lowerBound(this.#keys, node, key);
@@ -208,18 +216,18 @@ export class KeyIndex {
 
   /** The number of nodes in the tree, which shows how full they are. */
   get nodeCount(): number {
-    return nodesIn(this.#root);
+    return countNodes(this.#root);
   }
 
-  #leafOf(key: string): Leaf {
+  #findLeaf(key: string): Leaf {
     let node = this.#root;
-    while (node.kind === 'branch') node = node.children[childFor(this.#keys, node, key)] as Node;
+    while (node.kind === 'branch') node = node.children[findChild(this.#keys, node, key)] as Node;
     return node;
   }
 
   #insert(node: Node, key: string, id: Handle): Split | null {
     if (node.kind === 'leaf') return this.#insertInLeaf(node, key, id);
-    const at = childFor(this.#keys, node, key);
+    const at = findChild(this.#keys, node, key);
     const before = this.#size;
     const split = this.#insert(node.children[at] as Node, key, id);
     node.size += this.#size - before;
@@ -248,20 +256,20 @@ export class KeyIndex {
       next: leaf.next,
     };
     leaf.next = right;
-    return { separator: separatorOf(this.#keys.keyOf(right.ids[0] as Handle)), right };
+    return { separator: toSeparator(this.#keys.keyOf(right.ids[0] as Handle)), right };
   }
 }
 
-function parentOf(left: Node, { separator, right }: Split): Branch {
-  return branchOf([separator], [left, right]);
+function createParent(left: Node, { separator, right }: Split): Branch {
+  return createBranch([separator], [left, right]);
 }
 
-function branchOf(keys: string[], children: Node[]): Branch {
+function createBranch(keys: string[], children: Node[]): Branch {
   return { kind: 'branch', keys, children, size: sum(children) };
 }
 
 function sum(nodes: readonly Node[]): number {
-  return nodes.reduce((total, node) => total + entriesIn(node), 0);
+  return nodes.reduce((total, node) => total + countEntries(node), 0);
 }
 
 function withoutSingleChildren(root: Node): Node {
@@ -278,9 +286,9 @@ function splitAt(keys: KeysOfItems, node: Node, key: string): Node {
     node.next = null;
     return { kind: 'leaf', ids: node.ids.splice(at), next };
   }
-  const at = childFor(keys, node, key);
+  const at = findChild(keys, node, key);
   const half = splitAt(keys, node.children[at] as Node, key);
-  const right = branchOf(node.keys.splice(at), [half, ...node.children.splice(at + 1)]);
+  const right = createBranch(node.keys.splice(at), [half, ...node.children.splice(at + 1)]);
   node.size = sum(node.children);
   return right;
 }
@@ -322,18 +330,18 @@ function lowerBound(keys: KeysOfItems, { ids }: Leaf, key: string): number {
 }
 
 /** The position of the key, or the length of the leaf if it is not there. */
-function placeIn(keys: KeysOfItems, leaf: Leaf, key: string): number {
+function findInLeaf(keys: KeysOfItems, leaf: Leaf, key: string): number {
   const at = lowerBound(keys, leaf, key);
   const id = leaf.ids[at];
   return id !== undefined && keys.compare(id, key) === 0 ? at : leaf.ids.length;
 }
 
-function separatorOf(key: string): string {
-  return key.length <= SEPARATOR_BYTES_MAX ? key : flattened(key.slice(0, SEPARATOR_BYTES_MAX));
+function toSeparator(key: string): string {
+  return key.length <= SEPARATOR_BYTES_MAX ? key : flatten(key.slice(0, SEPARATOR_BYTES_MAX));
 }
 
 /** The position of the child that has this key, or would get it. */
-function childFor(keys: KeysOfItems, branch: Branch, key: string): number {
+function findChild(keys: KeysOfItems, branch: Branch, key: string): number {
   let low = 0;
   let high = branch.keys.length;
   while (low < high) {
@@ -350,7 +358,7 @@ function isAtOrAfter(keys: KeysOfItems, branch: Branch, at: number, key: string)
   if (separator.length < SEPARATOR_BYTES_MAX || !key.startsWith(separator)) return separator <= key;
   let node = branch.children[at + 1] as Node;
   while (node.kind === 'branch') node = node.children[0] as Node;
-  const { id } = new Walk(keys, node, 0, null);
+  const { id } = new KeyIterator(keys, node, 0, null);
   return id !== undefined && keys.compare(id, key) <= 0;
 }
 
@@ -360,7 +368,7 @@ function splitBranch(branch: Branch): Split {
   const keys = branch.keys.splice(at);
   // The separator between the halves moves up to the parent, in front of the right half.
   const separator = branch.keys.pop() as string;
-  const right = branchOf(keys, children);
+  const right = createBranch(keys, children);
   branch.size -= right.size;
   return { separator, right };
 }
@@ -368,29 +376,29 @@ function splitBranch(branch: Branch): Split {
 /** Removes `count` entries from `key` on, all of them in one leaf. Does nothing if `key` does not exist. */
 function remove(keys: KeysOfItems, node: Node, key: string, count: number): boolean {
   if (node.kind === 'leaf') {
-    const at = placeIn(keys, node, key);
+    const at = findInLeaf(keys, node, key);
     return node.ids.splice(at, count).length > 0;
   }
-  const at = childFor(keys, node, key);
+  const at = findChild(keys, node, key);
   const child = node.children[at] as Node;
   if (!remove(keys, child, key, count)) return false;
   node.size -= count;
-  if (sizeOf(child) < MERGE_BELOW) {
+  if (countSlots(child) < MERGE_BELOW) {
     if (!mergeAt(node, at - 1)) mergeAt(node, at);
   }
   return true;
 }
 
-function nodesIn(node: Node): number {
+function countNodes(node: Node): number {
   if (node.kind === 'leaf') return 1;
-  return node.children.reduce((sum, child) => sum + nodesIn(child), 1);
+  return node.children.reduce((sum, child) => sum + countNodes(child), 1);
 }
 
-function sizeOf(node: Node): number {
+function countSlots(node: Node): number {
   return node.kind === 'leaf' ? node.ids.length : node.children.length;
 }
 
-function entriesIn(node: Node): number {
+function countEntries(node: Node): number {
   return node.kind === 'leaf' ? node.ids.length : node.size;
 }
 
@@ -407,7 +415,7 @@ function mergeAt(parent: Branch, at: number): boolean {
 
 /** Adds the entries of the next node to `left`, if they fit. */
 function merge(left: Node, right: Node, separator: string): boolean {
-  if (sizeOf(left) + sizeOf(right) > FAN_OUT) return false;
+  if (countSlots(left) + countSlots(right) > FAN_OUT) return false;
   if (left.kind === 'leaf' && right.kind === 'leaf') {
     left.ids.push(...right.ids);
     left.next = right.next;

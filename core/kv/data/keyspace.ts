@@ -1,11 +1,12 @@
 /**
- * All keys with their versions: the newest state, and the history from the compacted revision on. A key changes only once
+ * The multi-version key-value map of the store. It has the current keys, and their history from the compacted revision
+ * on. Operations change it through `execution.ts`, and cursors read old revisions from it. A key changes at most once
  * per revision.
  */
 import { ChangeLog } from './change-log.js';
 import { DeletedKeys } from './deleted-keys.js';
 import { Items, type Item } from './item.js';
-import { ItemWalk } from './item-walk.js';
+import { ItemIterator } from './item-walk.js';
 import { KeyIndex } from './key-index.js';
 import { restoreChanges } from './restored-changes.js';
 import type { Handle } from './slabs.js';
@@ -19,9 +20,10 @@ import type {
   HistoryPosition,
 } from '../types.js';
 import { BYTES_OF_UNIT, KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from '../work.js';
+import { exclusiveEnd } from './key-range.js';
 
 export interface PairsFound {
-  /** Empty if the pairs have more bytes than `bytesMax`. */
+  /** The pairs, or none if they have more bytes than `bytesMax`. */
   readonly pairs: readonly Pair[];
   /** The number of pairs in the range, regardless of the limit. */
   readonly count: number;
@@ -48,7 +50,7 @@ export interface KeyspaceState {
   readonly bytes: number;
 }
 
-/** What a key takes besides the bytes of key and value, with its place in the list of older versions. */
+/** The approximate memory of a key without the bytes of key and value, in bytes. */
 export const MEMORY_OF_KEY = 200;
 
 /** `countAsOf` visits this many changes in one unit of work. */
@@ -66,7 +68,6 @@ export class Keyspace {
   #size = 0;
   /** The size of the current keys and values, in bytes. */
   #bytes = 0;
-  /** compacted <= revision. */
   #compacted = 0;
   #oldestHeld = 0;
   readonly counter: WorkCounter;
@@ -123,7 +124,10 @@ export class Keyspace {
     return this.#changes.bytesBetween(this.#compacted, this.#compacted);
   }
 
-  /** The lowest revision for which the changes between it and the compacted revision take at most `bytes`; 0: all fit. */
+  /**
+   * Returns the oldest revision from which compacted changes can stay in memory within `bytes`, or 0 if all of them
+   * can.
+   */
   revisionHolding(bytes: number): number {
     return this.#changes.revisionHolding(bytes, this.#compacted - 1);
   }
@@ -143,13 +147,13 @@ export class Keyspace {
     return this.find(key)?.asOf(revision);
   }
 
-  /** A current or a deleted key. */
+  /** Returns the item of a current or a deleted key. */
   find(key: ByteString): Item | undefined {
     const id = this.#live.get(key) ?? (this.#deleted.isEmpty ? undefined : this.#deleted.get(key));
     return id === undefined ? undefined : this.all.get(id);
   }
 
-  /** Sets a key as part of `revision`, which becomes visible when `changed` is called. Returns the previous pair. */
+  /** Sets a key as part of `revision`, which `completeRevision` makes visible. Returns the previous pair. */
   put(
     key: ByteString,
     value: ByteString,
@@ -173,7 +177,7 @@ export class Keyspace {
 
   /** Deletes the keys of the range as part of `revision`. Returns how many. */
   *remove(range: KeyRange, revision: number, sub = 0): Steps<number> {
-    const [from, to] = [range.key, endOf(range)];
+    const [from, to] = [range.key, exclusiveEnd(range)];
     if (this.counter.left <= 0) yield;
     const keys = this.#live.count(from, to);
     if (keys > 1 && this.#deleted.keepsTree(keys)) {
@@ -220,7 +224,7 @@ export class Keyspace {
   }
 
   /** Completes `revision`: its changes become visible. */
-  changed(revision: number): void {
+  completeRevision(revision: number): void {
     this.#revision = revision;
     this.#size = this.#live.size;
   }
@@ -228,21 +232,21 @@ export class Keyspace {
   /** Finds the pairs of a range. Nothing may change before it is finished. */
   *pairs(range: KeyRange, query: RangeQuery): Steps<PairsFound> {
     const { at, limit, bytesMax, keysOnly } = query;
-    if (range.end === null) return this.#onePair(range.key, query);
+    if (range.end === null) return this.#findPair(range.key, query);
     let pairs: Pair[] = [];
     let count = 0;
     let bytes = 0;
-    const items = this.items(range.key, endOf(range), at === 0);
+    const items = this.items(range.key, exclusiveEnd(range), at === 0);
     for (let item = items.next(); item !== null; item = items.next()) {
       if (this.counter.left <= 0) yield;
-      const pair = versionIn(item, at);
+      const pair = visibleVersion(item, at);
       if (pair === undefined) continue;
       const isWanted = limit === 0 || count < limit;
       // For the newest state, the tree knows the count.
       if (at === 0 && !isWanted) return { pairs, count: this.count(range), bytes };
       count++;
       if (!isWanted) continue;
-      const size = sizeOf(pair, keysOnly);
+      const size = responseBytes(pair, keysOnly);
       this.counter.total += unitsOf(size) - 1;
       bytes += size;
       if (bytes <= bytesMax) pairs.push(pair);
@@ -251,17 +255,17 @@ export class Keyspace {
     return { pairs, count, bytes };
   }
 
-  #onePair(key: ByteString, { at, bytesMax, keysOnly }: RangeQuery): PairsFound {
+  #findPair(key: ByteString, { at, bytesMax, keysOnly }: RangeQuery): PairsFound {
     const pair = at === 0 ? this.get(key) : this.getAsOf(key, at);
     this.counter.total++;
     if (pair === undefined) return { pairs: [], count: 0, bytes: 0 };
-    const bytes = sizeOf(pair, keysOnly);
+    const bytes = responseBytes(pair, keysOnly);
     this.counter.total += unitsOf(bytes);
     return { pairs: bytes <= bytesMax ? [pair] : [], count: 1, bytes };
   }
 
   count(range: KeyRange): number {
-    return this.#live.count(range.key, endOf(range));
+    return this.#live.count(range.key, exclusiveEnd(range));
   }
 
   /**
@@ -273,18 +277,18 @@ export class Keyspace {
     const work = (bounds * this.#changes.countAfter(revision)) / CHANGES_COUNTED_PER_UNIT;
     if (work > units) return null;
     this.counter.total += work;
-    return this.count(range) - this.#changes.growthAfter(revision, range.key, endOf(range));
+    return this.count(range) - this.#changes.growthAfter(revision, range.key, exclusiveEnd(range));
   }
 
   /** The number of keys in the range, including deleted keys that are not removed yet. */
   span(range: KeyRange): number {
-    return this.count(range) + this.#deleted.count(range.key, endOf(range));
+    return this.count(range) + this.#deleted.count(range.key, exclusiveEnd(range));
   }
 
   /** Current and deleted keys in order, or only current ones. Do not use the result after a change. */
-  items(from: ByteString, to: ByteString | null, isLiveOnly = false): ItemWalk {
+  items(from: ByteString, to: ByteString | null, isLiveOnly = false): ItemIterator {
     const deleted = isLiveOnly ? [] : this.#deleted.walks(from, to);
-    return new ItemWalk([this.#live.walk(from, to), ...deleted], this.all, this.counter);
+    return new ItemIterator([this.#live.walk(from, to), ...deleted], this.all, this.counter);
   }
 
   /** Compacts the history up to `revision`, which must be after `compacted`. */
@@ -293,7 +297,10 @@ export class Keyspace {
     this.#changes.compact(revision);
   }
 
-  /** Goes on at a higher revision. All earlier ones count as compacted, so that no watch takes the gap for a quiet time. */
+  /**
+   * Jumps to a higher revision after a restore. All earlier revisions count as compacted, so that a watch of the old
+   * cluster fails instead of missing changes.
+   */
   skipTo(revision: number): void {
     this.#revision = this.#oldestHeld = revision;
     this.compact(revision);
@@ -317,16 +324,16 @@ export class Keyspace {
       const revision = this.#changes.oldestRevision;
       if (changed instanceof KeyIndex) {
         for (const id of changed.take('', null, KEYS_DELETED_PER_UNIT))
-          this.#forget(id, revision, false);
+          this.#freeVersions(id, revision, false);
         if (changed.size > 0) continue;
         this.#deleted.deleteTree(changed);
-      } else this.#forget(changed, revision, true);
+      } else this.#freeVersions(changed, revision, true);
       this.#changes.removeOldest();
     }
   }
 
   /** Removes the versions that the change at `revision` replaced, or the whole key if that was its last change and deleted it. */
-  #forget(id: Handle, revision: number, isSingle: boolean): void {
+  #freeVersions(id: Handle, revision: number, isSingle: boolean): void {
     const item = this.all.get(id);
     if (item.deletedAt !== revision) {
       item.forgetBefore(revision);
@@ -341,9 +348,7 @@ export class Keyspace {
     return this.#changes.read(place, this.#revision, this.counter, units);
   }
 
-  /**
-   * Restores a keyspace from its current and deleted keys, each with its versions from `compacted` on.
-   */
+  /** Restores a keyspace from its current and deleted keys, each with its versions from `compacted` on. */
   static *restored(
     all: Items,
     live: KeyIndex,
@@ -364,26 +369,15 @@ export class Keyspace {
   }
 }
 
-function sizeOf(pair: StoredPair, keysOnly: boolean): number {
+function responseBytes(pair: StoredPair, keysOnly: boolean): number {
   return bytesOfPair(pair) - (keysOnly ? pair.valueLength : 0);
 }
 
 /** The pair that a read at `at` sees, if any. For `at` 0, the key must exist. */
-export function versionIn(item: Item, at: number): StoredPair | undefined {
+export function visibleVersion(item: Item, at: number): StoredPair | undefined {
   return at === 0 ? item.newest : item.asOf(at);
 }
 
 function firstPair(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Pair {
   return { key, value, createRevision: revision, modRevision: revision, version: 1, lease };
-}
-
-/** The first key after the range, or null if the range has no end. */
-export function endOf(range: KeyRange): ByteString | null {
-  if (range.end === null) return `${range.key}\0`;
-  return range.end === '\0' ? null : range.end;
-}
-
-export function inRange(key: ByteString, range: KeyRange): boolean {
-  if (range.end === null) return key === range.key;
-  return key >= range.key && (range.end === '\0' || key < range.end);
 }

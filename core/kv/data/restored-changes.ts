@@ -1,14 +1,19 @@
-/** Builds the change log of a restored state, in slices. */
+/**
+ * Rebuilds the `ChangeLog` when a `Keyspace` is restored. A snapshot lists the versions by key, and the change log
+ * needs them by revision. There may be millions, so they are sorted in slices, outside the JavaScript heap.
+ */
 import type { ChangeLog } from './change-log.js';
 import { Column } from './column.js';
-import type { ItemWalk } from './item-walk.js';
+import type { ItemIterator } from './item-walk.js';
 import { isTombstone } from './item.js';
 import { dataBytesOf } from './stored-pair.js';
 import type { Steps, WorkCounter } from '../work.js';
 
 /** The number of different digits in one pass of the sort. */
 const RADIX = 2048;
-/** A power of two, so that fractions of units add up exactly. */
+/**
+ * Sorting this many numbers in one pass is one unit of work. It is a power of two, so that fractions add up exactly.
+ */
 const SORTED_PER_UNIT = 16;
 
 /** The changes in the order of their keys. */
@@ -16,7 +21,7 @@ class Changes {
   readonly items = new Column();
   readonly revisions = new Column();
   readonly subs = new Column();
-  /** Twice the size of the pair before, in bytes; plus 1 for a deletion. */
+  /** Two values in one number, to save memory: twice the size of the previous pair in bytes, plus 1 for a deletion. */
   readonly details = new Column();
 }
 
@@ -24,12 +29,12 @@ class Changes {
 export function* restoreChanges(
   log: ChangeLog,
   compacted: number,
-  items: ItemWalk,
+  items: ItemIterator,
   work: WorkCounter,
 ): Steps<void> {
-  const changes = yield* collected(compacted, items, work);
-  const bySub = yield* sortedBy(changes.subs, null, work);
-  const order = yield* sortedBy(changes.revisions, bySub, work);
+  const changes = yield* collectChanges(compacted, items, work);
+  const bySub = yield* radixSort(changes.subs, null, work);
+  const order = yield* radixSort(changes.revisions, bySub, work);
   for (let place = 0; place < changes.items.length; place++) {
     if (work.left <= 0) yield;
     work.total++;
@@ -45,7 +50,11 @@ export function* restoreChanges(
   }
 }
 
-function* collected(compacted: number, items: ItemWalk, work: WorkCounter): Steps<Changes> {
+function* collectChanges(
+  compacted: number,
+  items: ItemIterator,
+  work: WorkCounter,
+): Steps<Changes> {
   const changes = new Changes();
   for (let item = items.next(); item !== null; item = items.next()) {
     if (work.left <= 0) yield;
@@ -68,11 +77,11 @@ function* collected(compacted: number, items: ItemWalk, work: WorkCounter): Step
   return changes;
 }
 
-/** Positions in a column; null: all of them, in ascending order. */
+/** A permutation of the positions in a column. Null stands for the unchanged order. */
 type Order = Uint32Array | null;
 
 /** Sorts the positions by their numbers, which are integers from 0 on. It is a radix sort, so it is stable, and can pause anywhere. */
-function* sortedBy(numbers: Column, given: Order, work: WorkCounter): Steps<Order> {
+function* radixSort(numbers: Column, given: Order, work: WorkCounter): Steps<Order> {
   const { length } = numbers;
   let order = given;
   for (let scale = 1, hasHigherDigits = true; hasHigherDigits; scale *= RADIX) {
@@ -85,7 +94,7 @@ function* sortedBy(numbers: Column, given: Order, work: WorkCounter): Steps<Orde
       (starts[(rest & (RADIX - 1)) + 1] as number)++;
       hasHigherDigits ||= rest >= RADIX;
     }
-    // All have the same digit.
+    // If all numbers have the same digit, this pass would change nothing.
     if (starts.includes(length)) continue;
     for (let digit = 1; digit < RADIX; digit++)
       (starts[digit] as number) += starts[digit - 1] as number;

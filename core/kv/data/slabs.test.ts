@@ -55,7 +55,7 @@ test('after overwrites and deletes of mixed sizes, the slabs are at most a quart
     const [key, revision] = [`k${(n * n) % 9_973}`, keyspace.revision + 1];
     if (n % 5 === 0) finish(keyspace.remove({ key, end: null }, revision));
     else keyspace.put(key, 'v'.repeat(2 ** (n % 13)), 0, revision);
-    keyspace.changed(revision);
+    keyspace.completeRevision(revision);
     if (n % 1_000 > 0) continue;
     keyspace.compact(revision);
     for (let hasMore = true; hasMore;) {

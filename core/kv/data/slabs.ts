@@ -8,7 +8,7 @@
 import { Column } from './column.js';
 import { unitsOf } from '../work.js';
 
-/** Names a block; 0: none. The handle of a freed block is used again. */
+/** Identifies a block. No block has the handle 0. The handle of a freed block is used again. */
 export type Handle = number;
 
 const SLAB_BYTES_MIN = 1024;
@@ -17,10 +17,11 @@ const SLAB_BYTES_MAX = 1024 * 1024;
 const SHARE = 1 / 16;
 /** Below this share of bytes in use, a slab is emptied. So the slabs take at most 1.25 times as much as their blocks. */
 const USED_SHARE_MIN = 0.8;
-/** Before each block: its handle, or 0 if it is free; and its length. */
-const HEAD_BYTES = 8;
+/** The header before each block has two 32-bit numbers: the handle (0 if the block is free), and the length. */
+const HEADER_BYTES = 8;
+const LENGTH_OFFSET = 4;
 
-export class Slab {
+class Slab {
   readonly bytes: Uint8Array;
   readonly numbers: DataView;
   /** Blocks were appended up to here. */
@@ -39,21 +40,21 @@ export class Slab {
 }
 
 export class Slabs {
-  /** By id. */
+  /** The slabs by id. A dropped slab leaves null. */
   readonly #slabs: (Slab | null)[] = [];
   readonly #freeIds: number[] = [];
   /** For each handle: the id of its slab times SLAB_BYTES_MAX, plus its start there. For a free handle: the next free one. */
-  readonly #places = new Column();
+  readonly #addresses = new Column();
   #freeHandle: Handle = 0;
   /** New blocks go here. */
   #current: Slab | null = null;
-  /** Those that `work` empties. */
+  /** The slabs with too much free space, which `work` empties. */
   readonly #sparse = new Set<Slab>();
   #usedBytes = 0;
   #bytes = 0;
 
   constructor() {
-    this.#places.push(0);
+    this.#addresses.push(0);
   }
 
   /** The size of all slabs. */
@@ -61,7 +62,7 @@ export class Slabs {
     return this.#bytes;
   }
 
-  /** The size of all blocks, with their heads. */
+  /** The size of all blocks with their headers, in bytes. */
   get usedBytes(): number {
     return this.#usedBytes;
   }
@@ -69,10 +70,10 @@ export class Slabs {
   /** Returns a new block, which is filled with zeros. */
   allocate(length: number): Handle {
     let handle = this.#freeHandle;
-    if (handle !== 0) this.#freeHandle = this.#places.get(handle);
+    if (handle !== 0) this.#freeHandle = this.#addresses.get(handle);
     else {
-      handle = this.#places.length;
-      this.#places.push(0);
+      handle = this.#addresses.length;
+      this.#addresses.push(0);
     }
     this.#append(handle, length);
     return handle;
@@ -80,7 +81,7 @@ export class Slabs {
 
   free(handle: Handle): void {
     this.#release(this.slabOf(handle), this.startOf(handle));
-    this.#places.set(handle, this.#freeHandle);
+    this.#addresses.set(handle, this.#freeHandle);
     this.#freeHandle = handle;
   }
 
@@ -93,11 +94,11 @@ export class Slabs {
 
   /** Where the block is now. `work` may move it. */
   slabOf(handle: Handle): Slab {
-    return this.#slabs[Math.floor(this.#places.get(handle) / SLAB_BYTES_MAX)] as Slab;
+    return this.#slabs[Math.floor(this.#addresses.get(handle) / SLAB_BYTES_MAX)] as Slab;
   }
 
   startOf(handle: Handle): number {
-    return this.#places.get(handle) & (SLAB_BYTES_MAX - 1);
+    return this.#addresses.get(handle) & (SLAB_BYTES_MAX - 1);
   }
 
   lengthOf(handle: Handle): number {
@@ -115,7 +116,7 @@ export class Slabs {
     for (const slab of this.#sparse) {
       while (slab.usedBytes > 0) {
         if (done >= units) return done;
-        const start = slab.emptied + HEAD_BYTES;
+        const start = slab.emptied + HEADER_BYTES;
         const length = lengthAt(slab, start);
         const handle = slab.numbers.getUint32(slab.emptied, true);
         slab.emptied = start + length;
@@ -133,30 +134,30 @@ export class Slabs {
   }
 
   #append(handle: Handle, length: number): void {
-    const bytes = HEAD_BYTES + length;
+    const bytes = HEADER_BYTES + length;
     const slab = this.#slabFor(bytes);
-    slab.numbers.setUint32(slab.end + 4, length, true);
-    this.#assign(handle, slab, slab.end + HEAD_BYTES);
+    slab.numbers.setUint32(slab.end + LENGTH_OFFSET, length, true);
+    this.#assign(handle, slab, slab.end + HEADER_BYTES);
     slab.end += bytes;
     slab.usedBytes += bytes;
     this.#usedBytes += bytes;
   }
 
   #assign(handle: Handle, slab: Slab, start: number): void {
-    slab.numbers.setUint32(start - HEAD_BYTES, handle, true);
-    this.#places.set(handle, slab.id * SLAB_BYTES_MAX + start);
+    slab.numbers.setUint32(start - HEADER_BYTES, handle, true);
+    this.#addresses.set(handle, slab.id * SLAB_BYTES_MAX + start);
   }
 
   #slabFor(bytes: number): Slab {
-    const full = this.#current;
-    if (full !== null && full.end + bytes < full.bytes.length) return full;
+    const current = this.#current;
+    if (current !== null && current.end + bytes < current.bytes.length) return current;
     const length = Math.min(
       SLAB_BYTES_MAX,
       Math.max(SLAB_BYTES_MIN, Math.floor(this.#usedBytes * SHARE)),
     );
     if (bytes > length * SHARE) return this.#newSlab(bytes);
     this.#current = this.#newSlab(length);
-    if (full !== null) this.#judge(full);
+    if (current !== null) this.#checkUsage(current);
     return this.#current;
   }
 
@@ -168,15 +169,15 @@ export class Slabs {
   }
 
   #release(slab: Slab, start: number): void {
-    const bytes = HEAD_BYTES + lengthAt(slab, start);
-    slab.numbers.setUint32(start - HEAD_BYTES, 0, true);
+    const bytes = HEADER_BYTES + lengthAt(slab, start);
+    slab.numbers.setUint32(start - HEADER_BYTES, 0, true);
     slab.usedBytes -= bytes;
     this.#usedBytes -= bytes;
-    if (slab !== this.#current) this.#judge(slab);
+    if (slab !== this.#current) this.#checkUsage(slab);
   }
 
-  /** Drops an empty slab, and notes a sparse one. */
-  #judge(slab: Slab): void {
+  /** Drops the slab if it is empty, and queues it for `work` if it is sparse. */
+  #checkUsage(slab: Slab): void {
     if (slab.usedBytes === 0) {
       this.#sparse.delete(slab);
       this.#slabs[slab.id] = null;
@@ -188,5 +189,5 @@ export class Slabs {
 
 /** The length of the block that begins at `start`. */
 export function lengthAt({ numbers }: Slab, start: number): number {
-  return numbers.getUint32(start - 4, true);
+  return numbers.getUint32(start - HEADER_BYTES + LENGTH_OFFSET, true);
 }

@@ -1,8 +1,14 @@
-/** A pair as the store keeps it: encoded as etcd's KeyValue (proto/etcd/kv.proto), so that a response only copies it. */
+/**
+ * A key-value pair in the memory of the store. It is already encoded as etcd's protobuf message KeyValue
+ * (proto/etcd/kv.proto), so that a response only copies its bytes. Every put and every lookup passes here, so this file
+ * reads and writes the varints itself: each byte has seven bits of the number, and the bit 0x80 if another byte
+ * follows.
+ */
 import { KeyValue } from '../../../proto/generated/messages.js';
 import { copies, decodeViews, encode } from '../../protobuf/index.js';
 import type { ByteString, LeaseId, Pair } from '../types.js';
 
+/** The protobuf tags of the fields of KeyValue. */
 const Tag = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a } as const;
 
 /** Approximate size of the numbers of a pair, in bytes. */
@@ -10,7 +16,10 @@ export const BYTES_OF_NUMBERS = 40;
 /** Up to this length, a loop compares faster than a native function. */
 const SHORT_BYTES = 128;
 
-/** Reads key and value only when they are used. A spread would lose them: use `plainPair`. It stays valid whatever the store does. */
+/**
+ * Decodes key and value only when they are used. They are getters, so copy a pair with `plainPair` and not with a
+ * spread. Later writes and compactions do not change it.
+ */
 export class StoredPair implements Pair {
   readonly createRevision: number;
   readonly modRevision: number;
@@ -21,7 +30,7 @@ export class StoredPair implements Pair {
   readonly #start: number;
   readonly #end: number;
   readonly #keyStart: number;
-  /** While the constructor reads, and then the start of the value. */
+  /** The read offset of the constructor. Afterwards it is the start of the value. */
   #at: number;
 
   /** `writePair` has written the bytes [start, end). */
@@ -66,7 +75,7 @@ export class StoredPair implements Pair {
     return this.#bytes.subarray(this.#at, this.#at + this.valueLength);
   }
 
-  /** Below 0 if this key is before the other, and 0 if they are equal. */
+  /** Returns a negative number if this key is before the other, 0 if they are equal, and otherwise a positive one. */
   compareKey(other: StoredPair): number {
     const common = Math.min(this.keyLength, other.keyLength);
     if (common > SHORT_BYTES) return copies.compare(this.keyBytes, other.keyBytes);
@@ -83,7 +92,7 @@ export class StoredPair implements Pair {
     return plainPair(this);
   }
 
-  /** A field with the value 0 is left out. */
+  /** Reads the varint with this tag. Returns 0 if the field is missing, as protobuf defines. */
   #readNumber(tag: number): number {
     const bytes = this.#bytes;
     if (this.#at === this.#end || bytes[this.#at] !== tag) return 0;
@@ -98,7 +107,10 @@ export class StoredPair implements Pair {
   }
 }
 
-/** Below 0 if the key of the pair at `start` is before `key`, and 0 if they are equal. It makes no object, because each search calls it. */
+/**
+ * Compares the key of the pair at `start` with `key`, like `compareKey`. It creates no `StoredPair`, because each
+ * lookup calls it often.
+ */
 export function compareKeyAt(bytes: Uint8Array, start: number, key: ByteString): number {
   let keyStart = start + 1;
   let length = 0;
@@ -168,7 +180,7 @@ export function plainPair(pair: Pair, value = pair.value): Pair {
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-/** The pair as `encode` takes it fastest. */
+/** Returns the encoded bytes of the pair if it has them, so that `encode` only copies them. */
 export function encodable(pair: Pair): Pair | Uint8Array {
   return pair instanceof StoredPair ? pair.encoded : pair;
 }
@@ -180,6 +192,7 @@ export function dataBytesOf(pair: Pair): number {
     : pair.key.length + pair.value.length;
 }
 
+/** Returns the approximate size of the pair in a response, in bytes. */
 export function bytesOfPair(pair: Pair): number {
   return dataBytesOf(pair) + BYTES_OF_NUMBERS;
 }

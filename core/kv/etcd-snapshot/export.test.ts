@@ -19,7 +19,7 @@ function applySome(node: Driver, numbers: readonly number[]): void {
 /** All that a client can read. */
 function visibleIn(store: Store): object {
   const { revision, compactedRevision: compacted } = store;
-  const history = store.changesFrom(startOf(compacted), Infinity);
+  const history = store.history.changesFrom(startOf(compacted), Infinity);
   if ('kind' in history) throw new Error(history.message);
   return {
     states: Array.from({ length: revision + 1 }, (_, at) =>
@@ -129,11 +129,11 @@ test('a snapshot of a nearly full state survives many writes, but gives way to a
   write(97);
   const cursor = cursorOf(node.store);
   write(20);
-  node.store.makeRoomForState();
+  node.store.history.makeRoomForState();
   write(50);
   expect(cursor.isOpen).toBe(true);
-  node.store.makeRoomForState();
-  expect([cursor.isOpen, node.store.hasWork]).toEqual([false, true]);
+  node.store.history.makeRoomForState();
+  expect([cursor.isOpen, node.store.history.hasWork]).toEqual([false, true]);
 });
 
 test('the indexes of all open snapshots have a bound', () => {

@@ -1,4 +1,7 @@
-/** The state at one moment as etcd's database. It is read in slices, while writes continue. */
+/**
+ * Writes the state as etcd's database file (`schema.ts`), for `etcdctl snapshot save`. The node sends the file in parts
+ * while writes continue, and never has all of it in memory.
+ */
 import {
   KeyValue,
   StoredLease,
@@ -24,11 +27,12 @@ import { permissionMessage } from '../operations/auth-queries.js';
 import { refused } from '../refusal.js';
 import type { Handle } from '../data/slabs.js';
 import { StoredPair } from '../data/stored-pair.js';
-import { memoryOf, type State } from '../state.js';
+import { estimateMemory, type State } from '../state.js';
 import type { ByteString, LeaseView, Pair, Refused } from '../types.js';
 import { unitsOf, type Steps } from '../work.js';
-import { merged } from './merge.js';
+import { mergeRuns } from './merge.js';
 import * as schema from './schema.js';
+import { concatenate } from '../../collections/concatenate.js';
 
 /** Limits for one slice, which takes about 2 ms. */
 const UNITS_AT_ONCE = 2_000;
@@ -38,19 +42,20 @@ const RUN_LENGTH = 1_024;
 /** How much of the history is read at once, in units. */
 const HISTORY_UNITS = 256;
 
-/** This number of cursors can always be open. More can if they all together have at most `INDEXED_KEYS_MAX` keys. */
+/** This many downloads may always run. More may run if together they index at most `INDEXED_KEYS_MAX` keys. */
 const CURSORS_MIN = 2;
 const INDEXED_KEYS_MAX = 4_000_000;
 /**
- * A cursor ends when the state and the compacted versions that it holds take more than this times the quota. A host has room for a second
- * state. A cursor may use most of that room, unless the leader sends such a state.
+ * A download ends when the state and the compacted versions that it pins exceed the quota by this factor. A host
+ * reserves memory for a second state. A download may use most of it, unless the node is receiving a snapshot from the
+ * leader.
  */
 const MEMORY_FACTOR = { alone: 1.75, besideSecondState: 1.25 };
 const NO_MEMORY =
   'the writes during this snapshot leave no memory for it; read it faster, or raise MAX_DATA_BYTES.';
 
-/** What a cursor reads. */
-interface MarkedState {
+/** The state at the start of the download. */
+interface CapturedState {
   readonly revision: number;
   readonly compacted: number;
   readonly leases: LeasesView;
@@ -60,52 +65,54 @@ interface MarkedState {
 export interface DatabasePart {
   readonly kind: 'database-part';
   readonly revision: number;
-  /** Empty while the node sorts and measures the data. */
+  /** The next bytes of the file. There are none while the node still sorts and measures the data. */
   readonly bytes: Uint8Array;
   /** How many bytes follow this part; 0 while that is unknown. */
   readonly remaining: number;
 }
 
-/** It takes 8 bytes for each key, and keeps the history in memory until it is closed. It closes itself at the end. */
+/**
+ * One download. It needs 8 bytes for each key, and pins the history until it is closed. It closes itself at the end.
+ */
 export class DatabaseCursor {
   /** No other node can continue, because leases and users have no history. */
   readonly progress = null;
   readonly #keyspace: Keyspace;
-  readonly #present: State;
-  readonly #state: MarkedState;
-  readonly #closed: (cursor: DatabaseCursor) => void;
+  readonly #liveState: State;
+  readonly #state: CapturedState;
+  readonly #onClose: (cursor: DatabaseCursor) => void;
   readonly #steps: Generator<Uint8Array | undefined, void>;
   #parts = 0;
   #remaining = 0;
   #isOpen = true;
 
-  /** `others`: how many such cursors are open. */
+  /** Starts a download, or refuses it for lack of memory. `others` is the number of running downloads. */
   static open(
     state: State,
     others: number,
-    closed: (cursor: DatabaseCursor) => void,
+    onClose: (cursor: DatabaseCursor) => void,
   ): DatabaseCursor | Refused {
     const keys = state.keyspace.size + state.leases.size;
     if (others < CURSORS_MIN || (others + 1) * keys <= INDEXED_KEYS_MAX)
-      return new DatabaseCursor(state, closed);
+      return new DatabaseCursor(state, onClose);
     return refused(
       'snapshot-memory',
       `this node sends ${others} snapshots already; wait until one is complete.`,
     );
   }
 
-  private constructor(present: State, closed: (cursor: DatabaseCursor) => void) {
-    const { keyspace, leases, auth } = present;
+  private constructor(liveState: State, onClose: (cursor: DatabaseCursor) => void) {
+    const { keyspace, leases, auth } = liveState;
     const { revision, compacted } = keyspace;
     this.#keyspace = keyspace;
-    this.#present = present;
+    this.#liveState = liveState;
     this.#state = { revision, compacted, leases: leases.view(), auth: auth.tables };
-    this.#closed = closed;
-    this.#steps = this.#file();
+    this.#onClose = onClose;
+    this.#steps = this.#writeFile();
   }
 
   /** Versions that are visible from this revision on stay in memory while the cursor is open. */
-  get compacted(): number {
+  get oldestRevision(): number {
     return this.#state.compacted;
   }
 
@@ -118,7 +125,10 @@ export class DatabaseCursor {
     return this.#isOpen;
   }
 
-  /** The next part. When `isOpen` becomes false, it was the last one. A refusal: `checkMemory` has closed it. */
+  /**
+   * Returns the next part. After the last one, `isOpen` is false. Returns a refusal if `checkMemory` has closed the
+   * cursor.
+   */
   next(unitsMax = UNITS_AT_ONCE): DatabasePart | Refused {
     if (!this.#isOpen) return refused('snapshot-memory', NO_MEMORY);
     const { counter } = this.#keyspace;
@@ -139,39 +149,44 @@ export class DatabaseCursor {
     this.#remaining -= size;
     counter.total += unitsOf(size);
     const { revision } = this.#state;
-    const bytes = joined(pieces, size);
+    const bytes = concatenate(pieces);
     return { kind: 'database-part', revision, bytes, remaining: this.#remaining };
   }
 
-  /** Closes it if the versions that it holds back endanger the node. Call it after each compaction, because the client may pause. */
+  /**
+   * Closes the cursor if the versions that it pins take too much memory. Call it after each compaction, because the
+   * client may stop reading.
+   */
   checkMemory(situation: keyof typeof MEMORY_FACTOR): void {
-    const { quota } = this.#present;
-    const room = quota * MEMORY_FACTOR[situation] - Math.min(quota, memoryOf(this.#present));
+    const { quota } = this.#liveState;
+    const room =
+      quota * MEMORY_FACTOR[situation] - Math.min(quota, estimateMemory(this.#liveState));
     // Older versions do not count: others hold them, so closing this cursor would not free them.
-    if (this.#keyspace.revisionHolding(room) >= Math.max(1, this.compacted)) this.close();
+    if (this.#keyspace.revisionHolding(room) >= Math.max(1, this.oldestRevision)) this.close();
   }
 
   /** Ends the read early. */
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#closed(this);
+    this.#onClose(this);
   }
 
-  *#file(): Generator<Uint8Array | undefined, void> {
+  /** Yields the bytes of the file. It yields undefined where it may pause without having produced any. */
+  *#writeFile(): Generator<Uint8Array | undefined, void> {
     const { compacted, auth } = this.#state;
-    const keyRuns = yield* this.#keyRuns();
-    const leaseRuns = yield* this.#leaseRuns();
+    const keyRuns = yield* this.#sortKeyRuns();
+    const leaseRuns = yield* this.#sortLeaseRuns();
     const contents: Partial<Record<schema.BucketName, () => Iterable<NewEntry>>> = {
       auth: () => authEntries(auth),
       authRoles: () => roleEntries(auth),
       authUsers: () => userEntries(auth),
-      key: () => versionEntries(this.#versions(keyRuns), this.#state.revision),
+      key: () => versionEntries(this.#listVersions(keyRuns), this.#state.revision),
       lease: () => leaseEntries(leaseRuns),
       meta: () => metaEntries(compacted),
     };
     const buckets = schema.BUCKETS.map((name): NewBucket => {
-      return { name: toBytes(name), entries: () => this.#counted(contents[name]?.() ?? []) };
+      return { name: toBytes(name), entries: () => this.#countWork(contents[name]?.() ?? []) };
     });
     const layout = yield* layoutOf(buckets);
     this.#remaining = layout.pages * PAGE_BYTES;
@@ -182,7 +197,7 @@ export class DatabaseCursor {
     }
   }
 
-  *#counted(entries: Iterable<NewEntry>): Generator<NewEntry, void> {
+  *#countWork(entries: Iterable<NewEntry>): Generator<NewEntry, void> {
     for (const entry of entries) {
       this.#keyspace.counter.total += 2;
       yield entry;
@@ -190,7 +205,7 @@ export class DatabaseCursor {
   }
 
   /** The keys whose version at the compacted revision is older than that. Each run is ordered by that version's revision. */
-  *#keyRuns(): Steps<Handle[][]> {
+  *#sortKeyRuns(): Steps<Handle[][]> {
     const { compacted } = this.#state;
     const runs: Handle[][] = [];
     for (let from: ByteString | null = ''; from !== null;) {
@@ -209,7 +224,7 @@ export class DatabaseCursor {
     return runs;
   }
 
-  *#leaseRuns(): Steps<LeaseView[][]> {
+  *#sortLeaseRuns(): Steps<LeaseView[][]> {
     const { leases } = this.#state;
     const runs: LeaseView[][] = [];
     for (let lease = leases.next(); lease !== undefined;) {
@@ -223,13 +238,13 @@ export class DatabaseCursor {
   }
 
   /** All versions and deletions, by revision. */
-  *#versions(keyRuns: readonly Handle[][]): Generator<Pair, void> {
+  *#listVersions(keyRuns: readonly Handle[][]): Generator<Pair, void> {
     const { compacted, revision } = this.#state;
     const { all } = this.#keyspace;
     const runs = keyRuns.map(function* (run) {
       for (const item of run) yield all.get(item).asOf(compacted) as Pair;
     });
-    yield* merged(runs, (one, other) => one.modRevision < other.modRevision);
+    yield* mergeRuns(runs, (one, other) => one.modRevision < other.modRevision);
     let position = startOf(compacted);
     while (position.revision <= revision) {
       const { changes, next } = this.#keyspace.changesFrom(position, HISTORY_UNITS);
@@ -237,16 +252,6 @@ export class DatabaseCursor {
       position = next;
     }
   }
-}
-
-function joined(pieces: readonly Uint8Array[], size: number): Uint8Array {
-  const bytes = new Uint8Array(size);
-  let at = 0;
-  for (const piece of pieces) {
-    bytes.set(piece, at);
-    at += piece.length;
-  }
-  return bytes;
 }
 
 /**
@@ -274,7 +279,7 @@ function isLeaseBefore({ lease: one }: LeaseView, { lease: other }: LeaseView): 
 }
 
 function* leaseEntries(runs: readonly LeaseView[][]): Generator<NewEntry> {
-  for (const { lease, ttl } of merged(runs, isLeaseBefore)) {
+  for (const { lease, ttl } of mergeRuns(runs, isLeaseBefore)) {
     yield entryOf(schema.encodeInteger(lease), encode(StoredLease, { ID: lease, TTL: ttl }));
   }
 }
@@ -298,7 +303,7 @@ function authEntries({ enabled, revision }: AuthTables): NewEntry[] {
 }
 
 function* userEntries({ users }: AuthTables): Generator<NewEntry> {
-  for (const [name, { verifier, roles }] of byBytesOfName(users)) {
+  for (const [name, { verifier, roles }] of sortByNameBytes(users)) {
     const user = {
       name,
       password: verifier,
@@ -310,13 +315,13 @@ function* userEntries({ users }: AuthTables): Generator<NewEntry> {
 }
 
 function* roleEntries({ roles }: AuthTables): Generator<NewEntry> {
-  for (const [name, permissions] of byBytesOfName(roles)) {
+  for (const [name, permissions] of sortByNameBytes(roles)) {
     const role = { name, permissions: permissions.map(permissionMessage) };
     yield entryOf(toBytes(name), encode(StoredRole, role));
   }
 }
 
-function byBytesOfName<Value>(table: ReadonlyMap<string, Value>): [ByteString, Value][] {
+function sortByNameBytes<Value>(table: ReadonlyMap<string, Value>): [ByteString, Value][] {
   const rows = [...table].map(([name, value]): [ByteString, Value] => [fromText(name), value]);
   return rows.sort(([one], [other]) => (one < other ? -1 : 1));
 }

@@ -3,7 +3,7 @@ import { gunzipSync } from 'node:zlib';
 import { StoredLease, StoredRole } from '../../../proto/generated/messages.js';
 import { FIRST_LEASE, RECORDS_PREFIX } from '../../api/reserved.js';
 import { DatabaseDamaged } from '../../bbolt/index.js';
-import { contentsOf, fileOf, stringOf, written, type Contents } from '../../bbolt/testing/files.js';
+import { contentsOf, fileOf, written, type Contents } from '../../bbolt/testing/files.js';
 import { encode } from '../../protobuf/index.js';
 import { startOf } from '../data/history-position.js';
 import type { Store } from '../store.js';
@@ -18,6 +18,7 @@ import {
   putAt,
   revisionKey,
 } from './testing/databases.js';
+import { fromBytes } from '../text/conversions.js';
 
 const CLOCK_US = 1_800_000_000_000_000;
 
@@ -25,7 +26,7 @@ const importOf = (contents: Contents): EtcdImport => new EtcdImport(fileOf(datab
 
 /** What a watch from this revision gets. */
 function historyOf(store: Store, revision: number): string[] {
-  const read = store.changesFrom(startOf(revision), Infinity);
+  const read = store.history.changesFrom(startOf(revision), Infinity);
   if ('kind' in read) return [read.code];
   return read.changes.map(
     ({ pair }) => `${pair.modRevision} ${pair.version === 0 ? 'delete' : 'put'} ${pair.key}`,
@@ -33,8 +34,8 @@ function historyOf(store: Store, revision: number): string[] {
 }
 
 const leaseEntry = (ID: number): [string, string] => [
-  stringOf(encodeInteger(ID)),
-  stringOf(encode(StoredLease, { ID, TTL: 60 })),
+  fromBytes(encodeInteger(ID)),
+  fromBytes(encode(StoredLease, { ID, TTL: 60 })),
 ];
 
 // testing/make-fixture.sh shows what they contain.
@@ -202,7 +203,7 @@ test.each<[string, Contents, RegExp]>([
   ['a name that is no text', { authUsers: [['\xff', '']] }, /not UTF-8/],
   [
     'an unknown permission',
-    { authRoles: [['r', stringOf(encode(StoredRole, { permissions: [{ permType: 3 }] }))]] },
+    { authRoles: [['r', fromBytes(encode(StoredRole, { permissions: [{ permType: 3 }] }))]] },
     /type 3/,
   ],
   ['an unclear state of authentication', { auth: [['authEnabled', '\x03']] }, /not 0 or 1/],

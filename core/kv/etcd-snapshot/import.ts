@@ -1,4 +1,7 @@
-/** Turns etcd's database into the first state of a new cluster. Equal files give equal lines. */
+/**
+ * Converts etcd's database file (`schema.ts`) into the snapshot lines with which a new cluster starts. `relevo restore`
+ * uses it. The same file always gives the same lines, so each node can be restored separately.
+ */
 import { isOurLease } from '../../api/reserved.js';
 import { DatabaseDamaged, DatabaseReader, type FileBytes } from '../../bbolt/index.js';
 import type { Auth } from '../auth/auth.js';
@@ -9,14 +12,15 @@ import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
 import { changedKeyLine, oldLine } from '../snapshot/state-lines.js';
 import type { LeaseId } from '../types.js';
 import { StoredTables } from './stored-tables.js';
-import { pairOf, StoredVersions, stringOf, type StoredVersion } from './stored-versions.js';
+import { toPair, StoredVersions, type StoredVersion } from './stored-versions.js';
+import { fromBytes } from '../text/conversions.js';
 
-/** What the new state has. Memory is approximate, in bytes, as the quota counts it. */
+/** Statistics of the import, for the report to the operator. Memory is in bytes, as the quota counts it. */
 export interface ImportCounts {
   keys: number;
   /** Replaced versions and deletions in the history. The new state has them only if it keeps the revisions. */
   oldVersions: number;
-  /** Of everything but the history. */
+  /** The memory of the state without its history. */
   memory: number;
   historyMemory: number;
   /** The largest key with its value, in bytes. */
@@ -30,7 +34,7 @@ export interface ImportCounts {
 export class EtcdImport {
   readonly revision: number;
   readonly compacted: number;
-  /** Seconds to live by id. */
+  /** The time to live of each lease, in seconds. */
   readonly leases: ReadonlyMap<LeaseId, number>;
   readonly auth: Auth;
   readonly alarms: readonly string[];
@@ -38,20 +42,20 @@ export class EtcdImport {
   readonly #versions: StoredVersions;
 
   /**
-   * Reads and checks the whole database. Throws `DatabaseDamaged`. `file` must not change later, and has no checksum at its end.
-   * `runLength`: tests lower it.
+   * Reads and checks the whole database. Throws `DatabaseDamaged`. `file` must not include the final checksum, and must
+   * not change later. `runLength` is the number of versions that are sorted at once.
    */
   constructor(file: FileBytes, runLength?: number) {
     const tables = new StoredTables();
     const names = new Set<string>();
     this.#versions = new StoredVersions(file);
     for (const [bytes, entries] of new DatabaseReader(file).buckets()) {
-      const name = stringOf(bytes);
-      if (REQUIRED.includes(name)) names.add(name);
+      const name = fromBytes(bytes);
+      if (REQUIRED_BUCKETS.includes(name)) names.add(name);
       if (name === 'key') this.#versions.index(entries, runLength);
       else for (const entry of entries) tables.add(name, entry);
     }
-    const missing = REQUIRED.find((name) => !names.has(name));
+    const missing = REQUIRED_BUCKETS.find((name) => !names.has(name));
     if (missing !== undefined) throw new DatabaseDamaged(`it has no bucket "${missing}" of etcd`);
     this.compacted = tables.compacted;
     // A compaction may have removed all changes of the last revision.
@@ -62,74 +66,82 @@ export class EtcdImport {
     this.counts = this.#count(tables.leases);
   }
 
-  /** How many versions of the records of a proxy are left out. Only that proxy could use them, and only in front of that etcd. */
+  /**
+   * The number of omitted versions of keys with which a Relevo proxy deduplicated writes in that etcd. The new cluster
+   * has no use for them.
+   */
   get proxyRecords(): number {
     return this.#versions.proxyRecords;
   }
 
-  /** `keepsRevisions`: the new cluster goes on at the same revision, with the history. Otherwise it begins at a much higher one. */
+  /**
+   * Yields the lines. With `keepsRevisions`, the new cluster continues at the same revision, with the history.
+   * Otherwise it begins at a much higher one.
+   */
   *lines(keepsRevisions: boolean): Generator<string, void> {
     const { revision, compacted, counts } = this;
     yield keepsRevisions
       ? movedHead({ revision, compacted, keys: counts.keys }, this)
       : restoredHead(revision, counts.keys, this);
-    const subOf = (version: StoredVersion): number =>
+    const subRevision = (version: StoredVersion): number =>
       keepsRevisions && version.revision >= compacted ? version.sub : 0;
-    for (const [version, fate] of this.#fates()) {
-      if (fate !== 'current') continue;
-      const pair = pairOf(version);
+    for (const [version, status] of this.#classifyVersions()) {
+      if (status !== 'current') continue;
+      const pair = toPair(version);
       const isAttached = pair.lease === 0 || this.leases.has(pair.lease);
-      yield changedKeyLine(isAttached ? pair : { ...pair, lease: 0 }, subOf(version));
+      yield changedKeyLine(isAttached ? pair : { ...pair, lease: 0 }, subRevision(version));
     }
-    for (const [version, fate] of keepsRevisions && counts.oldVersions > 0 ? this.#fates() : []) {
-      if (fate === 'old') yield oldLine(pairOf(version), subOf(version));
+    for (const [version, status] of keepsRevisions && counts.oldVersions > 0
+      ? this.#classifyVersions()
+      : []) {
+      if (status === 'old') yield oldLine(toPair(version), subRevision(version));
     }
     yield* tableLines(this);
   }
 
-  /** Also removes the leases of proxies. */
+  /** Computes the statistics, and removes from `leases` those that only a proxy has used. */
   #count(leases: Map<LeaseId, number>): ImportCounts {
     const counts = { ...NO_COUNTS };
-    const ofProxies = new Set([...leases.keys()].filter(isOurLease));
-    for (const [{ key, revision, fields }, fate] of this.#fates()) {
+    const proxyLeases = new Set([...leases.keys()].filter(isOurLease));
+    for (const [{ key, revision, fields }, status] of this.#classifyVersions()) {
       const bytes = key.length + fields.value.length;
-      if (fate === 'replaced') counts.replacedChanges++;
-      if (fate !== 'current' && fate !== 'old') continue;
+      if (status === 'replaced') counts.replacedChanges++;
+      if (status !== 'current' && status !== 'old') continue;
       counts.pairBytesMax = Math.max(counts.pairBytesMax, bytes);
       if (revision > this.compacted) counts.historyMemory += BYTES_OF_ENTRY;
-      if (fate === 'old') {
+      if (status === 'old') {
         counts.oldVersions++;
         counts.historyMemory += BYTES_OF_VERSION + bytes;
         continue;
       }
       counts.keys++;
       counts.memory += MEMORY_OF_KEY + bytes;
-      ofProxies.delete(fields.lease);
+      proxyLeases.delete(fields.lease);
       if (leases.has(fields.lease)) counts.memory += MEMORY_OF_ATTACHMENT;
       else if (fields.lease !== 0) counts.keysWithoutLease++;
     }
-    for (const lease of ofProxies) leases.delete(lease);
+    for (const lease of proxyLeases) leases.delete(lease);
     counts.memory += leases.size * MEMORY_OF_LEASE + this.auth.memory;
     return counts;
   }
 
-  /** All versions by key and revision. */
-  *#fates(): Generator<[StoredVersion, Fate], void> {
+  /** Yields each version with its status, ordered by key and revision. */
+  *#classifyVersions(): Generator<[StoredVersion, VersionStatus], void> {
     const versions = this.#versions.byKey()[Symbol.iterator]();
     let kept: StoredVersion | null = null;
     for (let step = versions.next(); step.done !== true;) {
       const version = step.value;
       step = versions.next();
       const next = step.done !== true && step.value.key === version.key ? step.value : null;
-      const fate = fateOf(version, kept, next, this.compacted);
+      const status = classifyVersion(version, kept, next, this.compacted);
       if (next === null) kept = null;
-      else if (fate === 'old') kept = version;
-      yield [version, fate];
+      else if (status === 'old') kept = version;
+      yield [version, status];
     }
   }
 }
 
-const REQUIRED = ['auth', 'authRoles', 'authUsers', 'key', 'lease', 'meta'];
+const REQUIRED_BUCKETS = ['auth', 'authRoles', 'authUsers', 'key', 'lease', 'meta'];
 
 const NO_COUNTS: ImportCounts = {
   keys: 0,
@@ -141,16 +153,19 @@ const NO_COUNTS: ImportCounts = {
   replacedChanges: 0,
 };
 
-/** The new state has the first two. */
-type Fate = 'current' | 'old' | 'compacted' | 'replaced';
+/**
+ * The new state has the `current` and the `old` versions. A `replaced` version is hidden by another change of the same
+ * revision.
+ */
+type VersionStatus = 'current' | 'old' | 'compacted' | 'replaced';
 
-/** `kept`: the last earlier version of this key that is `old`. `next`: the following version of this key. */
-function fateOf(
+/** `kept` is the last earlier version of this key that is `old`. `next` is the following version of this key. */
+function classifyVersion(
   { revision, isDeletion }: StoredVersion,
   kept: StoredVersion | null,
   next: StoredVersion | null,
   compacted: number,
-): Fate {
+): VersionStatus {
   if (next !== null && next.revision <= compacted) return 'compacted';
   if (next?.revision === revision) return 'replaced';
   if (!isDeletion) return next === null ? 'current' : 'old';

@@ -1,20 +1,21 @@
 /**
- * etcd orders versions by revision, and Relevo by key. Both directions sort them in short runs, which hold only a reference to each
- * version, and merge the runs while they write.
+ * The merge step of a merge sort. etcd orders versions by revision, and Relevo by key, so import and export must sort
+ * them. Both sort short lists of references, called runs, and merge the runs while they write. So the data is never
+ * copied as a whole.
  */
 
-/** Merges sorted runs. Of equal values, that of the earlier run comes first. */
-export function merged<Value>(
+/** Merges sorted runs lazily. If two values are equal, the value of the earlier run comes first. */
+export function mergeRuns<Value>(
   runs: readonly Iterable<Value>[],
   isBefore: (one: Value, other: Value) => boolean,
 ): Iterable<Value> {
   if (runs.length <= 1) return runs[0] ?? [];
   const middle = runs.length >>> 1;
-  const early = merged(runs.slice(0, middle), isBefore);
-  return mergedPair(early, merged(runs.slice(middle), isBefore), isBefore);
+  const early = mergeRuns(runs.slice(0, middle), isBefore);
+  return mergeTwo(early, mergeRuns(runs.slice(middle), isBefore), isBefore);
 }
 
-function* mergedPair<Value>(
+function* mergeTwo<Value>(
   early: Iterable<Value>,
   late: Iterable<Value>,
   isBefore: (one: Value, other: Value) => boolean,

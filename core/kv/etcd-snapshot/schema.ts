@@ -13,7 +13,7 @@
  */
 import { viewOf } from '../../bbolt/index.js';
 
-/** In order. */
+/** All buckets, sorted by name as bbolt requires. */
 export const BUCKETS = [
   'alarm',
   'auth',
@@ -31,19 +31,26 @@ export type BucketName = (typeof BUCKETS)[number];
 export const AUTH_ENABLED = 'authEnabled';
 export const AUTH_REVISION = 'authRevision';
 export const FINISHED_COMPACTION = 'finishedCompactRev';
-/** It is later than the finished one while etcd removes versions. etcd completes it at its next start. */
+/**
+ * This revision is above the finished one while etcd removes versions. etcd completes the compaction at its next start.
+ */
 export const SCHEDULED_COMPACTION = 'scheduledCompactRev';
 export const STORAGE_VERSION = 'storageVersion';
 
-/** The schema of written files. etcd 3.7 has the same, but 3.6 would refuse that number. Older releases ignore it. */
+/**
+ * The schema version in exported files. etcd 3.7 has the same schema, but 3.6 would refuse that number. 3.4 and 3.5
+ * ignore it.
+ */
 export const WRITTEN_VERSION = '3.6.0';
 /** Files of 3.4 and 3.5 name no version. */
 export const READ_VERSIONS = /^(3\.[4-7]\.\d+)?$/;
 
 export const CHECKSUM_BYTES = 32;
+const SECTOR_BYTES = 512;
 
-/** A database consists of whole pages, so its size shows whether a checksum follows. */
-export const hasChecksum = (fileBytes: number): boolean => fileBytes % 512 === CHECKSUM_BYTES;
+/** The size of a database is a multiple of a sector. So the size of a file shows whether a checksum follows. */
+export const hasChecksum = (fileBytes: number): boolean =>
+  fileBytes % SECTOR_BYTES === CHECKSUM_BYTES;
 
 /** The key of a version: the revision, `_`, its sub-revision, and `t` for a deletion. */
 export interface RevisionKey {
@@ -52,41 +59,44 @@ export interface RevisionKey {
   readonly isDeletion: boolean;
 }
 
-const REVISION_BYTES = 17;
-const SEPARATOR = 0x5f;
-const DELETION = 0x74;
+export const INTEGER_BYTES = 8;
+const SUB_OFFSET = INTEGER_BYTES + 1;
+const REVISION_BYTES = SUB_OFFSET + INTEGER_BYTES;
+const SEPARATOR = '_'.charCodeAt(0);
+const DELETION = 't'.charCodeAt(0);
 
 export function encodeRevision({ revision, sub, isDeletion }: RevisionKey): Uint8Array {
   const bytes = new Uint8Array(REVISION_BYTES + Number(isDeletion));
-  setNumber(bytes, 0, revision);
-  bytes[8] = SEPARATOR;
-  setNumber(bytes, 9, sub);
+  writeInteger(bytes, 0, revision);
+  bytes[INTEGER_BYTES] = SEPARATOR;
+  writeInteger(bytes, SUB_OFFSET, sub);
   if (isDeletion) bytes[REVISION_BYTES] = DELETION;
   return bytes;
 }
 
-/** Null if the bytes have another form. Numbers above 2^53 are rounded. */
+/** Returns null if the bytes have another form. Numbers above 2^53 are rounded. */
 export function decodeRevision(bytes: Uint8Array): RevisionKey | null {
   const isDeletion = bytes.length === REVISION_BYTES + 1 && bytes[REVISION_BYTES] === DELETION;
-  if ((bytes.length !== REVISION_BYTES && !isDeletion) || bytes[8] !== SEPARATOR) return null;
-  return { revision: numberAt(bytes, 0), sub: numberAt(bytes, 9), isDeletion };
+  if ((bytes.length !== REVISION_BYTES && !isDeletion) || bytes[INTEGER_BYTES] !== SEPARATOR)
+    return null;
+  return { revision: readInteger(bytes, 0), sub: readInteger(bytes, SUB_OFFSET), isDeletion };
 }
 
-/** Eight bytes. A negative number has the form of a large one. */
+/** Encodes a 64-bit integer in two's complement. */
 export function encodeInteger(value: number | bigint): Uint8Array {
-  const bytes = new Uint8Array(8);
+  const bytes = new Uint8Array(INTEGER_BYTES);
   viewOf(bytes).setBigInt64(0, BigInt(value));
   return bytes;
 }
 
-export function numberAt(bytes: Uint8Array, at: number): number {
+export function readInteger(bytes: Uint8Array, at: number): number {
   let value = 0;
-  for (let place = at; place < at + 8; place++) value = value * 256 + (bytes[place] as number);
+  for (let i = 0; i < INTEGER_BYTES; i++) value = value * 256 + (bytes[at + i] as number);
   return value;
 }
 
-function setNumber(bytes: Uint8Array, at: number, value: number): void {
-  for (let place = at + 7, rest = value; rest > 0; place--, rest = Math.floor(rest / 256)) {
-    bytes[place] = rest % 256;
+function writeInteger(bytes: Uint8Array, at: number, value: number): void {
+  for (let i = INTEGER_BYTES - 1, rest = value; rest > 0; i--, rest = Math.floor(rest / 256)) {
+    bytes[at + i] = rest % 256;
   }
 }

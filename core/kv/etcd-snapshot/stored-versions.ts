@@ -1,14 +1,20 @@
-/** The versions in etcd's database, ordered by key. They stay in the file: the index takes 13 bytes for each. */
+/**
+ * Reads the versions of the keys in etcd's database for `EtcdImport`. The file has them by revision, and a snapshot
+ * needs them by key. The file may be larger than the memory, so only an index of 13 bytes per version is sorted
+ * (`merge.ts`).
+ */
 import { KeyValue } from '../../../proto/generated/messages.js';
 import { RECORDS_PREFIX } from '../../api/reserved.js';
 import { DatabaseDamaged, type FileBytes, type StoredEntry } from '../../bbolt/index.js';
-import { copies, decodeViews, MalformedMessage, type MessageType } from '../../protobuf/index.js';
+import { decodeViews, MalformedMessage, type MessageType } from '../../protobuf/index.js';
 import { RESTORED_REVISION_MAX } from '../epoch.js';
 import type { ByteString, Pair } from '../types.js';
-import { merged } from './merge.js';
+import { mergeRuns } from './merge.js';
 import { decodeRevision, type RevisionKey } from './schema.js';
+import { fromBytes } from '../text/conversions.js';
+import { tombstone } from '../data/item.js';
 
-/** A run is sorted in memory. It ends at so many versions, or bytes of their keys. */
+/** The limits of a run, which is sorted in memory: the number of its versions, and the size of their keys. */
 const RUN_LENGTH = 32_768;
 const RUN_BYTES = 8 * 1024 * 1024;
 
@@ -22,11 +28,11 @@ export interface StoredVersion extends RevisionKey {
 interface Run {
   readonly offsets: Float64Array;
   readonly sizes: Uint32Array;
-  /** Of the part that is the revision. */
+  /** The size of each entry's bbolt key, which is its revision. */
   readonly keySizes: Uint8Array;
 }
 
-interface Place {
+interface Location {
   readonly key: ByteString;
   readonly offset: number;
   readonly size: number;
@@ -36,7 +42,7 @@ interface Place {
 export class StoredVersions {
   /** The last revision with an entry. */
   revision = 1;
-  /** How many versions were left out, because they are records of a proxy that stood in front of this etcd. */
+  /** The number of omitted versions of keys with which a Relevo proxy deduplicated writes in this etcd. */
   proxyRecords = 0;
   readonly #file: FileBytes;
   readonly #runs: Run[] = [];
@@ -47,9 +53,9 @@ export class StoredVersions {
 
   /** Checks and indexes the entries of the bucket `key`. Throws `DatabaseDamaged`. */
   index(entries: Iterable<StoredEntry>, runLength = RUN_LENGTH): void {
-    let [places, bytes]: [Place[], number] = [[], 0];
+    let [locations, bytes]: [Location[], number] = [[], 0];
     for (const entry of entries) {
-      const { key, revision } = versionOf(entry);
+      const { key, revision } = decodeVersion(entry);
       this.revision = Math.max(this.revision, revision);
       // `etcdutl snapshot restore --bump-revision` and our own files mark a revision with the empty key.
       if (key === '') continue;
@@ -58,63 +64,62 @@ export class StoredVersions {
         continue;
       }
       const keySize = entry.key.length;
-      places.push({ key, offset: entry.offset, size: keySize + entry.value.length, keySize });
+      locations.push({ key, offset: entry.offset, size: keySize + entry.value.length, keySize });
       bytes += key.length;
-      if (places.length < runLength && bytes < RUN_BYTES) continue;
-      this.#runs.push(runOf(places));
-      [places, bytes] = [[], 0];
+      if (locations.length < runLength && bytes < RUN_BYTES) continue;
+      this.#runs.push(sortRun(locations));
+      [locations, bytes] = [[], 0];
     }
-    this.#runs.push(runOf(places));
+    this.#runs.push(sortRun(locations));
   }
 
   /** Reads all versions again, ordered by key and revision. */
   byKey(): Iterable<StoredVersion> {
     const runs = this.#runs.map((run) => this.#read(run));
-    return merged(runs, (one, other) => one.key < other.key);
+    return mergeRuns(runs, (one, other) => one.key < other.key);
   }
 
   *#read({ offsets, sizes, keySizes }: Run): Generator<StoredVersion, void> {
     for (const [at, offset] of offsets.entries()) {
       const bytes = this.#file.read(offset, sizes[at] as number);
       const [key, value] = [bytes.subarray(0, keySizes[at]), bytes.subarray(keySizes[at])];
-      yield versionOf({ key, value, offset, isBucket: false });
+      yield decodeVersion({ key, value, offset, isBucket: false });
     }
   }
 }
 
 /** The sort is stable, so the versions of a key stay in the order of the file. */
-function runOf(places: Place[]): Run {
-  places.sort((one, other) => (one.key < other.key ? -1 : Number(one.key > other.key)));
+function sortRun(locations: Location[]): Run {
+  locations.sort((one, other) => (one.key < other.key ? -1 : Number(one.key > other.key)));
   return {
-    offsets: Float64Array.from(places, ({ offset }) => offset),
-    sizes: Uint32Array.from(places, ({ size }) => size),
-    keySizes: Uint8Array.from(places, ({ keySize }) => keySize),
+    offsets: Float64Array.from(locations, ({ offset }) => offset),
+    sizes: Uint32Array.from(locations, ({ size }) => size),
+    keySizes: Uint8Array.from(locations, ({ keySize }) => keySize),
   };
 }
 
-function versionOf(entry: StoredEntry): StoredVersion {
-  const { revision, sub, isDeletion } = revisionIn(entry.key, entry);
-  const fields = valueOf(KeyValue, entry);
+function decodeVersion(entry: StoredEntry): StoredVersion {
+  const { revision, sub, isDeletion } = readRevision(entry.key, entry);
+  const fields = decodeValue(KeyValue, entry);
   const { modRevision, createRevision, version } = fields;
-  const isPut = modRevision === revision && createRevision >= 0 && createRevision <= revision;
-  const isMark = entry.value.length === 0;
-  if (!isMark && (fields.key.length === 0 || !(isDeletion || (isPut && version > 0)))) {
+  const isValidPut =
+    modRevision === revision && createRevision >= 0 && createRevision <= revision && version > 0;
+  const isValidChange = fields.key.length > 0 && (isDeletion || isValidPut);
+  const onlyMarksRevision = entry.value.length === 0;
+  if (!isValidChange && !onlyMarksRevision)
     throw damaged(entry, `is not a version of revision ${revision}`);
-  }
-  return { key: stringOf(fields.key), revision, sub, isDeletion, fields };
+  return { key: fromBytes(fields.key), revision, sub, isDeletion, fields };
 }
 
-export function pairOf({ key, revision, isDeletion, fields }: StoredVersion): Pair {
-  if (isDeletion) {
-    return { key, value: '', createRevision: 0, modRevision: revision, version: 0, lease: 0 };
-  }
+export function toPair({ key, revision, isDeletion, fields }: StoredVersion): Pair {
+  if (isDeletion) return tombstone(key, revision);
   const { createRevision, version, lease } = fields;
-  const value = stringOf(fields.value);
+  const value = fromBytes(fields.value);
   return { key, value, createRevision, modRevision: revision, version, lease };
 }
 
-/** `bytes`: the key or the value of the entry. Throws `DatabaseDamaged`. */
-export function revisionIn(bytes: Uint8Array, entry: StoredEntry): RevisionKey {
+/** Decodes the revision in `bytes`, which are the key or the value of the entry. Throws `DatabaseDamaged`. */
+export function readRevision(bytes: Uint8Array, entry: StoredEntry): RevisionKey {
   const found = decodeRevision(bytes);
   if (found === null || !Number.isSafeInteger(found.sub)) throw damaged(entry, 'has no revision');
   if (found.revision <= RESTORED_REVISION_MAX) return found;
@@ -124,11 +129,11 @@ export function revisionIn(bytes: Uint8Array, entry: StoredEntry): RevisionKey {
   );
 }
 
-/** A valid value has far fewer parts, and each costs memory. */
+/** Limits the fields of a decoded message, because each costs memory. A valid value has far fewer. */
 const PARTS_MAX = 1_000_000;
 
-/** Throws `DatabaseDamaged`. */
-export function valueOf<Views>(type: MessageType<unknown, Views>, entry: StoredEntry): Views {
+/** Decodes the value of an entry as a protobuf message. Throws `DatabaseDamaged`. */
+export function decodeValue<Views>(type: MessageType<unknown, Views>, entry: StoredEntry): Views {
   if (entry.isBucket) throw damaged(entry, 'is a bucket');
   try {
     return decodeViews(type, entry.value, PARTS_MAX);
@@ -137,8 +142,6 @@ export function valueOf<Views>(type: MessageType<unknown, Views>, entry: StoredE
     throw damaged(entry, `can't be decoded: ${error.message}`);
   }
 }
-
-export const stringOf = (bytes: Uint8Array): ByteString => copies.read(bytes, 0, bytes.length);
 
 export const damaged = ({ offset }: StoredEntry, problem: string): DatabaseDamaged =>
   new DatabaseDamaged(`the entry at byte ${offset} ${problem}`);

@@ -1,4 +1,7 @@
-/** Activates or deactivates an alarm (`alarms.ts`). */
+/**
+ * The write behind etcd's `Alarm` call: it activates or deactivates an alarm. It passes through the log, because an
+ * active alarm refuses writes on all nodes (`../alarms.ts`). `definition.ts` explains the parts of an operation.
+ */
 import { AlarmAction, AlarmType } from '../../../proto/generated/messages.js';
 import { int64Of } from '../../protobuf/index.js';
 import { ALARM_FIELDS, alarmName, ALARMS_MAX, type Alarm } from '../alarms.js';
@@ -15,7 +18,10 @@ export interface AlarmChange extends Alarm {
 export interface AlarmResult {
   readonly kind: 'alarm';
   readonly revision: number;
-  /** The alarm was active before the change, or is active after it. */
+  /**
+   * Whether the response lists the alarm. As in etcd, it does if the alarm was active before the change, or is active
+   * after it.
+   */
   readonly isListed: boolean;
 }
 
@@ -63,6 +69,7 @@ export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
   }),
 };
 
+/** Converts an alarm to etcd's message AlarmMember. */
 export function alarmMessage({ member, type }: Alarm) {
   return { memberID: int64Of(BigInt(member)), alarm: type };
 }

@@ -1,16 +1,20 @@
-/** Changes users and roles (`auth.ts`). The two methods with a password are in `passwords.ts`. */
+/**
+ * The write behind the calls of etcd's Auth service that change users and roles. They all become one `AuthChange`,
+ * which `../auth/auth.ts` applies. The two calls with a password begin in `passwords.ts`. `definition.ts` explains the
+ * parts of an operation.
+ */
 import type { Permission as PermissionRequest } from '../../../proto/generated/messages.js';
 import { Auth } from '../auth/auth.js';
 import { PERMISSION_TEXT } from '../snapshot/auth-lines.js';
 import { auditedKeys, describeKeys } from '../text/descriptions.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
-import { endFrom } from './limits.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
 import { objectQuotaProblem } from '../state.js';
 import { ACCESSES, AUTH_CHANGES, type AuthChange, type Refused } from '../types.js';
 import { unitsOf } from '../work.js';
 import type { WriteDefinition } from './definition.js';
+import { parseRangeEnd } from '../data/key-range.js';
 
 export interface AuthResult {
   readonly kind: 'auth';
@@ -22,27 +26,27 @@ type AuthMethod =
   | `User${'Delete' | 'GrantRole' | 'RevokeRole'}`
   | `Role${'Add' | 'Delete' | 'GrantPermission' | 'RevokePermission'}`;
 
-/** Each write of a user has the name in the log, and each login in memory. */
+/** Names are limited, because each write of a user repeats the name in the log, and each login keeps it in memory. */
 const NAME_LENGTH_MAX = 1_024;
 
 export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
   kind: 'auth',
   formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
-    AuthEnable: () => changeOf('enable', {}),
-    AuthDisable: () => changeOf('disable', {}),
-    UserDelete: ({ name: user }) => changeOf('remove-user', { user }),
-    UserGrantRole: ({ user, role }) => changeOf('grant-role', { user, role }),
-    UserRevokeRole: ({ name: user, role }) => changeOf('revoke-role', { user, role }),
-    RoleAdd: ({ name: role }) => changeOf('add-role', { role }),
-    RoleDelete: ({ role }) => changeOf('remove-role', { role }),
+    AuthEnable: () => createAuthChange('enable', {}),
+    AuthDisable: () => createAuthChange('disable', {}),
+    UserDelete: ({ name: user }) => createAuthChange('remove-user', { user }),
+    UserGrantRole: ({ user, role }) => createAuthChange('grant-role', { user, role }),
+    UserRevokeRole: ({ name: user, role }) => createAuthChange('revoke-role', { user, role }),
+    RoleAdd: ({ name: role }) => createAuthChange('add-role', { role }),
+    RoleDelete: ({ role }) => createAuthChange('remove-role', { role }),
     RoleGrantPermission: ({ name, perm }) =>
       perm === undefined
         ? refused('permission-not-given', 'the request has no permission; give one.')
-        : permissionChange('grant-permission', name, perm),
+        : createPermissionChange('grant-permission', name, perm),
     RoleRevokePermission: ({ role, key, rangeEnd }) => {
       const permType = ACCESSES.indexOf('read-write');
-      return permissionChange('revoke-permission', role, { permType, key, rangeEnd });
+      return createPermissionChange('revoke-permission', role, { permType, key, rangeEnd });
     },
   },
 
@@ -65,7 +69,7 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
 
   *execute(change, state) {
     const addsData = change.change.startsWith('add') || change.change.startsWith('grant');
-    const changed = (addsData ? objectQuotaProblem(state) : null) ?? state.auth.changed(change);
+    const changed = (addsData ? objectQuotaProblem(state) : null) ?? state.auth.withChange(change);
     if (!(changed instanceof Auth)) return changed;
     state.auth = changed;
     // A change copies a table, and measures all of them.
@@ -77,7 +81,8 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
   respond: ({ revision }) => ({ header: { revision } }),
 };
 
-export function changeOf(
+/** Creates a change whose other fields are empty. Refuses a name that is too long. */
+export function createAuthChange(
   change: AuthChange['change'],
   { user = '', role = '', verifier = '', permission = null }: Partial<AuthChange>,
 ): AuthChange | Refused {
@@ -87,7 +92,7 @@ export function changeOf(
   return refused('too-large', message);
 }
 
-function permissionChange(
+function createPermissionChange(
   change: AuthChange['change'],
   role: string,
   { permType, key, rangeEnd }: PermissionRequest,
@@ -96,8 +101,8 @@ function permissionChange(
   if (access === undefined) {
     return refused('invalid', `permission type ${permType} is not known; see Permission.`);
   }
-  const permission = { key, end: endFrom(rangeEnd), access };
-  return changeOf(change, { role, permission });
+  const permission = { key, end: parseRangeEnd(rangeEnd), access };
+  return createAuthChange(change, { role, permission });
 }
 
 function describe({ change, user, role, permission }: AuthChange): string {

@@ -1,10 +1,13 @@
-/** The reads of users and roles. */
+/**
+ * The queries that read users and roles: those of etcd's Auth service, and Relevo's `DescribeAuth` and `CheckRights`. A
+ * node answers them from its state, without a log entry. `definition.ts` explains the parts of a query.
+ */
 import { isPurpose, PURPOSES, type Purpose } from '../../api/purposes.js';
 import { ROOT } from '../auth/auth.js';
-import { shownText } from '../text/conversions.js';
 import { noRole, noUser, refused } from '../refusal.js';
 import { ACCESSES, type Permission } from '../types.js';
 import type { QueryDefinition } from './definition.js';
+import { quoteText } from '../text/descriptions.js';
 
 /** What etcd shows for the role root, whatever was granted to it. */
 const EVERYTHING: Permission = { key: '', end: '\0', access: 'read-write' };
@@ -15,9 +18,11 @@ export const authStatus: QueryDefinition<{ readonly kind: 'auth-status' }, 'Auth
   parse: { AuthStatus: () => ({ kind: 'auth-status' }) },
   authorize: () => null,
   subject: () => '',
-  answer: (_, { store: { revision, auth } }) => {
-    return { header: { revision }, enabled: auth.enabled, authRevision: auth.tables.revision };
-  },
+  answer: (_, { header, state: { auth } }) => ({
+    header,
+    enabled: auth.enabled,
+    authRevision: auth.tables.revision,
+  }),
 };
 
 export const getUser: QueryDefinition<
@@ -27,10 +32,10 @@ export const getUser: QueryDefinition<
   kind: 'get-user',
   parse: { UserGet: ({ name }) => ({ kind: 'get-user', name }) },
   authorize: ({ name }, rights) => (name === rights.user ? null : rights.root()),
-  subject: ({ name }) => `user ${shownText(name)}`,
-  answer({ name }, { store: { revision, auth } }) {
-    const user = auth.tables.users.get(name);
-    return user === undefined ? noUser(name) : { header: { revision }, roles: user.roles };
+  subject: ({ name }) => `user ${quoteText(name)}`,
+  answer({ name }, { header, state }) {
+    const user = state.auth.tables.users.get(name);
+    return user === undefined ? noUser(name) : { header, roles: user.roles };
   },
 };
 
@@ -39,9 +44,7 @@ export const listUsers: QueryDefinition<{ readonly kind: 'list-users' }, 'UserLi
   parse: { UserList: () => ({ kind: 'list-users' }) },
   authorize: (_, rights) => rights.root(),
   subject: () => '',
-  answer: (_, { store: { revision, auth } }) => {
-    return { header: { revision }, users: [...auth.tables.users.keys()].sort() };
-  },
+  answer: (_, { header, state }) => ({ header, users: [...state.auth.tables.users.keys()].sort() }),
 };
 
 export const getRole: QueryDefinition<
@@ -51,12 +54,12 @@ export const getRole: QueryDefinition<
   kind: 'get-role',
   parse: { RoleGet: ({ role }) => ({ kind: 'get-role', name: role }) },
   authorize: ({ name }, rights) => (rights.hasRole(name) ? null : rights.root()),
-  subject: ({ name }) => `role ${shownText(name)}`,
-  answer({ name }, { store: { revision, auth } }) {
-    const permissions = auth.tables.roles.get(name);
+  subject: ({ name }) => `role ${quoteText(name)}`,
+  answer({ name }, { header, state }) {
+    const permissions = state.auth.tables.roles.get(name);
     if (permissions === undefined) return noRole(name);
     const perm = (name === ROOT ? [EVERYTHING] : permissions).map(permissionMessage);
-    return { header: { revision }, perm };
+    return { header, perm };
   },
 };
 
@@ -65,12 +68,10 @@ export const listRoles: QueryDefinition<{ readonly kind: 'list-roles' }, 'RoleLi
   parse: { RoleList: () => ({ kind: 'list-roles' }) },
   authorize: (_, rights) => rights.root(),
   subject: () => '',
-  answer: (_, { store: { revision, auth } }) => {
-    return { header: { revision }, roles: [...auth.tables.roles.keys()].sort() };
-  },
+  answer: (_, { header, state }) => ({ header, roles: [...state.auth.tables.roles.keys()].sort() }),
 };
 
-/** The response has only what the caller may see. */
+/** Lists all users and roles that the caller may see. A backup sets `secrets` to get the password hashes too. */
 export const describeAuth: QueryDefinition<
   { readonly kind: 'describe-auth'; readonly secrets: boolean },
   'DescribeAuth'
@@ -82,22 +83,17 @@ export const describeAuth: QueryDefinition<
   act: ({ kind, secrets }) => (secrets ? 'read password hashes' : kind),
   subject: () => '',
   answer({ secrets }, context) {
-    const { revision, auth } = context.store;
-    const {
-      enabled,
-      revision: authRevision,
-      all,
-      users,
-      roles,
-    } = auth.viewFor(context.user, secrets);
+    const { header, state, user } = context;
+    const { enabled, revision, all, users, roles } = state.auth.viewFor(user, secrets);
     if (secrets && all) context.audit();
     const described = roles.map(({ name, permissions }) => {
       return { name, permissions: permissions.map(permissionMessage) };
     });
-    return { header: { revision }, enabled, authRevision, all, users, roles: described };
+    return { header, enabled, authRevision: revision, all, users, roles: described };
   },
 };
 
+/** Only checks the caller's rights, for an action that happens outside the store. */
 export const checkRights: QueryDefinition<
   { readonly kind: 'check-rights'; readonly purpose: Purpose },
   'CheckRights'
@@ -107,14 +103,15 @@ export const checkRights: QueryDefinition<
     CheckRights: ({ purpose }) =>
       isPurpose(purpose)
         ? { kind: 'check-rights', purpose }
-        : refused('invalid', `the purpose ${shownText(purpose)} is not known.`),
+        : refused('invalid', `the purpose ${quoteText(purpose)} is not known.`),
   },
   authorize: ({ purpose }, rights) => (PURPOSES[purpose] === 'root' ? rights.root() : null),
   act: ({ purpose }) => purpose,
   subject: () => '',
-  answer: (_, { store: { revision } }) => ({ header: { revision } }),
+  answer: (_, { header }) => ({ header }),
 };
 
+/** Converts a permission to etcd's message Permission. */
 export function permissionMessage({ key, end, access }: Permission) {
   return { permType: ACCESSES.indexOf(access), key, rangeEnd: end ?? '' };
 }

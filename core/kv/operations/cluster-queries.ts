@@ -1,16 +1,20 @@
-/** The reads with which a proxy answers etcd's calls for operators, and its health checks. */
+/**
+ * The queries about the cluster as a whole: its members, alarms and size. A proxy sends them to a node to answer health
+ * checks, and etcd's calls for operators. `definition.ts` explains the parts of a query.
+ */
 import { AlarmType } from '../../../proto/generated/messages.js';
 import { alarmMessage } from './alarm.js';
-import type { QueryDefinition, StoreView } from './definition.js';
+import type { QueryDefinition } from './definition.js';
+import { estimateMemory, type State } from '../state.js';
 
-/** Health checks have no login, and show the alarms. */
+/** This query is public, because health checks report the alarms and have no login. */
 export const listAlarms: QueryDefinition<{ readonly kind: 'list-alarms' }, 'ListAlarms'> = {
   kind: 'list-alarms',
   isPublic: true,
   parse: { ListAlarms: () => ({ kind: 'list-alarms' }) },
   authorize: () => null,
   subject: () => '',
-  answer: (_, { store }) => ({ header: { revision: store.revision }, alarms: alarmsOf(store) }),
+  answer: (_, { header, state }) => ({ header, alarms: listActiveAlarms(state) }),
 };
 
 export const describeCluster: QueryDefinition<
@@ -21,19 +25,22 @@ export const describeCluster: QueryDefinition<
   parse: { DescribeCluster: () => ({ kind: 'describe-cluster' }) },
   authorize: () => null,
   subject: () => '',
-  answer: (_, { store, members }) => ({
-    header: { revision: store.revision },
+  answer: (_, { header, state, appliedIndex, members }) => ({
+    header,
     members: members?.() ?? [],
-    alarms: alarmsOf(store),
-    compactRevision: store.compactedRevision,
-    appliedIndex: store.appliedIndex,
-    dataBytes: store.memory,
+    alarms: listActiveAlarms(state),
+    compactRevision: state.keyspace.compacted,
+    appliedIndex,
+    dataBytes: estimateMemory(state),
   }),
 };
 
-/** Those that were activated, and NOSPACE while the data is at the quota. */
-function alarmsOf({ alarms, fullMember }: StoreView) {
-  const full = { member: String(fullMember), type: AlarmType.NOSPACE };
+/** Lists the alarms that operators have activated. At the quota, it adds NOSPACE for the smallest member. */
+function listActiveAlarms(state: State) {
+  const { alarms, members, quota } = state;
+  if (estimateMemory(state) < quota) return alarms.map(alarmMessage);
+  const smallest = [...members].filter(([, { capacity }]) => capacity === quota).map(([id]) => id);
+  const full = { member: String(Math.min(...smallest)), type: AlarmType.NOSPACE };
   const isListed = alarms.some(({ member, type }) => member === full.member && type === full.type);
-  return (fullMember === null || isListed ? alarms : [...alarms, full]).map(alarmMessage);
+  return (isListed ? alarms : [...alarms, full]).map(alarmMessage);
 }

@@ -1,13 +1,17 @@
-/** Removes the history before a revision, which itself stays readable. As in etcd, a client can compact each revision once, also 0. */
-import { FIRST_FORMAT } from '../format-level.js';
+/**
+ * The write behind etcd's `Compact` call. It discards the history before a revision, which itself stays readable.
+ * `History` frees the memory later. As in etcd, clients can compact each revision only once. `definition.ts` explains
+ * the parts of an operation.
+ */
 import * as text from '../text/json-fields.js';
-import { compactedAway, inFuture } from '../refusal.js';
+import { revisionCompacted, revisionInFuture } from '../refusal.js';
 import type { WriteDefinition } from './definition.js';
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 
 export interface Compact {
   readonly kind: 'compact';
   readonly revision: number;
-  /** The leader has decided it, and no client. */
+  /** The leader has started this compaction to limit the history. A client may still compact the same revision. */
   readonly auto?: true;
 }
 
@@ -19,7 +23,7 @@ export interface CompactResult {
 
 export const compact: WriteDefinition<Compact, CompactResult, 'Compact'> = {
   kind: 'compact',
-  formatLevel: FIRST_FORMAT,
+  formatLevel: FIRST_RELEASE_FORMAT,
   parse: { Compact: ({ revision }) => ({ kind: 'compact', revision }) },
 
   authorize: (_, rights) => rights.root(),
@@ -28,14 +32,14 @@ export const compact: WriteDefinition<Compact, CompactResult, 'Compact'> = {
 
   text: text.operation<Compact>('compact', {
     revision: text.integer('revision'),
-    auto: text.mark('auto'),
+    auto: text.optionalFlag('auto'),
   }),
   describe: ({ revision }) => `compact the history before revision ${revision}`,
 
   *execute({ revision, auto }, state) {
     const { keyspace } = state;
-    if (revision < state.nextCompact) return compactedAway(revision, keyspace.compacted);
-    if (revision > keyspace.revision) return inFuture(revision, keyspace.revision);
+    if (revision < state.nextCompact) return revisionCompacted(revision, keyspace.compacted);
+    if (revision > keyspace.revision) return revisionInFuture(revision, keyspace.revision);
     if (auto !== true) state.nextCompact = revision + 1;
     if (revision > keyspace.compacted) keyspace.compact(revision);
     return { kind: 'compact', revision: keyspace.revision };

@@ -1,16 +1,21 @@
-/** The comparisons of a transaction. `execution.ts` evaluates them. */
+/**
+ * The compares of a transaction, which are its conditions. `txn.ts` uses this file to parse them, to write them into
+ * the log, and to describe them for people. `execution.ts` evaluates them.
+ */
 import type { Compare as CompareRequest } from '../../../proto/generated/messages.js';
 import { describeKeys, describeValue } from '../text/descriptions.js';
-import { endFrom, keyProblem } from './limits.js';
-import { asInt64, int64Text } from '../text/json-members.js';
+import { keyProblem } from './limits.js';
+import { asInt64, encodeInt64 } from '../text/json-members.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
 import type { Compare, Refused } from '../types.js';
+import { parseRangeEnd } from '../data/key-range.js';
 
-/** In the order of etcd's enums. */
+/** The position in each list is the number in etcd's enum. */
 const RESULTS = ['equal', 'greater', 'less', 'not-equal'] as const;
 const TARGETS = ['version', 'create', 'mod', 'value', 'lease'] as const;
 
+/** The field of the request that has the number for each target. */
 const FIELDS = {
   version: 'version',
   create: 'createRevision',
@@ -28,43 +33,43 @@ export function parseCompare(request: CompareRequest): Compare | Refused {
     const message = `compare result ${request.result} with target ${request.target} is not known; see Compare.`;
     return refused('invalid', message);
   }
-  const end = endFrom(request.rangeEnd);
+  const end = parseRangeEnd(request.rangeEnd);
   return target === 'value'
     ? { key, end, result, target, value: request.value ?? '' }
     : { key, end, result, target, number: request[FIELDS[target]] ?? 0 };
 }
 
-type OfValue = Extract<Compare, { target: 'value' }>;
+type ValueCompare = Extract<Compare, { target: 'value' }>;
 
 const COMMON = { key: text.bytes('key'), end: text.bytesOrNull('end') };
 const RESULT = text.choice('result', RESULTS);
-const OF_VALUE = text.record<OfValue>({
+const VALUE_COMPARE = text.record<ValueCompare>({
   ...COMMON,
   target: text.choice('target', ['value']),
   result: RESULT,
   value: text.bytes('value'),
 });
-const OF_NUMBER = text.record<Exclude<Compare, OfValue>>({
+const NUMBER_COMPARE = text.record<Exclude<Compare, ValueCompare>>({
   ...COMMON,
   target: text.choice('target', ['version', 'create', 'mod', 'lease']),
   result: RESULT,
-  // Also 0, because people read it.
+  // Unlike other fields, this one is also written if it is 0, so that people can read the condition.
   number: {
-    write: (number) => `"number":${int64Text(number)}`,
+    write: (number) => `"number":${encodeInt64(number)}`,
     read: (members) => asInt64(members['number'], 'number'),
   },
 });
 
-export const COMPARE_TEXT: text.TextForm<Compare> = {
+export const COMPARE_TEXT: text.FieldCodec<Compare> = {
   write: (compare) =>
-    compare.target === 'value' ? OF_VALUE.write(compare) : OF_NUMBER.write(compare),
+    compare.target === 'value' ? VALUE_COMPARE.write(compare) : NUMBER_COMPARE.write(compare),
   read: (members, depth) =>
-    (members['target'] === 'value' ? OF_VALUE : OF_NUMBER).read(members, depth),
+    (members['target'] === 'value' ? VALUE_COMPARE : NUMBER_COMPARE).read(members, depth),
 };
 
-const SIGNS = { equal: '=', 'not-equal': '!=', greater: '>', less: '<' } as const;
+const OPERATORS = { equal: '=', 'not-equal': '!=', greater: '>', less: '<' } as const;
 
 export function describeCompare(compare: Compare): string {
-  const other = compare.target === 'value' ? describeValue(compare.value) : compare.number;
-  return `${compare.target}(${describeKeys(compare)}) ${SIGNS[compare.result]} ${other}`;
+  const operand = compare.target === 'value' ? describeValue(compare.value) : compare.number;
+  return `${compare.target}(${describeKeys(compare)}) ${OPERATORS[compare.result]} ${operand}`;
 }

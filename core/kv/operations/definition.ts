@@ -1,31 +1,33 @@
-/** What the file of an operation must define. `table.ts` lists all of them, and `operations.test.ts` checks each. */
+/**
+ * The interfaces that each operation implements. One definition has everything about an operation, from its request to
+ * its response, so the rest of the node needs no special cases. `table.ts` lists all definitions, and
+ * `operations.test.ts` checks each.
+ */
 import type { MemberDescription } from '../../../proto/generated/messages.js';
 import type { NewResponse, NodeMethodName, RequestOf } from '../../api/methods.js';
-import type { Alarm } from '../alarms.js';
-import type { Auth } from '../auth/auth.js';
-import type { Remembered } from '../sessions/stored-answer.js';
+import type { ResultSummary } from '../sessions/stored-answer.js';
 import type { RequestLimits } from './limits.js';
-import type { TextForm } from '../text/json-fields.js';
+import type { FieldCodec } from '../text/json-fields.js';
 import type { Rights } from '../auth/rights.js';
 import type { State } from '../state.js';
-import type { ByteString, LeaseId, LeaseView, Refused } from '../types.js';
+import type { LeaseView, Refused } from '../types.js';
 import type { Steps } from '../work.js';
 
-export interface Kinded {
+export interface HasKind {
   readonly kind: string;
 }
 
-/** The proxy completes the header. */
+/** A node puts only the revision into the header of a response. The proxy adds the other fields. */
 export type Response<Method extends NodeMethodName> = NewResponse<Method> & {
   readonly header: { readonly revision: number };
 };
 
 /** A request that a node understands. */
-export interface RequestDefinition<Operation extends Kinded, Method extends NodeMethodName> {
+export interface RequestDefinition<Operation extends HasKind, Method extends NodeMethodName> {
   readonly kind: Operation['kind'];
   /**
-   * For each of its methods: turns the request into the operation, or refuses it. The request is hostile. Its size is
-   * checked for you.
+   * One function for each gRPC method, which converts the request into the operation, or refuses it. It must not trust
+   * the request. `parseRequest` checks the size.
    */
   readonly parse: {
     readonly [Name in Method]: (
@@ -37,27 +39,29 @@ export interface RequestDefinition<Operation extends Kinded, Method extends Node
 
 /** A request that the rights of its user apply to. */
 export interface GuardedDefinition<
-  Operation extends Kinded,
+  Operation extends HasKind,
   Method extends NodeMethodName,
 > extends RequestDefinition<Operation, Method> {
   /** Why the user may not do this, or null. It is not called for root, or while authentication is off. */
   authorize(operation: Operation, rights: Rights): Refused | null;
-  /** For the audit log: the keys, leases or users that it is about. Never a value. `refused`: null if it was done. */
+  /**
+   * Names the keys, leases or users for the audit log, but never a value. `refused` is null if the operation succeeded.
+   */
   subject(operation: Operation, refused: Refused | null): string;
-  /** Its name in the audit log. Absent: its kind. */
+  /** Names the action for the audit log. The default is the kind of the operation. */
   act?(operation: Operation): string;
 }
 
-export interface WriteResult extends Kinded {
+export interface WriteResult extends HasKind {
   /** The revision of the store after the write. */
   readonly revision: number;
-  /** Data that the write has read is missing. */
+  /** The result omits pairs that the write has read. */
   readonly readGone?: true;
 }
 
 /** An operation that can be an entry of the log. */
 export interface WriteDefinition<
-  Operation extends Kinded,
+  Operation extends HasKind,
   Result extends WriteResult,
   Method extends NodeMethodName,
 > extends GuardedDefinition<Operation, Method> {
@@ -66,8 +70,8 @@ export interface WriteDefinition<
    * `FIRST_RELEASE_FORMAT`. After it, it needs a new level (docs/releases.md).
    */
   readonly formatLevel: number;
-  /** Its text in the log (`log-text.ts`). */
-  readonly text: TextForm<Operation>;
+  /** Writes and reads the JSON fields of the operation in the log (`../text/json-fields.ts`). */
+  readonly text: FieldCodec<Operation>;
   /** One line for people, such as `put x = 1`, for `relevo inspect`. */
   describe(operation: Operation): string;
   /** Whether the audit log has it when it succeeds. A refusal for lack of a right is always there. */
@@ -78,25 +82,26 @@ export interface WriteDefinition<
    */
   execute(operation: Operation, state: State, entry: Entry): Steps<Result | Refused>;
   /** What the session keeps of the result, in case the write is sent again. */
-  remember(result: Result): Remembered;
+  remember(result: Result): ResultSummary;
   /**
-   * The result for a write that is sent again. It has no access to the state, so its work depends only on the size of the request.
-   * If the write has read pairs, the result has `readGone`, and the caller reads them (`outline.ts`). Null: `remembered` can't be
-   * the result of this operation.
+   * Rebuilds the result for a retry. It has no access to the state, so its work depends only on the size of the
+   * request. The result omits all pairs (`../sessions/outline.ts`). Returns null if `remembered` belongs to another
+   * operation.
    */
-  recall(operation: Operation, remembered: Required<Remembered>): Result | null;
-  /** The most `counts` and `branches` that `remember` may return. Absent: it has none. */
+  recall(operation: Operation, remembered: Required<ResultSummary>): Result | null;
+  /** Returns the highest number of `counts` and `branches` that `remember` may return. The default is 0. */
   detailsMax?(operation: Operation): number;
+  /** Converts the result to the response message. */
   respond(result: Result, operation: Operation): Response<Method>;
 }
 
 /** A definition as the code that serves all operations sees it. */
-export type AnyWriteDefinition<Operation extends Kinded, Result extends WriteResult> = Omit<
+export type AnyWriteDefinition<Operation extends HasKind, Result extends WriteResult> = Omit<
   WriteDefinition<Operation, Result, never>,
   'respond'
 > & { respond(result: Result, operation: Operation): object };
 
-export type AnyQueryDefinition<Query extends Kinded> = Omit<
+export type AnyQueryDefinition<Query extends HasKind> = Omit<
   QueryDefinition<Query, never>,
   'answer'
 > & {
@@ -106,53 +111,47 @@ export type AnyQueryDefinition<Query extends Kinded> = Omit<
 /** The log entry of a write. */
 export interface Entry {
   readonly index: number;
-  /** 0: it has none. */
+  /** The session of the write, or 0 if it has none. */
   readonly session: number;
   readonly user: string | undefined;
 }
 
 /** A read with a short response. The node calls it when its state is new enough for the route of the method. */
 export interface QueryDefinition<
-  Query extends Kinded,
+  Query extends HasKind,
   Method extends NodeMethodName,
 > extends GuardedDefinition<Query, Method> {
-  /** A caller without a login may ask. */
+  /** The query needs no login. */
   readonly isPublic?: true;
-  /** Null: it can't be answered now, and the node asks again in a moment. */
+  /** Returns the response. After null, the node calls it again a moment later. */
   answer(query: Query, context: QueryContext): Response<Method> | Refused | null;
 }
 
-export interface QueryContext {
-  readonly store: StoreView;
-  /** Undefined: nobody, or authentication is off. */
+/** What a query needs from the node, because it is not in the replicated state. */
+export interface NodeContext {
+  /** The caller. It is undefined without a login, and while authentication is disabled. */
   readonly user: string | undefined;
-  /** Null unless the route is `leaderRead`. */
+  /** The deadlines are null unless the route of the method is `leaderRead`. */
   readonly deadlines: LeaseDeadlines | null;
-  /** The state does not know who votes, so the node gives this. */
+  /** Lists the members. Only Raft knows which of them vote. */
   readonly members?: (() => MemberDescription[]) | undefined;
   /** Writes this query to the audit log. */
   audit(): void;
 }
 
-/** What queries use of `Store`. */
-export interface StoreView {
-  readonly revision: number;
-  readonly auth: Auth;
-  readonly isUnderway: boolean;
-  readonly compactedRevision: number;
+/** `Store.answer` adds the state, which a query must not change. */
+export interface QueryContext extends NodeContext {
+  readonly state: State;
+  /** The header for the response. */
+  readonly header: { readonly revision: number };
   readonly appliedIndex: number;
-  readonly memory: number;
-  readonly alarms: readonly Alarm[];
-  readonly fullMember: number | null;
-  leaseOf(lease: LeaseId): LeaseView | undefined;
-  leases(after: Pick<LeaseView, 'granted' | 'lease'> | undefined, max: number): LeaseView[];
-  keysOf(lease: LeaseId, after?: ByteString): { keys: ByteString[]; more: boolean };
-  mayReadAttached(user: string): boolean;
+  /** Whether the next entry is partly applied. */
+  readonly isApplying: boolean;
 }
 
 /** When the leases end. Only the leader knows this. */
 export interface LeaseDeadlines {
-  /** Gives the lease its full time. False: its end is already in the log. */
+  /** Gives the lease its full time to live again. Returns false if its expiry is already in the log. */
   renew(lease: LeaseView): boolean;
   leftMs(lease: LeaseView): number;
 }

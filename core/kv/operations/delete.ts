@@ -1,20 +1,24 @@
-/** Deletes a key, or a range of keys, in one revision. */
+/**
+ * The write behind etcd's `DeleteRange` call. It deletes a key or a range of keys in one revision, alone or as a step
+ * of a transaction. `execution.ts` changes the keys, and `definition.ts` explains the parts of an operation.
+ */
 import { auditedKeys, describeKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
-import { FIRST_FORMAT } from '../format-level.js';
-import { endFrom, keyProblem } from './limits.js';
+import { keyProblem } from './limits.js';
 import * as text from '../text/json-fields.js';
-import { outlineOf } from '../sessions/outline.js';
+import { buildOutline } from '../sessions/outline.js';
 import { encodable } from '../data/stored-pair.js';
 import type { Delete, DeleteResult } from '../types.js';
 import type { WriteDefinition } from './definition.js';
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
+import { parseRangeEnd } from '../data/key-range.js';
 
 export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> = {
   kind: 'delete',
-  formatLevel: FIRST_FORMAT,
+  formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     DeleteRange: ({ key, rangeEnd, prevKv }) =>
-      keyProblem(key) ?? { kind: 'delete', key, end: endFrom(rangeEnd), prevKv },
+      keyProblem(key) ?? { kind: 'delete', key, end: parseRangeEnd(rangeEnd), prevKv },
   },
 
   authorize: (keys, rights) => rights.write(keys) ?? (keys.prevKv ? rights.read(keys) : null),
@@ -31,7 +35,7 @@ export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> =
   execute: transact,
   remember: ({ revision, deleted }) => ({ revision, counts: [deleted] }),
   detailsMax: () => 1,
-  recall: outlineOf,
+  recall: buildOutline,
   respond: ({ revision, deleted, previous }) => ({
     header: { revision },
     deleted,

@@ -1,5 +1,8 @@
-/** Grants a lease. The keys that are put with it are deleted when it ends. */
-import { idAt } from '../epoch.js';
+/**
+ * The write behind etcd's `LeaseGrant` call. It creates a lease: a time to live that puts can attach keys to. Those
+ * keys are deleted when the lease ends. `definition.ts` explains the parts of an operation.
+ */
+import { deriveId } from '../epoch.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
 import * as refusal from '../refusal.js';
@@ -9,7 +12,7 @@ import type { WriteDefinition } from './definition.js';
 
 export interface Grant {
   readonly kind: 'grant';
-  /** 0: the store chooses the id. */
+  /** The id that the client wants, or 0 if the store should choose one. */
   readonly lease: LeaseId;
   /** The time to live, in seconds. */
   readonly ttl: number;
@@ -19,7 +22,7 @@ export interface GrantResult extends Grant {
   readonly revision: number;
 }
 
-/** In seconds, as in etcd. */
+/** The longest time to live, in seconds. etcd has the same limit. */
 const TTL_MAX = 9_000_000_000;
 
 export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
@@ -43,9 +46,9 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
   *execute({ lease: wanted, ttl }, state, { index }) {
     const { leases, keyspace, epochs } = state;
     if (leases.get(wanted) !== undefined) return refusal.leaseExists(wanted);
-    const full = objectQuotaProblem(state);
-    if (full !== null) return full;
-    const lease = wanted === 0 ? leases.freeId(idAt(epochs, index)) : wanted;
+    const problem = objectQuotaProblem(state);
+    if (problem !== null) return problem;
+    const lease = wanted === 0 ? leases.freeId(deriveId(epochs, index)) : wanted;
     leases.add({ lease, ttl, granted: index });
     return { kind: 'grant', revision: keyspace.revision, lease, ttl };
   },

@@ -1,9 +1,12 @@
-/** From a request's bytes to its operation, and from a result to the response's bytes. All of it follows from `table.ts`. */
+/**
+ * The functions with which a node handles any operation: parse the request, check the rights, and encode the response.
+ * Each finds the definition of the operation in `table.ts`, so a new operation needs no change here.
+ */
 import { METHODS, type Method, type NodeMethodName } from '../../api/methods.js';
 import { countedBytesOfWrite, receivedBytesMax } from '../../api/sizes.js';
 import { decode, encode, MalformedMessage, type MessageType } from '../../protobuf/index.js';
 import { LOGIN_ENDED } from '../auth/auth.js';
-import { tooLarge, type RequestLimits } from './limits.js';
+import type { RequestLimits } from './limits.js';
 import { loginExpired, notAuthenticated, refused } from '../refusal.js';
 import { Rights } from '../auth/rights.js';
 import type { State } from '../state.js';
@@ -41,12 +44,13 @@ const PARSERS: Readonly<Record<NodeMethodName, Parser>> = Object.fromEntries(
   DEFINITIONS.flatMap(({ parse }) => Object.entries(parse)),
 ) as Record<MethodsOf<Definition>, Parser>;
 
-const byKind = <Each extends { kind: string }>(all: readonly Each[]): ReadonlyMap<string, Each> =>
-  new Map(all.map((each) => [each.kind, each]));
+const indexByKind = <Each extends { kind: string }>(
+  all: readonly Each[],
+): ReadonlyMap<string, Each> => new Map(all.map((each) => [each.kind, each]));
 
-const WRITES_BY_KIND = byKind<AnyWriteDefinition<WriteOperation, WriteResult>>(WRITES);
-const QUERIES_BY_KIND = byKind<AnyQueryDefinition<Query>>(QUERIES);
-const GUARDED_BY_KIND = byKind<GuardedDefinition<Guarded, never>>([
+const WRITES_BY_KIND = indexByKind<AnyWriteDefinition<WriteOperation, WriteResult>>(WRITES);
+const QUERIES_BY_KIND = indexByKind<AnyQueryDefinition<Query>>(QUERIES);
+const GUARDED_BY_KIND = indexByKind<GuardedDefinition<Guarded, never>>([
   ...WRITES,
   ...QUERIES,
   watch,
@@ -58,7 +62,7 @@ const METHOD_BY_KIND = new Map<string, Method>(
   DEFINITIONS.map(({ kind, parse }) => [kind, METHODS[Object.keys(parse)[0] as NodeMethodName]]),
 );
 
-/** Enough for a transaction of 25,000 puts. etcd allows 128 by default. */
+/** Limits the fields of a decoded request, because each costs memory. It is enough for a transaction of 25,000 puts. */
 const PARTS_MAX = 262_144;
 
 /** The operation that a request asks for, or why it is refused. Never throws, whatever the bytes. */
@@ -103,7 +107,10 @@ function sizeProblem(
       : operation.kind === 'watch';
   if (onlyReads && bytes <= receivedBytesMax(requestBytesMax)) return null;
   const advice = 'Split it, or raise the limit on all nodes and proxies.';
-  return tooLarge('request', counted, `MAX_REQUEST_BYTES ${requestBytesMax}`, advice);
+  return refused(
+    'too-large',
+    `the request has ${counted} bytes, the limit is MAX_REQUEST_BYTES ${requestBytesMax}. ${advice}`,
+  );
 }
 
 export const isWrite = (operation: AnyOperation): operation is WriteOperation =>
@@ -126,8 +133,11 @@ export function guardedDefinition({ kind }: Guarded): GuardedDefinition<Guarded,
 export const needsLeader = ({ kind }: Query): boolean =>
   METHOD_BY_KIND.get(kind)?.route === 'leaderRead';
 
-/** Why the user may not do this, or null. `user`: undefined for nobody, or `LOGIN_ENDED`. */
-export function denialOf(
+/**
+ * Returns the refusal if the user may not do this, or null. `user` is undefined without a login, and may be
+ * `LOGIN_ENDED`.
+ */
+export function checkPermission(
   operation: Guarded,
   user: string | undefined,
   state: State,
@@ -145,7 +155,7 @@ export function encodeResponse(operation: WriteOperation, result: WriteResult): 
   return encode(responseType(operation), writeDefinition(operation).respond(result, operation));
 }
 
-/** The encoded response to a query. Null: it can't be answered now. */
+/** Returns the encoded response to a query, or null if the caller must try again later. */
 export function answerQuery(query: Query, context: QueryContext): Uint8Array | Refused | null {
   const definition = QUERIES_BY_KIND.get(query.kind) ?? unknownKind(query.kind);
   const response = definition.answer(query, context);

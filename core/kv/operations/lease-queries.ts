@@ -1,14 +1,19 @@
 /**
- * The requests about leases that do not go through the log. The leader answers them, because it has the deadlines. As in etcd,
- * a lease that does not exist is no error.
+ * The queries about leases: keep-alives, the remaining time, and lists. They need no log entry, because the deadlines
+ * are only in the memory of the leader. As in etcd, a missing lease is not an error. `definition.ts` explains the parts
+ * of a query.
  */
 import { RENEWED_LEASES_MAX } from '../../api/sizes.js';
 import { mayNotKeepLease, mayNotSeeLease, refused } from '../refusal.js';
 import type { ByteString, LeaseId, LeaseView } from '../types.js';
 import type { QueryContext, QueryDefinition } from './definition.js';
+import type { State } from '../state.js';
+import { unitsOf } from '../work.js';
 
 /** The most leases in one response. */
 const LEASES_AT_ONCE = 1_000;
+/** The work for one list of a lease's keys: 4,096 short keys, or 1 MiB. */
+const LEASE_KEYS_UNITS_MAX = 4_096;
 
 /** Gives the lease its full time to live again. */
 export const keepAlive: QueryDefinition<
@@ -22,11 +27,11 @@ export const keepAlive: QueryDefinition<
   subject: ({ lease }) => `lease ${lease}`,
   answer({ lease: ID }, context) {
     const TTL = renew(ID, context);
-    return TTL === null ? null : { header: { revision: context.store.revision }, ID, TTL };
+    return TTL === null ? null : { header: context.header, ID, TTL };
   },
 };
 
-/** The keep-alives of one stream, which a proxy has collected. */
+/** Renews several leases at once. A proxy batches the keep-alives of one stream into this query. */
 export const renewLeases: QueryDefinition<
   { readonly kind: 'renew-leases'; readonly leases: readonly LeaseId[] },
   'RenewLeases'
@@ -49,13 +54,13 @@ export const renewLeases: QueryDefinition<
       return TTL === null ? [] : { ID, TTL };
     });
     if (renewed.length < leases.length) return null;
-    return { header: { revision: context.store.revision }, leases: renewed };
+    return { header: context.header, leases: renewed };
   },
 };
 
-/** Returns the new time to live; 0: there is no such lease. Null: its end is in the log, and the response waits for what happens. */
-function renew(id: LeaseId, { store, deadlines }: QueryContext): number | null {
-  const lease = store.leaseOf(id);
+/** Returns the new time to live in seconds, or 0 for a missing lease. Returns null while its expiry is in the log. */
+function renew(id: LeaseId, { state, deadlines }: QueryContext): number | null {
+  const lease = state.leases.get(id);
   if (lease === undefined) return 0;
   return deadlines?.renew(lease) === true ? lease.ttl : null;
 }
@@ -71,13 +76,12 @@ export const timeToLive: QueryDefinition<
   authorize: ({ lease, withKeys }, rights) =>
     !withKeys || rights.mayUseKeysOf(lease, 'read') ? null : mayNotSeeLease(),
   subject: ({ lease }) => `lease ${lease}`,
-  answer({ lease: ID, withKeys }, { store, deadlines }) {
-    const header = { revision: store.revision };
-    const lease = store.leaseOf(ID);
+  answer({ lease: ID, withKeys }, { header, state, deadlines, isApplying }) {
+    const lease = state.leases.get(ID);
     if (lease === undefined) return { header, ID, TTL: -1 };
     // While an entry is being applied, some of the keys may be detached already.
-    if (deadlines === null || (withKeys && store.isUnderway)) return null;
-    const { keys, more } = withKeys ? store.keysOf(ID) : { keys: [], more: false };
+    if (deadlines === null || (withKeys && isApplying)) return null;
+    const { keys, more } = withKeys ? listKeys(state, ID, '') : { keys: [], more: false };
     if (more) {
       const message = `lease ${ID} has too many keys for one response; ask for them with ListLeaseKeys.`;
       return refused('response-too-large', message);
@@ -96,11 +100,12 @@ export const listLeases: QueryDefinition<
   // `answer` checks that the user may read the keys of all leases.
   authorize: () => null,
   subject: () => '',
-  answer({ after }, { store, user }) {
-    if (user !== undefined && !store.mayReadAttached(user)) return mayNotSeeLease();
-    const found = store.leases(after, LEASES_AT_ONCE + 1);
+  answer({ after }, { header, state, user }) {
+    const forbidden = user === undefined ? [] : state.auth.forbidden(user, 'read');
+    if (forbidden.some((range) => state.leases.hasKeysIn(range))) return mayNotSeeLease();
+    const found = state.leases.following(after, LEASES_AT_ONCE + 1, state.keyspace.counter);
     const leases = found.slice(0, LEASES_AT_ONCE);
-    return { header: { revision: store.revision }, leases, more: found.length > leases.length };
+    return { header, leases, more: found.length > leases.length };
   },
 };
 
@@ -112,8 +117,18 @@ export const listLeaseKeys: QueryDefinition<
   parse: { ListLeaseKeys: ({ lease, after }) => ({ kind: 'list-lease-keys', lease, after }) },
   authorize: ({ lease }, rights) => (rights.mayUseKeysOf(lease, 'read') ? null : mayNotSeeLease()),
   subject: ({ lease }) => `lease ${lease}`,
-  answer: ({ lease, after }, { store }) =>
-    store.isUnderway
-      ? null
-      : { header: { revision: store.revision }, ...store.keysOf(lease, after) },
+  answer: ({ lease, after }, { header, state, isApplying }) =>
+    isApplying ? null : { header, ...listKeys(state, lease, after) },
 };
+
+/** Lists the keys of a lease that follow the key `after`, as many as one event may read. */
+function listKeys({ keyspace: { counter }, leases }: State, lease: LeaseId, after: ByteString) {
+  const unitsEnd = ++counter.total + LEASE_KEYS_UNITS_MAX;
+  const keys: ByteString[] = [];
+  for (const key of leases.keysOf(lease, `${after}\0`)) {
+    if (counter.total >= unitsEnd) return { keys, more: true };
+    counter.total += unitsOf(key.length);
+    keys.push(key);
+  }
+  return { keys, more: false };
+}

@@ -19,7 +19,6 @@ import { Driver, EVERYTHING, put, range, storeFrom } from '../testing/driver.js'
 import type { AuthChange, Permission, Refused } from '../types.js';
 import { isReadOnly } from '../validation.js';
 import {
-  answerQuery,
   encodeResponse,
   guardedDefinition,
   isQuery,
@@ -129,7 +128,7 @@ function ask(store: Store, query: Query, user: string | undefined): Uint8Array |
   const deadlines = { renew: () => true, leftMs: () => 5_000 };
   return (
     store.denialOfRead(query, user) ??
-    answerQuery(query, { store, user, deadlines, audit: () => undefined })
+    store.answer(query, { user, deadlines, audit: () => undefined })
   );
 }
 
@@ -235,7 +234,10 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
       const deleted = before.filter(({ key }) => !after.some((pair) => pair.key === key));
       const changed = [...written, ...deleted].map(({ key }) => key).sort();
       expect(store.revision).toBe(revision + Math.min(1, changed.length));
-      const history = store.changesFrom({ revision: revision + 1, sub: 0, key: '' }, Infinity);
+      const history = store.history.changesFrom(
+        { revision: revision + 1, sub: 0, key: '' },
+        Infinity,
+      );
       expect('changes' in history && history.changes.map(({ pair }) => pair.key).sort()).toEqual(
         changed,
       );

@@ -1,13 +1,14 @@
 /**
- * The requests with a password. They never enter the log as they are: the leader first checks or hashes the password
- * (services/leader/core/password-checks.ts).
+ * Parses the requests that contain a password: a login, a new user, and a new password. A password must never enter the
+ * log. So these are not writes yet: the leader first verifies or hashes the password, and then proposes a command
+ * without it.
  */
 import { fromBase64 } from '../text/base64.js';
 import { fromText } from '../text/conversions.js';
 import { loginFailed, refused } from '../refusal.js';
 import type { AuthChange, Refused } from '../types.js';
 import { BCRYPT_COST_MAX, BCRYPT_COST_MIN, costOf, PASSWORD_BYTES_MAX } from '../auth/verifier.js';
-import { changeOf } from './auth-change.js';
+import { createAuthChange } from './auth-change.js';
 import type { RequestDefinition } from './definition.js';
 
 export interface LoginRequest {
@@ -19,11 +20,11 @@ export interface LoginRequest {
 export interface NewPassword {
   readonly kind: 'new-password';
   readonly change: AuthChange;
-  /** Null: `change` is complete. It has a hash, or the user gets no password. */
+  /** The password to hash. It is null if the client sent a hash, or if the user gets no password. */
   readonly password: string | null;
 }
 
-/** Enough for every name and password. */
+/** No valid name and password are longer than this together. */
 const LOGIN_BYTES_MAX = 4_096;
 
 export const login: RequestDefinition<LoginRequest, 'Authenticate'> = {
@@ -40,26 +41,26 @@ export const newPassword: RequestDefinition<NewPassword, 'UserAdd' | 'UserChange
   kind: 'new-password',
   parse: {
     UserAdd({ name, options, password, hashedPassword }) {
-      if (options?.noPassword === true) return withHash('add-user', name, '');
+      if (options?.noPassword === true) return parseHash('add-user', name, '');
       // As in etcd, a new user may have the empty password.
       return password === '' && hashedPassword !== ''
-        ? withHash('add-user', name, hashedPassword)
-        : withPassword('add-user', name, password);
+        ? parseHash('add-user', name, hashedPassword)
+        : parsePassword('add-user', name, password);
     },
-    // If both are empty, no password is right afterwards, as in etcd.
+    // If both are empty, the user can't log in with any password afterwards, as in etcd.
     UserChangePassword: ({ name, password, hashedPassword }) =>
       password === ''
-        ? withHash('set-password', name, hashedPassword)
-        : withPassword('set-password', name, password),
+        ? parseHash('set-password', name, hashedPassword)
+        : parsePassword('set-password', name, password),
   },
 };
 
-function withPassword(
+function parsePassword(
   name: AuthChange['change'],
   user: string,
   password: string,
 ): NewPassword | Refused {
-  const change = changeOf(name, { user });
+  const change = createAuthChange(name, { user });
   if (change.kind === 'refused') return change;
   if (fromText(password).length <= PASSWORD_BYTES_MAX)
     return { kind: 'new-password', change, password };
@@ -67,13 +68,13 @@ function withPassword(
   return refused('password-too-long', message);
 }
 
-/** `hash`: a bcrypt hash in base64; empty: the user has no password. */
-function withHash(name: AuthChange['change'], user: string, hash: string): NewPassword | Refused {
+/** `hash` is a bcrypt hash in base64, or empty for a user without a password. */
+function parseHash(name: AuthChange['change'], user: string, hash: string): NewPassword | Refused {
   const verifier = fromBase64(hash) ?? '';
   if (hash !== '' && costOf(verifier) === null) {
     const message = `the hashed password is not a bcrypt hash with a cost from ${BCRYPT_COST_MIN} to ${BCRYPT_COST_MAX} in base64; send one, or the password itself.`;
     return refused('invalid', message);
   }
-  const change = changeOf(name, { user, verifier });
+  const change = createAuthChange(name, { user, verifier });
   return change.kind === 'refused' ? change : { kind: 'new-password', change, password: null };
 }

@@ -1,21 +1,26 @@
-/** Sets one key. */
+/**
+ * The write behind etcd's `Put` call. It sets the value of one key, alone or as a step of a transaction.
+ *
+ * The leader parses the request, and writes the put into the log as `"put":{"key":"a","value":"b"}`. When the entry is
+ * committed, every node executes it, and the leader responds. `definition.ts` explains each part of the definition.
+ */
 import type { PutRequest } from '../../../proto/generated/messages.js';
 import { auditedKeys, describeKeys, describeValue } from '../text/descriptions.js';
 import { putKey, putProblem, transact } from '../execution.js';
-import { FIRST_FORMAT } from '../format-level.js';
 import { keyProblem } from './limits.js';
 import * as text from '../text/json-fields.js';
-import { outlineOf } from '../sessions/outline.js';
+import { buildOutline } from '../sessions/outline.js';
 import { mayNotAttach, refused } from '../refusal.js';
 import { quotaProblem, type State } from '../state.js';
 import { encodable } from '../data/stored-pair.js';
 import type { Put, PutResult, Refused } from '../types.js';
-import { problemOf } from '../validation.js';
+import { validateOperation } from '../validation.js';
 import type { WriteDefinition } from './definition.js';
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 
 export const put: WriteDefinition<Put, PutResult, 'Put'> = {
   kind: 'put',
-  formatLevel: FIRST_FORMAT,
+  formatLevel: FIRST_RELEASE_FORMAT,
   parse: { Put: parsePut },
 
   authorize({ key, lease, prevKv }, rights) {
@@ -31,20 +36,21 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
   text: text.operation<Put>('put', {
     key: text.bytes('key'),
     value: text.bytes('value'),
-    ignoreValue: text.mark('keep-value'),
+    ignoreValue: text.optionalFlag('keep-value'),
     lease: text.int64('lease'),
-    ignoreLease: text.mark('keep-lease'),
+    ignoreLease: text.optionalFlag('keep-lease'),
     prevKv: text.flag('previous'),
   }),
   describe({ key, value, lease, ignoreValue, ignoreLease }) {
-    const shown = ignoreValue ? '(same value)' : `= ${describeValue(value)}`;
-    const attached = ignoreLease ? ' (same lease)' : lease === 0 ? '' : ` (lease ${lease})`;
-    return `put ${describeKeys({ key, end: null })} ${shown}${attached}`;
+    const valueText = ignoreValue ? '(same value)' : `= ${describeValue(value)}`;
+    const description = `put ${describeKeys({ key, end: null })} ${valueText}`;
+    if (ignoreLease) return `${description} (same lease)`;
+    return lease === 0 ? description : `${description} (lease ${lease})`;
   },
 
   execute: transact,
   remember: ({ revision }) => ({ revision }),
-  recall: outlineOf,
+  recall: buildOutline,
   respond: ({ revision, previous }) => ({
     header: { revision },
     prevKv: previous === null ? undefined : encodable(previous),
@@ -66,13 +72,14 @@ function parsePut(request: PutRequest): Put | Refused {
   return { ...parsed, ...(ignoreValue && { ignoreValue }), ...(ignoreLease && { ignoreLease }) };
 }
 
-/** The same as `put.execute`, without a generator. This is the most frequent write. */
-export function putAtOnce(operation: Put, state: State): PutResult | Refused {
-  const problem = operation.key === '' ? problemOf(operation) : putProblem(operation, state);
+/** Does the same as `put.execute`, without the cost of a generator. A single put is the most frequent write. */
+export function executeSinglePut(operation: Put, state: State): PutResult | Refused {
+  const problem =
+    operation.key === '' ? validateOperation(operation) : putProblem(operation, state);
   const refusal = problem ?? quotaProblem(state);
   if (refusal !== null) return refusal;
   const revision = state.keyspace.revision + 1;
   const previous = putKey(operation, state, revision);
-  state.keyspace.changed(revision);
+  state.keyspace.completeRevision(revision);
   return { kind: 'put', revision, previous: operation.prevKv ? (previous ?? null) : null };
 }

@@ -1,23 +1,27 @@
-/** Reads a key, or a range of keys. A range by itself is a read (`Store.read`); in a transaction it can be in the log. */
+/**
+ * The operation behind etcd's `Range` call, which reads a key or a range of keys. A range alone needs no log entry
+ * (`Store.read`). It has a `WriteDefinition` (`definition.ts`) because a transaction in the log may contain it.
+ */
 import type { RangeRequest } from '../../../proto/generated/messages.js';
 import { auditedKeys, describeKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
-import { FIRST_FORMAT } from '../format-level.js';
-import { endFrom, keyProblem } from './limits.js';
+import { keyProblem } from './limits.js';
 import * as text from '../text/json-fields.js';
-import { outlineOf } from '../sessions/outline.js';
+import { buildOutline } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
 import { encodable, plainPair } from '../data/stored-pair.js';
 import type { Range, RangeResult, Refused } from '../types.js';
 import type { WriteDefinition } from './definition.js';
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
+import { parseRangeEnd } from '../data/key-range.js';
 
-/** In the order of etcd's enums, after their default. */
+/** These lists follow etcd's enums from the number 1 on. The number 0 is the default: no order, and by key. */
 const ORDERS = ['ascend', 'descend'] as const;
 const TARGETS = ['version', 'create', 'mod', 'value'] as const;
 
 export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> = {
   kind: 'range',
-  formatLevel: FIRST_FORMAT,
+  formatLevel: FIRST_RELEASE_FORMAT,
   parse: { Range: parseRange, HeldRange: parseHeldRange },
 
   authorize: (keys, rights) => rights.read(keys),
@@ -38,7 +42,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
     maxModRevision: text.optional('max-mod', text.integer),
     minCreateRevision: text.optional('min-create', text.integer),
     maxCreateRevision: text.optional('max-create', text.integer),
-    // Only a read has these.
+    // A range in the log never has these properties.
     isHeld: { write: () => '', read: () => undefined },
     progress: { write: () => '', read: () => undefined },
     seen: { write: () => '', read: () => undefined },
@@ -47,7 +51,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
 
   execute: transact,
   remember: ({ revision }) => ({ revision }),
-  recall: outlineOf,
+  recall: buildOutline,
   respond({ revision, pairs, more, count }, { keysOnly, sortTarget }) {
     // Since 3.7, etcd reads the leases only together with the values.
     const hasLeases = !keysOnly || sortTarget === 'value';
@@ -56,6 +60,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
   },
 };
 
+/** A held range may also read a compacted revision that is still in memory (`../history.ts`). */
 function parseHeldRange(request: RangeRequest): Range | Refused {
   const parsed = parseRange(request);
   return parsed.kind === 'range' ? { ...parsed, isHeld: true } : parsed;
@@ -65,7 +70,7 @@ function parseRange(request: RangeRequest): Range | Refused {
   const { key, keysOnly, countOnly, sortOrder, sortTarget } = request;
   const problem = keyProblem(key);
   if (problem !== null) return problem;
-  const end = endFrom(request.rangeEnd);
+  const end = parseRangeEnd(request.rangeEnd);
   const limit = Math.max(0, request.limit);
   const revision = Math.max(0, request.revision);
   const parsed: Range = { kind: 'range', key, end, limit, revision, keysOnly, countOnly };

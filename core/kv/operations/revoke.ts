@@ -1,4 +1,7 @@
-/** Ends a lease, and deletes its keys in one revision. */
+/**
+ * The write behind etcd's `LeaseRevoke` call. It ends a lease before its time, and deletes the attached keys in one
+ * revision. `definition.ts` explains the parts of an operation.
+ */
 import { endLease } from '../execution.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';

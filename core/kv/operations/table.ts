@@ -1,4 +1,7 @@
-/** The table of operations. All other code reaches an operation through it. */
+/**
+ * The table of all operations that a node understands. `index.ts` derives its types and its dispatch from these lists,
+ * so a new operation needs only its own file and one line here (CONTRIBUTING.md).
+ */
 import { alarm } from './alarm.js';
 import { authChange } from './auth-change.js';
 import * as auth from './auth-queries.js';
@@ -15,7 +18,7 @@ import { saveSnapshot } from './snapshot.js';
 import { txn } from './txn.js';
 import { watch } from './watch.js';
 
-/** What can be an entry of the log. */
+/** These operations can be entries of the log. */
 export const WRITES = [
   put,
   txn,
@@ -28,7 +31,7 @@ export const WRITES = [
   alarm,
 ] as const;
 
-/** Reads with a short response. */
+/** These reads have a short response, and need no log entry. */
 export const QUERIES = [
   keepAlive,
   renewLeases,
@@ -46,5 +49,5 @@ export const QUERIES = [
   listAlarms,
 ] as const;
 
-/** The node has code of its own for these. */
+/** The node handles these requests itself, because they stream their response or need a password hash. */
 export const OTHERS = [watch, saveSnapshot, login, newPassword] as const;

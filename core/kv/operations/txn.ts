@@ -1,12 +1,15 @@
-/** Evaluates comparisons, then executes one of two lists of operations, all at one revision. */
+/**
+ * The operation behind etcd's `Txn` call. A transaction evaluates its compares, and then executes one of its two
+ * branches in one revision. A branch is a list of steps: puts, ranges, deletes and nested transactions. Most parts of
+ * this definition (`definition.ts`) delegate to the definitions of the steps.
+ */
 import type { RequestOp, TxnRequest } from '../../../proto/generated/messages.js';
 import { auditedKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
-import { FIRST_FORMAT } from '../format-level.js';
 import { Malformed } from '../text/json-members.js';
 import type { RequestLimits } from './limits.js';
 import * as text from '../text/json-fields.js';
-import { outlineOf } from '../sessions/outline.js';
+import { buildOutline } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
 import type {
   Compare,
@@ -17,18 +20,22 @@ import type {
   Txn,
   TxnResult,
 } from '../types.js';
-import { DEPTH_MAX, problemOf } from '../validation.js';
+import { DEPTH_MAX, validateOperation } from '../validation.js';
 import { COMPARE_TEXT, describeCompare, parseCompare } from './compare.js';
 import type { AnyWriteDefinition, Response, WriteDefinition } from './definition.js';
 import { deleteRange } from './delete.js';
 import { put } from './put.js';
 import { range } from './range.js';
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 
-/** In the audit line of a refusal. A transaction that was done is listed completely, so that no key can hide behind others. */
+/**
+ * The audit log lists this many ranges of a refused transaction. It lists all ranges of an executed one, so that no
+ * change is hidden.
+ */
 const REFUSED_RANGES_MAX = 10;
 
-const STEP_TEXT: text.TextForm<Operation> = {
-  write: (step) => definitionOf(step).text.write(step),
+const STEP_TEXT: text.FieldCodec<Operation> = {
+  write: (step) => stepDefinition(step).text.write(step),
   read(members, depth) {
     const definition = Object.values(STEPS).find(({ kind }) => members[kind] !== undefined);
     if (definition === undefined) throw new Malformed('has a step that is not known here');
@@ -39,11 +46,11 @@ const STEP_TEXT: text.TextForm<Operation> = {
 
 export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
   kind: 'txn',
-  formatLevel: FIRST_FORMAT,
+  formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     Txn(request, limits) {
       const parsed = parseTxn(request, limits, limits.txnOperationsMax);
-      return parsed.kind === 'refused' ? parsed : (problemOf(parsed) ?? parsed);
+      return parsed.kind === 'refused' ? parsed : (validateOperation(parsed) ?? parsed);
     },
   },
 
@@ -52,13 +59,13 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
     let problem: Refused | null = null;
     for (const compare of compares) problem ??= rights.read(compare);
     for (const step of [...success, ...failure])
-      problem ??= definitionOf(step).authorize(step, rights);
+      problem ??= stepDefinition(step).authorize(step, rights);
     return problem;
   },
   isAudited: ({ success, failure }) =>
-    [...success, ...failure].some((step) => definitionOf(step).isAudited(step)),
+    [...success, ...failure].some((step) => stepDefinition(step).isAudited(step)),
   subject(operation, refusal) {
-    const all = changedBy(operation);
+    const all = listChangedRanges(operation);
     const listed = refusal === null ? all : all.slice(0, REFUSED_RANGES_MAX);
     const keys = listed.map((each) => auditedKeys(each, refusal)).join(', ');
     const rest = all.length > listed.length ? `, and ${all.length - listed.length} more` : '';
@@ -85,11 +92,11 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
     // Copies have no spare capacity, so they take the memory that is counted for them.
     return { revision: result.revision, counts: counts.slice(), branches: branches.slice() };
   },
-  detailsMax: ({ success, failure }) => 1 + Math.max(detailsOf(success), detailsOf(failure)),
-  recall: outlineOf,
+  detailsMax: ({ success, failure }) => 1 + Math.max(countDetails(success), countDetails(failure)),
+  recall: buildOutline,
   respond({ revision, succeeded, results }, { success, failure }) {
     const taken = succeeded ? success : failure;
-    const responses = results.map((result, at) => responseOf(result, taken[at] as Operation));
+    const responses = results.map((result, at) => respondToStep(result, taken[at] as Operation));
     return { header: { revision }, succeeded, responses };
   },
 };
@@ -97,11 +104,14 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
 /** The operations that a transaction may contain. */
 const STEPS = { put, range, delete: deleteRange, txn };
 
-function definitionOf({ kind }: Operation): AnyWriteDefinition<Operation, OperationResult> {
+function stepDefinition({ kind }: Operation): AnyWriteDefinition<Operation, OperationResult> {
   return STEPS[kind];
 }
 
-/** `operationsMax`: for its longest list. A transaction within this one may have what is left, as in etcd. */
+/**
+ * `operationsMax` limits the longest of the three lists. As in etcd, a nested transaction may use the rest of the
+ * limit.
+ */
 function parseTxn(
   request: TxnRequest,
   limits: RequestLimits,
@@ -156,14 +166,14 @@ function parseStep(
   }
   if (requestDeleteRange) return deleteRange.parse.DeleteRange(requestDeleteRange, limits);
   if (requestTxn) return parseTxn(requestTxn, limits, operationsMax);
-  // This is etcd's error for it.
+  // etcd also answers an empty step with "key not found".
   return refused('key-not-found', 'an operation of the transaction is empty; leave it out.');
 }
 
 type StepResponse = NonNullable<Response<'Txn'>['responses']>[number];
 
-function responseOf(result: OperationResult, step: Operation): StepResponse {
-  const response = definitionOf(step).respond(result, step);
+function respondToStep(result: OperationResult, step: Operation): StepResponse {
+  const response = stepDefinition(step).respond(result, step);
   switch (step.kind) {
     case 'put':
       return { responsePut: response };
@@ -177,7 +187,10 @@ function responseOf(result: OperationResult, step: Operation): StepResponse {
   }
 }
 
-/** An outer transaction comes before its inner ones. */
+/**
+ * Collects the count of each delete, and the branch of each transaction. An outer transaction comes before its inner
+ * ones.
+ */
 function collectDetails(result: OperationResult, counts: number[], branches: boolean[]): void {
   if (result.kind === 'delete') counts.push(result.deleted);
   if (result.kind !== 'txn') return;
@@ -185,17 +198,17 @@ function collectDetails(result: OperationResult, counts: number[], branches: boo
   for (const each of result.results) collectDetails(each, counts, branches);
 }
 
-function detailsOf(branch: readonly Operation[]): number {
+function countDetails(branch: readonly Operation[]): number {
   let details = 0;
-  for (const step of branch) details += definitionOf(step).detailsMax?.(step) ?? 0;
+  for (const step of branch) details += stepDefinition(step).detailsMax?.(step) ?? 0;
   return details;
 }
 
 /** The keys that the operation may write or delete. */
-function changedBy(operation: Operation): KeyRange[] {
+function listChangedRanges(operation: Operation): KeyRange[] {
   switch (operation.kind) {
     case 'txn':
-      return [...operation.success, ...operation.failure].flatMap(changedBy);
+      return [...operation.success, ...operation.failure].flatMap(listChangedRanges);
     case 'put':
       return [{ key: operation.key, end: null }];
     case 'delete':
@@ -207,5 +220,5 @@ function changedBy(operation: Operation): KeyRange[] {
 
 function describeBranch(steps: readonly Operation[]): string {
   if (steps.length === 0) return 'nothing';
-  return `{ ${steps.map((step) => definitionOf(step).describe(step)).join('; ')} }`;
+  return `{ ${steps.map((step) => stepDefinition(step).describe(step)).join('; ')} }`;
 }

@@ -1,12 +1,15 @@
-/** The changes of some keys, from a revision on. services/node/core/watches/watches.ts serves it. */
+/**
+ * The request and the response of etcd's `Watch` call, which streams the changes of a range of keys. This file only
+ * converts the messages and checks the rights. The node serves the stream (services/node/core/watches/) from `History`.
+ */
 import { EventType, FilterType } from '../../../proto/generated/messages.js';
 import { auditedKeys } from '../text/descriptions.js';
 import { startOf } from '../data/history-position.js';
-import { endFrom } from './limits.js';
 import { refused } from '../refusal.js';
 import { encodable } from '../data/stored-pair.js';
 import type { Change, Watch, WatchResult } from '../types.js';
 import type { GuardedDefinition, Response } from './definition.js';
+import { parseRangeEnd } from '../data/key-range.js';
 
 export const watch: GuardedDefinition<Watch, 'Watch'> = {
   kind: 'watch',
@@ -20,7 +23,7 @@ export const watch: GuardedDefinition<Watch, 'Watch'> = {
         kind: 'watch',
         // As in etcd, the empty key is the smallest one.
         key: key === '' ? '\0' : key,
-        end: endFrom(rangeEnd),
+        end: parseRangeEnd(rangeEnd),
         previous: prevKv,
         puts: !filters.includes(FilterType.NOPUT),
         deletes: !filters.includes(FilterType.NODELETE),
@@ -33,6 +36,7 @@ export const watch: GuardedDefinition<Watch, 'Watch'> = {
   subject: auditedKeys,
 };
 
+/** Converts one batch of changes to etcd's WatchResponse. */
 export function watchResponse({
   revision,
   changes,
@@ -44,11 +48,11 @@ export function watchResponse({
     canceled: oldest !== 0,
     compactRevision: oldest,
     fragment: isPartial,
-    events: changes.map(eventOf),
+    events: changes.map(toEvent),
   };
 }
 
-function eventOf({ pair, previous }: Change) {
+function toEvent({ pair, previous }: Change) {
   const type = pair.version === 0 ? EventType.DELETE : EventType.PUT;
   return { type, kv: encodable(pair), prevKv: previous === null ? undefined : encodable(previous) };
 }

@@ -1,21 +1,23 @@
+/**
+ * Reads the pairs for the response to one operation, for `Execution`. A small transaction could ask for all data many
+ * times, so the size and the work are limited. Pairs above the limits are omitted, and the client or the proxy reads
+ * them afterwards with separate ranges (core/api/omitted-pairs.ts).
+ */
 import type { Keyspace } from '../data/keyspace.js';
 import { omittedRange } from '../sessions/outline.js';
-import { needsSelection, select, selectedPair, shownPair } from './range-selection.js';
+import { needsSelection, select, selectedPair, applyKeysOnly } from './range-selection.js';
 import { BYTES_OF_NUMBERS, bytesOfPair } from '../data/stored-pair.js';
 import type { KeyRange, Pair, Range, RangeResult } from '../types.js';
 import { unitsOf, type Steps } from '../work.js';
 
-/** Limit for all data that one operation reads, in bytes. The caller reads data above it with long ranges (`outline.ts`). */
+/** The most data that one operation reads, in bytes. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
-/** After this much work for the ranges of a transaction, the others are left out in the same way. */
+/** After this many units of work, the remaining ranges of a transaction are omitted. */
 const READ_UNITS_MAX = 100_000;
 /** The most keys that a read-only transaction visits in one event, and that a range of any transaction visits in the history. */
 export const TXN_READ_KEYS_MAX = 10_000;
 
-/**
- * Reads the data for one answer, up to its maximum size and work. What it leaves out may differ between replicas, so nothing of it
- * may become part of the state.
- */
+/** What the reader omits may differ between replicas, so its results must never become part of the state. */
 export class AnswerReader {
   readonly #keyspace: Keyspace;
   #bytesLeft: number;
@@ -28,10 +30,11 @@ export class AnswerReader {
   }
 
   /** True if the data was larger than the limit, and part of it was left out. */
-  get isOver(): boolean {
+  get exceedsLimit(): boolean {
     return this.#bytesLeft < 0 || this.#hasOmitted;
   }
 
+  /** Reads a range at the revision `at`, or the newest state if that is 0. The result reports `revision`. */
   *range(range: Range, at: number, revision: number): Steps<RangeResult> {
     const keyspace = this.#keyspace;
     const isLimited = at !== 0 && range.end !== null && this.#bytesLeft !== Infinity;
@@ -47,7 +50,7 @@ export class AnswerReader {
   }
 
   *#read(range: Range, at: number, revision: number): Steps<RangeResult> {
-    if (needsSelection(range)) return yield* this.#selected(range, at, revision);
+    if (needsSelection(range)) return yield* this.#readSorted(range, at, revision);
     const { limit, countOnly, keysOnly } = range;
     if (countOnly && at === 0) return rangeResult(range, [], this.#keyspace.count(range), revision);
     const bytesMax = countOnly ? 0 : Math.max(0, this.#bytesLeft);
@@ -56,7 +59,7 @@ export class AnswerReader {
     return rangeResult(range, found.pairs, found.count, revision);
   }
 
-  *#selected(range: Range, at: number, revision: number): Steps<RangeResult> {
+  *#readSorted(range: Range, at: number, revision: number): Steps<RangeResult> {
     const { counter } = this.#keyspace;
     // An answer with this number of pairs is too large, even if they are empty.
     const tooMany = Math.floor(Math.max(0, this.#bytesLeft) / BYTES_OF_NUMBERS) + 1;
@@ -66,32 +69,33 @@ export class AnswerReader {
     const pairs: Pair[] = [];
     for (const item of items) {
       if (counter.left <= 0) yield;
-      const pair = shownPair(selectedPair(this.#keyspace, item, at), range);
+      const pair = applyKeysOnly(selectedPair(this.#keyspace, item, at), range);
       counter.total += unitsOf(bytesOfPair(pair));
       this.#bytesLeft -= bytesOfPair(pair);
-      if (this.isOver) return { kind: 'range', revision, pairs: [], more: true, count };
+      if (this.exceedsLimit) return { kind: 'range', revision, pairs: [], more: true, count };
       pairs.push(pair);
     }
     return { kind: 'range', revision, pairs, more, count };
   }
 
-  /** The previous pairs that a deletion of this range returns. */
-  *previous(range: KeyRange, at: number): Steps<readonly Pair[]> {
+  /** Reads the pairs that a deletion of this range is about to remove. */
+  *previousPairs(range: KeyRange): Steps<readonly Pair[]> {
     const bytesMax = Math.max(0, this.#bytesLeft);
-    const wanted = { at, limit: 0, bytesMax, keysOnly: false };
-    const { pairs, bytes } = yield* this.#keyspace.pairs(range, wanted);
+    const query = { at: 0, limit: 0, bytesMax, keysOnly: false };
+    const { pairs, bytes } = yield* this.#keyspace.pairs(range, query);
     this.#bytesLeft -= bytes;
     return pairs;
   }
 
-  one(pair: Pair | undefined): Pair | null {
+  /** Returns the previous pair of a put, or null if there is none or it does not fit. */
+  previousPair(pair: Pair | undefined): Pair | null {
     if (pair === undefined) return null;
     this.#bytesLeft -= bytesOfPair(pair);
-    return this.isOver ? null : pair;
+    return this.exceedsLimit ? null : pair;
   }
 }
 
-/** `pairs` are the first pairs of the range, and not more than its limit. */
+/** Builds the result of a range from its first `pairs`, and the `count` of all its keys. */
 export function rangeResult(
   range: Range,
   pairs: readonly Pair[],
@@ -99,6 +103,6 @@ export function rangeResult(
   revision: number,
 ): RangeResult {
   if (range.countOnly) return { kind: 'range', revision, pairs: [], more: false, count };
-  const shown = range.keysOnly ? pairs.map((pair) => shownPair(pair, range)) : pairs;
-  return { kind: 'range', revision, pairs: shown, more: count > pairs.length, count };
+  const returned = range.keysOnly ? pairs.map((pair) => applyKeysOnly(pair, range)) : pairs;
+  return { kind: 'range', revision, pairs: returned, more: count > pairs.length, count };
 }

@@ -1,15 +1,19 @@
 /**
- * Keeps the first items of an order among any number that it is given, and sorts them. It is a heapsort, because that
- * can pause after any item and needs no second list. The root of the heap is the last of the kept items.
+ * A bounded max-heap, with which `range-selection.ts` finds and sorts the first n items of a range. Its root is the
+ * last of the kept items. Heapsort fits here because it can pause after any item and needs no second list. The general
+ * heap in core/collections does not: it needs an object for each item.
  */
 import type { Handle } from '../data/slabs.js';
 import type { Steps, WorkCounter } from '../work.js';
 
-/** Whether one item comes before the other. Each has its rank: a number that `add` got, with which most orders are decided. */
+/**
+ * Returns whether the first item comes before the second. A rank is a numeric sort key, which decides most comparisons
+ * without reading the items.
+ */
 export type IsBefore = (one: Handle, rank: number, other: Handle, otherRank: number) => boolean;
 
 export class ItemHeap {
-  /** Two lists, because an object for each item would take several times the memory. */
+  /** Items and ranks are parallel arrays. */
   readonly #items: Handle[] = [];
   readonly #ranks: number[] = [];
   readonly #sizeMax: number;
@@ -22,13 +26,14 @@ export class ItemHeap {
     this.#work = work;
   }
 
+  /** Adds an item. If the heap is full, the item that sorts last is dropped. */
   add(item: Handle, rank: number): void {
     const size = this.#items.length;
-    if (size < this.#sizeMax) this.#rise(size, item, rank);
+    if (size < this.#sizeMax) this.#siftUp(size, item, rank);
     else if (size > 0 && this.#isBefore(item, rank, 0)) this.#replaceRoot(size, item, rank);
   }
 
-  /** The kept items in order. Add nothing after this. */
+  /** Sorts the kept items in slices, and returns them. Add nothing afterwards. */
   *sorted(): Steps<readonly Handle[]> {
     for (let size = this.#items.length - 1; size > 0; size--) {
       if (this.#work.left <= 0) yield;
@@ -42,29 +47,29 @@ export class ItemHeap {
 
   /** Most items belong near the leaves. So it saves half of the comparisons to go down first, and then up. */
   #replaceRoot(size: number, item: Handle, rank: number): void {
-    let free = 0;
-    for (let left = 1; left < size; left = 2 * free + 1) {
+    let hole = 0;
+    for (let left = 1; left < size; left = 2 * hole + 1) {
       const takesRight =
         left + 1 < size &&
         this.#isBefore(this.#items[left] as Handle, this.#ranks[left] as number, left + 1);
       const child = takesRight ? left + 1 : left;
-      this.#move(child, free);
-      free = child;
+      this.#move(child, hole);
+      hole = child;
     }
-    this.#rise(free, item, rank);
+    this.#siftUp(hole, item, rank);
   }
 
   /** Puts the item at the place `from`, which is free, or above it. */
-  #rise(from: number, item: Handle, rank: number): void {
-    let free = from;
-    while (free > 0) {
-      const parent = (free - 1) >> 1;
+  #siftUp(from: number, item: Handle, rank: number): void {
+    let hole = from;
+    while (hole > 0) {
+      const parent = (hole - 1) >> 1;
       if (this.#isBefore(item, rank, parent)) break;
-      this.#move(parent, free);
-      free = parent;
+      this.#move(parent, hole);
+      hole = parent;
     }
-    this.#items[free] = item;
-    this.#ranks[free] = rank;
+    this.#items[hole] = item;
+    this.#ranks[hole] = rank;
   }
 
   #move(from: number, to: number): void {

@@ -1,18 +1,20 @@
 /**
- * Reads a long range at one revision, in slices, while writes continue. The versions visible at that revision stay in
- * memory until the cursor is closed. It closes itself at the end of the range.
+ * Reads a long range at one revision, in slices, while writes continue. `Store.beginRange` opens the cursor, and the
+ * node sends each slice as one part of the response. The versions of that revision stay in memory until the cursor is
+ * closed. It closes itself at the end of the range.
  */
-import { endOf, type Keyspace } from '../data/keyspace.js';
+import type { Keyspace } from '../data/keyspace.js';
 import {
   needsSelection,
   select,
   selectedPair,
-  shownPair,
+  applyKeysOnly,
   type Selection,
 } from './range-selection.js';
 import { bytesOfPair, type StoredPair } from '../data/stored-pair.js';
 import type { ByteString, Pair, Range, RangeProgress, RangeResult } from '../types.js';
 import type { Steps } from '../work.js';
+import { exclusiveEnd } from '../data/key-range.js';
 
 /**
  * Limits for one slice: the keys that it visits, and the approximate bytes of its pairs. This takes about 2 ms,
@@ -34,52 +36,56 @@ interface Slice extends Pick<RangeResult, 'pairs' | 'more' | 'count'> {
 }
 
 /** How far the pairs of a range are read. */
-type Place = Omit<RangeProgress, 'revision' | 'messages'>;
+type ScanPosition = Omit<RangeProgress, 'revision' | 'messages'>;
 
 /** Finds the pairs of an answer, part by part. */
 interface Scan {
-  readonly place: Place;
+  readonly place: ScanPosition;
   next(keysAtOnce: number, selectedAtOnce: number): Slice;
 }
 
 export class RangeCursor {
   /** Versions that are visible from this revision on stay in memory while the cursor is open. */
-  readonly compacted: number;
+  readonly oldestRevision: number;
   /** The revision of the store when the read began. */
   readonly #revision: number;
   readonly #scan: Scan;
-  readonly #closed: (cursor: RangeCursor) => void;
+  readonly #onClose: (cursor: RangeCursor) => void;
   #parts: number;
   #isOpen = true;
 
-  /** Begins at the start of the range, or after its `progress`. `asOf`: the revision to read; 0: now. `isUnderway`: the next revision is in progress. */
+  /**
+   * Begins at the start of the range, or after its `progress`. `asOf` is the revision to read, or 0 for the newest.
+   * `isApplying` says that the next revision is partly applied.
+   */
   constructor(
     keyspace: Keyspace,
     range: Range,
     asOf: number,
-    isUnderway: boolean,
-    closed: (cursor: RangeCursor) => void,
+    isApplying: boolean,
+    onClose: (cursor: RangeCursor) => void,
   ) {
     const { progress } = range;
-    this.compacted = asOf === 0 ? keyspace.revision : asOf;
+    const at = asOf === 0 ? keyspace.revision : asOf;
+    this.oldestRevision = at;
     this.#revision = progress?.revision ?? keyspace.revision;
     this.#parts = progress?.messages ?? 0;
-    this.#closed = closed;
-    const mayCount = progress === undefined && !isUnderway;
-    // Otherwise each page of a list would have to visit all later keys.
-    const count = mayCount ? keyspace.countAsOf(range, this.compacted, KEYS_AT_ONCE) : null;
+    this.#onClose = onClose;
+    const mayCount = progress === undefined && !isApplying;
+    // Without a count from the index, each page of a list would have to visit all later keys.
+    const count = mayCount ? keyspace.countAsOf(range, at, KEYS_AT_ONCE) : null;
     const place = progress ?? { nextKey: range.key, sent: 0, counted: 0, count };
     this.#scan = needsSelection(range)
-      ? new SelectingScan(keyspace, range, this.compacted, place)
-      : new KeyOrderScan(keyspace, range, this.compacted, place);
+      ? new SelectingScan(keyspace, range, at, place)
+      : new KeyOrderScan(keyspace, range, at, place);
   }
 
-  /** With this, another node can continue. */
+  /** The position from which another node can continue after a failover. */
   get progress(): RangeProgress {
     return { revision: this.#revision, messages: this.#parts, ...this.#scan.place };
   }
 
-  /** How many parts were returned, by all nodes together. 0: the read begins, perhaps again. */
+  /** The number of parts that all nodes together have returned. It is 0 again if the read had to restart. */
   get parts(): number {
     return this.#parts;
   }
@@ -103,7 +109,7 @@ export class RangeCursor {
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#closed(this);
+    this.#onClose(this);
   }
 }
 
@@ -118,7 +124,7 @@ class KeyOrderScan implements Scan {
   #sent: number;
   #counted: number;
 
-  constructor(keyspace: Keyspace, range: Range, at: number, place: Place) {
+  constructor(keyspace: Keyspace, range: Range, at: number, place: ScanPosition) {
     this.#keyspace = keyspace;
     this.#range = range;
     this.#at = at;
@@ -128,18 +134,18 @@ class KeyOrderScan implements Scan {
     this.#counted = place.counted;
   }
 
-  get place(): Place {
+  get place(): ScanPosition {
     return { nextKey: this.#nextKey, sent: this.#sent, counted: this.#counted, count: this.#count };
   }
 
   next(keysAtOnce: number): Slice {
     const range = this.#range;
     const pairs: Pair[] = [];
-    const items = this.#keyspace.items(this.#nextKey, endOf(range));
-    let looked = 0;
+    const items = this.#keyspace.items(this.#nextKey, exclusiveEnd(range));
+    let visited = 0;
     let bytes = 0;
     for (let item = items.next(); item !== null; item = items.next()) {
-      if (looked++ === keysAtOnce || bytes >= BYTES_AT_ONCE) {
+      if (visited++ === keysAtOnce || bytes >= BYTES_AT_ONCE) {
         this.#nextKey = item.key;
         return { pairs, more: false, count: this.#count ?? this.#counted, isLast: false };
       }
@@ -152,7 +158,7 @@ class KeyOrderScan implements Scan {
       }
       this.#sent++;
       bytes += bytesOfPair(pair);
-      pairs.push(shownPair(pair, range));
+      pairs.push(applyKeysOnly(pair, range));
     }
     const count = this.#count ?? this.#counted;
     return { pairs, more: !range.countOnly && count > this.#sent, count, isLast: true };
@@ -160,9 +166,9 @@ class KeyOrderScan implements Scan {
 }
 
 /**
- * For a range with an order or with filters. It selects the next pairs in a pass through the whole range, returns them,
- * and begins another pass. So a long answer costs several passes, but no more memory. During a pass the parts are empty.
- * They are sent all the same: they show that the node works, and that the client still reads.
+ * Reads a range that is sorted or filtered. It selects the next pairs in a pass through the whole range, returns them,
+ * and begins another pass. So a long response costs several passes, but no more memory. During a pass the parts are
+ * empty. The node still sends them, to show that it is alive and to notice a client that has stopped reading.
  */
 class SelectingScan implements Scan {
   readonly #keyspace: Keyspace;
@@ -176,7 +182,7 @@ class SelectingScan implements Scan {
   /** How many items of the selection were returned. */
   #taken = 0;
 
-  constructor(keyspace: Keyspace, range: Range, at: number, { nextKey, sent }: Place) {
+  constructor(keyspace: Keyspace, range: Range, at: number, { nextKey, sent }: ScanPosition) {
     this.#keyspace = keyspace;
     this.#range = range;
     this.#at = at;
@@ -185,7 +191,7 @@ class SelectingScan implements Scan {
   }
 
   /** It names the last pair only by its key, because a value may be too large for a position. */
-  get place(): Place {
+  get place(): ScanPosition {
     const nextKey = this.#last?.key ?? this.#range.key;
     return { nextKey, sent: this.#sent, counted: this.#sent, count: null };
   }
@@ -224,7 +230,7 @@ class SelectingScan implements Scan {
     let bytes = 0;
     for (const item of items.slice(this.#taken, this.#taken + keysAtOnce)) {
       this.#last = selectedPair(this.#keyspace, item, this.#at);
-      const pair = shownPair(this.#last, this.#range);
+      const pair = applyKeysOnly(this.#last, this.#range);
       pairs.push(pair);
       bytes += bytesOfPair(pair);
       if (bytes >= BYTES_AT_ONCE) break;

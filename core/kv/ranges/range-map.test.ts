@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { inRange } from '../data/keyspace.js';
 import { RangeMap } from './range-map.js';
 import type { KeyRange } from '../types.js';
 import { sized } from '../../../testing/jest/size.js';
+import { inRange } from '../data/key-range.js';
 
 const byteString = fc
   .array(fc.constantFrom(0, 1, 97, 98, 254, 255), { maxLength: 3 })

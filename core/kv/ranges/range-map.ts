@@ -1,19 +1,19 @@
 /**
- * Finds the ranges that contain a key. Single keys and prefixes are looked up, so their number does not matter. Other
- * ranges are rare, and are compared one by one.
+ * A map from ranges of keys to values. A node uses it to find the watches that a changed key belongs to. Single keys
+ * and prefixes are in hash maps, so their number does not matter. Other ranges are rare, and are compared one by one.
  */
-import { inRange } from '../data/keyspace.js';
 import type { ByteString, KeyRange } from '../types.js';
+import { asPrefix, inRange } from '../data/key-range.js';
 
 export class RangeMap<Value> {
   readonly #keys = new Map<ByteString, Set<Value>>();
   readonly #prefixes = new Map<ByteString, Set<Value>>();
-  /** How many prefixes have this length. */
+  /** The number of prefixes of each length. A lookup tries only these lengths. */
   readonly #lengths = new Map<number, number>();
   readonly #others = new Map<Value, KeyRange>();
 
   add(range: KeyRange, value: Value): void {
-    const prefix = prefixOf(range);
+    const prefix = asPrefix(range);
     if (range.end === null) addTo(this.#keys, range.key, value);
     else if (prefix === null) this.#others.set(value, range);
     else if (addTo(this.#prefixes, prefix, value)) {
@@ -23,7 +23,7 @@ export class RangeMap<Value> {
 
   /** `range` must be the one that the value was added with. */
   delete(range: KeyRange, value: Value): void {
-    const prefix = prefixOf(range);
+    const prefix = asPrefix(range);
     if (range.end === null) deleteFrom(this.#keys, range.key, value);
     else if (prefix === null) this.#others.delete(value);
     else if (deleteFrom(this.#prefixes, prefix, value)) {
@@ -44,21 +44,6 @@ export class RangeMap<Value> {
     for (const [value, range] of this.#others) if (inRange(key, range)) found.push(value);
     return found;
   }
-}
-
-/** The prefix that all keys of the range have, and no others; null if there is none. */
-function prefixOf({ key, end }: KeyRange): ByteString | null {
-  // No key is empty, so these are all keys.
-  if (end === '\0' && key <= '\0') return '';
-  return end !== null && key !== '' && end === afterPrefix(key) ? key : null;
-}
-
-/** The first key after all keys with this prefix. */
-function afterPrefix(prefix: ByteString): ByteString {
-  let last = prefix.length - 1;
-  while (last >= 0 && prefix.charCodeAt(last) === 0xff) last -= 1;
-  if (last < 0) return '\0';
-  return prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }
 
 /** Returns true if the key is new. */

@@ -1,17 +1,18 @@
 /**
- * Filters a range, sorts it, and cuts it at its limit, in this order, as etcd does (server/etcdserver/txn/range.go).
- * Pairs that are equal in the target of the sort are in ascending order of their keys. So the order is total, and a pair
- * is enough to say where an answer continues.
+ * Selects the pairs of a range that has filters or a sort order, for `AnswerReader` and `RangeCursor`. It filters,
+ * sorts and then applies the limit, as etcd does (server/etcdserver/txn/range.go). Ties are sorted by key. So the order
+ * is total, and one pair is enough to say where a response continues.
  */
 import { copies } from '../../protobuf/index.js';
 import { ItemHeap, type IsBefore } from './item-heap.js';
-import { endOf, versionIn, type Keyspace } from '../data/keyspace.js';
+import { visibleVersion, type Keyspace } from '../data/keyspace.js';
 import type { Handle } from '../data/slabs.js';
 import { plainPair, type StoredPair } from '../data/stored-pair.js';
 import type { Pair, Range } from '../types.js';
 import type { Steps, WorkCounter } from '../work.js';
+import { exclusiveEnd } from '../data/key-range.js';
 
-const NUMBERS = { version: 'version', create: 'createRevision', mod: 'modRevision' } as const;
+const SORT_FIELDS = { version: 'version', create: 'createRevision', mod: 'modRevision' } as const;
 
 /** The work of comparisons. Powers of two, so that fractions of units add up exactly. */
 const NUMBERS_COMPARED_PER_UNIT = 16;
@@ -38,8 +39,8 @@ export function passesFilters({ modRevision, createRevision }: Pair, range: Rang
   );
 }
 
-/** How many pairs from the start of the range can be in the answer; Infinity: all. */
-export function candidatesOf(range: Range): number {
+/** Returns how many pairs from the start of the range can be in the response, or Infinity if all can. */
+export function countCandidates(range: Range): number {
   if (range.countOnly) return 0;
   if (range.limit === 0) return Infinity;
   if (!needsSelection(range)) return range.limit;
@@ -48,13 +49,13 @@ export function candidatesOf(range: Range): number {
 }
 
 /** The work that it takes to compare each value once, if the range is sorted by value. It visits each candidate. */
-export function unitsOfValues(keyspace: Keyspace, range: Range, at: number): number {
+export function estimateValueSortWork(keyspace: Keyspace, range: Range, at: number): number {
   if (range.sortTarget !== 'value') return 0;
-  const walk = keyspace.items(range.key, endOf(range), at === 0);
+  const walk = keyspace.items(range.key, exclusiveEnd(range), at === 0);
   let bytes = 0;
-  let left = candidatesOf(range);
+  let left = countCandidates(range);
   for (let item = walk.next(); item !== null && left > 0; item = walk.next()) {
-    const pair = versionIn(item, at);
+    const pair = visibleVersion(item, at);
     if (pair === undefined) continue;
     bytes += pair.valueLength;
     left--;
@@ -63,15 +64,16 @@ export function unitsOfValues(keyspace: Keyspace, range: Range, at: number): num
 }
 
 export interface SelectionQuery {
+  /** The revision to read, or 0 for the newest. */
   readonly at: number;
-  /** Select only pairs that follow this one in the answer; undefined: from its start. */
+  /** If this is set, only the pairs that sort after it are selected. */
   readonly after: StoredPair | undefined;
   /** The maximum number of items. The memory that a selection needs depends only on this. */
   readonly size: number;
 }
 
 export interface Selection {
-  /** In the order of the answer. */
+  /** The items in the order of the response. */
   readonly items: readonly Handle[];
   /** Other pairs follow, but `size` left them out. */
   readonly more: boolean;
@@ -86,17 +88,17 @@ export interface Selection {
 export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery): Steps<Selection> {
   const { at, after, size } = query;
   const { counter } = keyspace;
-  const heap = new ItemHeap(size, orderOf(keyspace, range, at), counter);
-  const candidates = candidatesOf(range);
+  const heap = new ItemHeap(size, createComparator(keyspace, range, at), counter);
+  const candidates = countCandidates(range);
   let count = 0;
   let matches = 0;
-  let walk = keyspace.items(range.key, endOf(range), at === 0);
+  let walk = keyspace.items(range.key, exclusiveEnd(range), at === 0);
   for (let item = walk.next(); item !== null; item = walk.next()) {
-    const pair = versionIn(item, at);
+    const pair = visibleVersion(item, at);
     if (pair !== undefined && count++ < candidates && passesFilters(pair, range)) {
       if (after === undefined || isBefore(range, after, pair, counter)) {
         matches++;
-        heap.add(item.id, rankOf(range, pair, count));
+        heap.add(item.id, computeRank(range, pair, count));
       }
     }
     // For the newest state, the tree knows the count.
@@ -105,20 +107,23 @@ export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery)
     // The item may be gone after the pause.
     const next = `${item.key}\0`;
     yield;
-    walk = keyspace.items(next, endOf(range), at === 0);
+    walk = keyspace.items(next, exclusiveEnd(range), at === 0);
   }
   const items = yield* heap.sorted();
   return { items, more: matches > size, count: at === 0 ? keyspace.count(range) : count };
 }
 
-/** `count`: the position of the pair in the order of the keys. Values have no rank. */
-function rankOf({ sortTarget }: Range, pair: Pair, count: number): number {
+/**
+ * Returns the numeric sort key of a pair. `count` is its position in the order of the keys. In a sort by value, all
+ * ranks are equal.
+ */
+function computeRank({ sortTarget }: Range, pair: Pair, count: number): number {
   if (sortTarget === undefined) return count;
-  return sortTarget === 'value' ? 0 : pair[NUMBERS[sortTarget]];
+  return sortTarget === 'value' ? 0 : pair[SORT_FIELDS[sortTarget]];
 }
 
-/** Reads the pairs only if their ranks are equal. */
-function orderOf(keyspace: Keyspace, range: Range, at: number): IsBefore {
+/** Creates the comparison for the heap. It reads the pairs only if their ranks are equal. */
+function createComparator(keyspace: Keyspace, range: Range, at: number): IsBefore {
   const { counter } = keyspace;
   const isDescending = range.sortOrder === 'descend';
   return (one, rank, other, otherRank) => {
@@ -148,19 +153,19 @@ function isBefore(
     work.total += Math.min(one.valueLength, other.valueLength) / BYTES_COMPARED_PER_UNIT;
     order = copies.compare(one.valueBytes, other.valueBytes);
   } else if (sortTarget === undefined) order = one.compareKey(other);
-  else order = one[NUMBERS[sortTarget]] - other[NUMBERS[sortTarget]];
+  else order = one[SORT_FIELDS[sortTarget]] - other[SORT_FIELDS[sortTarget]];
   if (order === 0) return one.compareKey(other) < 0;
   return sortOrder === 'descend' ? order > 0 : order < 0;
 }
 
-/** The pair of a selected item. `at`: as in the query. */
+/** Returns the pair of a selected item at the revision of the query. */
 export function selectedPair(keyspace: Keyspace, item: Handle, at: number): StoredPair {
-  const pair = versionIn(keyspace.all.get(item), at);
+  const pair = visibleVersion(keyspace.all.get(item), at);
   if (pair === undefined) throw new Error('a selected pair was removed before it was read.');
   return pair;
 }
 
-/** The pair as the answer shows it. */
-export function shownPair(pair: Pair, { keysOnly }: Range): Pair {
+/** Removes the value if the range asks only for keys. */
+export function applyKeysOnly(pair: Pair, { keysOnly }: Range): Pair {
   return keysOnly ? plainPair(pair, '') : pair;
 }

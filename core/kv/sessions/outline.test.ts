@@ -4,7 +4,7 @@ import { METHODS, type Method, type NewRequest } from '../../api/methods.js';
 import { withoutPairs as withoutEncodedPairs } from '../../api/omitted-pairs.js';
 import { encode } from '../../protobuf/index.js';
 import { encodeResponse, parseRequest } from '../operations/index.js';
-import { outlineOf, withoutPairs } from './outline.js';
+import { buildOutline, withoutPairs } from './outline.js';
 import { completed } from '../testing/completion.js';
 import { Driver, put } from '../testing/driver.js';
 import type { Range, Txn, TxnResult } from '../types.js';
@@ -84,7 +84,7 @@ test('for a transaction whose ranges the node has not read', () => {
     fc.property(fc.array(range, { maxLength: 3 }), (ranges) => {
       const { request, operation } = parsed(ranges);
       const txn = operation as Txn;
-      const outline = outlineOf(txn, {
+      const outline = buildOutline(txn, {
         branches: [true],
         revision: driver.store.revision,
       }) as TxnResult;
@@ -102,7 +102,7 @@ test('also if a compaction follows at once, as long as the node holds the change
     { requestDeleteRange: { key: 'a', rangeEnd: 'z', prevKv: true } },
   ]);
   const whole = encodeResponse(operation as Txn, driver.do(operation as Txn) as TxnResult);
-  store.holdChanges(store.revision);
+  store.history.holdChanges(store.revision);
   driver.do(put('a', 'later'));
   driver.compact(store.revision);
   while (store.work(100));
@@ -112,7 +112,7 @@ test('also if a compaction follows at once, as long as the node holds the change
   const past = encode(METHODS.Range.request, { key: 'a', revision: store.revision - 2 });
   const kindFor = (method: Method) => store.read(parseRequest(method, past, LIMITS) as Range).kind;
   expect([METHODS.HeldRange, METHODS.Range].map(kindFor)).toEqual(['range', 'refused']);
-  store.holdChanges(Infinity);
+  store.history.holdChanges(Infinity);
   while (store.work(100));
   expect(kindFor(METHODS.HeldRange)).toBe('refused');
 });

@@ -1,57 +1,63 @@
 /**
- * Results without their pairs. A node sends these for repeated writes, and instead of very large responses. The caller reads the
- * pairs with ranges of their own (core/api/omitted-pairs.ts). A range whose pairs are left out has `more`.
+ * An outline is the result of an operation without its key-value pairs. A node sends one for a retried write, because
+ * sessions store no pairs, and instead of a very large response. The client or the proxy then reads the pairs with
+ * separate ranges (core/api/omitted-pairs.ts).
  */
-import type { Remembered } from './stored-answer.js';
+import type { ResultSummary } from './stored-answer.js';
 import type { Operation, OperationResult, RangeResult } from '../types.js';
 
 export type ResultOf<Given extends Operation> = Extract<OperationResult, Pick<Given, 'kind'>>;
 
-/** The result of an operation, without any read. Null: the operation has other numbers of deletes or transactions. */
-export function outlineOf<Given extends Operation>(
+/**
+ * Builds the outline from the summary of a result, without reading the state. Returns null if the summary does not fit
+ * the operation.
+ */
+export function buildOutline<Given extends Operation>(
   operation: Given,
-  { revision, counts = [], branches = [] }: Remembered,
+  { revision, counts = [], branches = [] }: ResultSummary,
 ): ResultOf<Given> | null {
-  const seen = { deletes: 0, txns: 0, hasChanged: false, lacksPairs: false };
+  const progress = { deletes: 0, txns: 0, hasChanged: false, omitsPairs: false };
   // Steps before the first change report the revision before it.
-  const early: { revision: number }[] = [];
-  const resultOf = (step: Operation): OperationResult => {
+  const beforeFirstChange: { revision: number }[] = [];
+  const buildStep = (step: Operation): OperationResult => {
     switch (step.kind) {
       case 'put':
-        seen.hasChanged = true;
-        seen.lacksPairs ||= step.prevKv;
+        progress.hasChanged = true;
+        progress.omitsPairs ||= step.prevKv;
         return { kind: 'put', revision, previous: null };
       case 'delete': {
-        const deleted = counts[seen.deletes++] ?? 0;
-        seen.hasChanged ||= deleted > 0;
-        seen.lacksPairs ||= deleted > 0 && step.prevKv;
+        const deleted = counts[progress.deletes++] ?? 0;
+        progress.hasChanged ||= deleted > 0;
+        progress.omitsPairs ||= deleted > 0 && step.prevKv;
         return { kind: 'delete', revision, deleted, previous: [] };
       }
       case 'range':
-        seen.lacksPairs = true;
+        progress.omitsPairs = true;
         return omittedRange(revision);
       case 'txn': {
-        const succeeded = branches[seen.txns++] === true;
+        const succeeded = branches[progress.txns++] === true;
         const results = (succeeded ? step.success : step.failure).map(visit);
         return { kind: 'txn', revision, succeeded, results };
       }
     }
   };
   const visit = (step: Operation): OperationResult => {
-    const result = resultOf(step);
-    if (!seen.hasChanged) early.push(result);
+    const result = buildStep(step);
+    if (!progress.hasChanged) beforeFirstChange.push(result);
     return result;
   };
   const result = visit(operation);
-  if (seen.deletes !== counts.length || seen.txns !== branches.length) return null;
-  if (seen.hasChanged) for (const each of early) each.revision = revision - 1;
-  return (seen.lacksPairs ? { ...result, readGone: true } : result) as ResultOf<Given>;
+  if (progress.deletes !== counts.length || progress.txns !== branches.length) return null;
+  if (progress.hasChanged) for (const each of beforeFirstChange) each.revision = revision - 1;
+  return (progress.omitsPairs ? { ...result, readGone: true } : result) as ResultOf<Given>;
 }
 
+/** Returns the outline of a range. `more` shows that its pairs are missing. */
 export function omittedRange(revision: number): RangeResult {
   return { kind: 'range', revision, pairs: [], more: true, count: 0 };
 }
 
+/** Reduces a complete result to its outline. */
 export function withoutPairs(result: OperationResult): OperationResult {
   switch (result.kind) {
     case 'put':

@@ -1,8 +1,9 @@
 /**
- * The sessions of the clients. They remember the executed writes and their answers, so that a write that is sent again
- * is not executed again (dissertation, 6.3). They are part of the replicated state.
+ * The sessions of the clients, as part of the replicated state. A session stores the answer to each write until the
+ * client acknowledges it. `deduplication.ts` answers retries from here (Raft dissertation, section 6.3). The table also
+ * limits the memory of these answers.
  */
-import { placeAfter } from '../../collections/binary-search.js';
+import { upperBound } from '../../collections/binary-search.js';
 import { memoryOfAnswer, type StoredAnswer } from './stored-answer.js';
 import type { SessionView } from '../types.js';
 
@@ -14,8 +15,10 @@ const SESSION_BYTES_MAX = 4 * MIB;
 /** What a session may always keep, also at the quota: enough for a transaction of 128 deletes, which frees space. */
 const SESSION_BYTES_MIN = 2 * 1024;
 
-/** The smallest result of `budgetOf`. */
+/** The budget of all sessions is this share of the quota, within these limits in bytes. */
+const BUDGET_SHARE = 1 / 16;
 const BUDGET_MIN = MIB;
+const BUDGET_MAX = 32 * MIB;
 
 /** The owner of the sessions in which proxies write for many clients. */
 export const PROXY_OWNER = 'proxy';
@@ -25,8 +28,8 @@ export const PROXY_OWNER = 'proxy';
  * A session keeps what it got while there were fewer, so n sessions can reach about ln(n) times the budget. The sessions of
  * proxies share a second budget, so that a client with many sessions can't take the room of all clients of etcd's API.
  */
-function budgetOf(quota: number): number {
-  return Math.max(BUDGET_MIN, Math.min(32 * MIB, quota / 16));
+function computeBudget(quota: number): number {
+  return Math.max(BUDGET_MIN, Math.min(BUDGET_MAX, quota * BUDGET_SHARE));
 }
 
 /** How much memory the whole state takes, and how much it may take, in bytes. */
@@ -51,7 +54,10 @@ export type SessionState = Readonly<Omit<Session, 'answers' | 'bytes'>> & {
 };
 
 /** The number and the memory of the answers that remain if those below `lowest` are removed. */
-function outstandingFrom({ answers }: Session, lowest: number): { count: number; bytes: number } {
+function measureOutstanding(
+  { answers }: Session,
+  lowest: number,
+): { count: number; bytes: number } {
   const outstanding = { count: 0, bytes: 0 };
   for (const [sequence, { answer }] of answers) {
     if (sequence < lowest) continue;
@@ -66,22 +72,21 @@ const MEMORY_OF_SESSION = 400;
 /** Ended sessions are removed from the list of ids when there are more of them than open ones plus this number. */
 const ENDED_MAX = 1_024;
 
-/**
- * All sessions, in the order in which they were opened. Their number in this order is the index of the entry that opened
- * them.
- */
 export class SessionTable {
-  /** By `opened`. */
+  /** The sessions by `opened`, the index of the entry that opened them. */
   readonly #sessions = new Map<number, Session>();
-  /** The `opened` of the sessions with another id, by id. */
+  /** Maps the id of a session to its `opened`, if the two differ. */
   readonly #openedAt = new Map<number, number>();
-  /** `opened` of each, ascending, with some ended sessions. Views read this array, so it is only appended to or replaced. */
+  /**
+   * The `opened` of each session in ascending order, including some ended ones. Views read this array, so it is only
+   * appended to or replaced.
+   */
   #order: number[] = [];
   readonly #views = new Set<SessionsView>();
   /** How much memory the stored answers of all sessions take, in bytes. */
   #answerBytes = 0;
   /** The number of sessions of each owner, and how much memory the names of their owners take, in bytes. */
-  readonly #ofOwner = new Map<string, number>();
+  readonly #countByOwner = new Map<string, number>();
   #ownerBytes = 0;
 
   get(id: number): Session | undefined {
@@ -90,7 +95,7 @@ export class SessionTable {
   }
 
   /** Returns a session that the caller will change. Open views first copy it, if they have not read it yet. */
-  toChange(id: number): Session | undefined {
+  getForUpdate(id: number): Session | undefined {
     const session = this.get(id);
     if (this.#views.size === 0 || session === undefined) return session;
     for (const view of this.#views) view.keep(session);
@@ -123,7 +128,7 @@ export class SessionTable {
   }
 
   end(id: number): void {
-    const session = this.toChange(id);
+    const session = this.getForUpdate(id);
     if (session === undefined) return;
     this.#sessions.delete(session.opened);
     this.#openedAt.delete(id);
@@ -135,18 +140,18 @@ export class SessionTable {
 
   /** The number of open sessions with this owner. */
   countOf(owner: string): number {
-    return this.#ofOwner.get(owner) ?? 0;
+    return this.#countByOwner.get(owner) ?? 0;
   }
 
   #countOwner(owner: string | undefined, change: number): void {
     if (owner === undefined) return;
     const count = this.countOf(owner) + change;
-    if (count > 0) this.#ofOwner.set(owner, count);
-    else this.#ofOwner.delete(owner);
+    if (count > 0) this.#countByOwner.set(owner, count);
+    else this.#countByOwner.delete(owner);
     this.#ownerBytes += change * 2 * owner.length;
   }
 
-  /** Stores the answer to a write. The session must come from `toChange`. */
+  /** Stores the answer to a write. The session must come from `getForUpdate`. */
   remember(session: Session, sequence: number, stored: StoredAnswer): void {
     const bytes = memoryOfAnswer(stored.answer);
     session.answers.set(sequence, stored);
@@ -156,7 +161,7 @@ export class SessionTable {
 
   /**
    * Records a write in entry `index`. Removes the answers below `lowest`, because the client has received them. The session
-   * must come from `toChange`.
+   * must come from `getForUpdate`.
    */
   recordActivity(session: Session, index: number, lowest: number): void {
     const { lowestAwaited: from, answers } = session;
@@ -186,19 +191,20 @@ export class SessionTable {
 
   /** Whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
   hasRoom(session: Session, lowest: number, bytes: number, space: Space): boolean {
-    // Else one user could take the room of all users of a proxy. `OUTSTANDING_MAX` limits these answers to 8 MiB.
-    const isAssured =
+    // A proxy's session always has room for a small answer below the quota. Otherwise one user could block all users of
+    // that proxy. `OUTSTANDING_MAX` limits these answers to 8 MiB.
+    const isGuaranteed =
       session.owner === PROXY_OWNER && bytes <= SESSION_BYTES_MIN && space.memory < space.quota;
-    const room = isAssured ? Infinity : this.#allowance(session, bytes, space) - bytes;
+    const room = isGuaranteed ? Infinity : this.#allowance(session, bytes, space) - bytes;
     if (session.answers.size < OUTSTANDING_MAX && session.bytes <= room) return true;
     if (lowest <= session.lowestAwaited) return false;
-    const outstanding = outstandingFrom(session, lowest);
+    const outstanding = measureOutstanding(session, lowest);
     return outstanding.count < OUTSTANDING_MAX && outstanding.bytes <= room;
   }
 
   /** How much memory the answers of a session may take, if it adds one of `bytes`. */
   #allowance({ owner }: Session, bytes: number, { memory, quota }: Space): number {
-    const budget = budgetOf(quota);
+    const budget = computeBudget(quota);
     if (this.memory + bytes <= budget) return SESSION_BYTES_MAX;
     const sharers = owner === PROXY_OWNER ? this.countOf(owner) : this.#sessions.size;
     const share = memory < quota ? budget / sharers : 0;
@@ -207,13 +213,13 @@ export class SessionTable {
 
   /** A client needs a session to free space. So at the quota, sessions are still opened until their budget is used. */
   mayOpen({ memory, quota }: Space): boolean {
-    return memory < quota || this.memory < budgetOf(quota);
+    return memory < quota || this.memory < computeBudget(quota);
   }
 
   /** Up to `max` sessions that were opened after the entry `after`. */
   following(after: number, max: number): Session[] {
     const found: Session[] = [];
-    for (let at = placeAfter(this.#order, after); at < this.#order.length; at++) {
+    for (let at = upperBound(this.#order, after); at < this.#order.length; at++) {
       if (found.length === max) break;
       const session = this.#sessions.get(this.#order[at] as number);
       if (session !== undefined) found.push(session);
@@ -250,20 +256,20 @@ export class SessionsView {
   readonly #sessions: ReadonlyMap<number, Session>;
   readonly #order: readonly number[];
   readonly #length: number;
-  readonly #closed: () => void;
+  readonly #onClose: () => void;
   #at = 0;
   /** Copies of sessions that changed or ended before they were read. */
-  readonly #kept = new Map<number, Session>();
+  readonly #copies = new Map<number, Session>();
 
   constructor(
     sessions: ReadonlyMap<number, Session>,
     order: readonly number[],
-    closed: () => void,
+    onClose: () => void,
   ) {
     this.#sessions = sessions;
     this.#order = order;
     this.#length = order.length;
-    this.#closed = closed;
+    this.#onClose = onClose;
     this.size = sessions.size;
   }
 
@@ -272,7 +278,7 @@ export class SessionsView {
     while (this.#at < this.#length) {
       const session = this.#find(this.#at++);
       if (session === undefined) continue;
-      this.#kept.delete(session.opened);
+      this.#copies.delete(session.opened);
       return session;
     }
     this.close();
@@ -282,21 +288,21 @@ export class SessionsView {
   /** Copies a session that is about to change, if the view has not read it yet. */
   keep(session: Session): void {
     const { opened } = session;
-    const isToCome = this.#at < this.#length && opened >= (this.#order[this.#at] as number);
+    const isUnread = this.#at < this.#length && opened >= (this.#order[this.#at] as number);
     const isNewer = opened > (this.#order[this.#length - 1] as number);
-    if (!isToCome || isNewer || this.#kept.has(opened)) return;
-    this.#kept.set(opened, { ...session, answers: new Map(session.answers) });
+    if (!isUnread || isNewer || this.#copies.has(opened)) return;
+    this.#copies.set(opened, { ...session, answers: new Map(session.answers) });
   }
 
   /** Ends the view. No more sessions are read. */
   close(): void {
     this.#at = this.#length;
-    this.#kept.clear();
-    this.#closed();
+    this.#copies.clear();
+    this.#onClose();
   }
 
   #find(at: number): Session | undefined {
     const opened = this.#order[at] as number;
-    return this.#kept.get(opened) ?? this.#sessions.get(opened);
+    return this.#copies.get(opened) ?? this.#sessions.get(opened);
   }
 }

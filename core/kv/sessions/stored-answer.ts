@@ -1,9 +1,12 @@
-/** What a session keeps of each write whose response its client may still need. */
+/**
+ * The answer that a session stores for a write, so that a retry gets the same result (`deduplication.ts`). Answers are
+ * in the memory and in the snapshots of every node. So they have only a few numbers, and never keys or values.
+ */
 import type { Int64 } from '../../protobuf/index.js';
 import type { RefusalCode } from '../types.js';
 
 /** What is needed to build a result again. It has either a `value`, or `counts` and `branches`, or neither. */
-export interface Remembered {
+export interface ResultSummary {
   /** The revision of the state after the operation. */
   readonly revision: number;
   /** One number that the write has chosen or computed, such as the id of a lease. */
@@ -14,8 +17,10 @@ export interface Remembered {
   readonly branches?: readonly boolean[];
 }
 
-/** The code of a refusal, or what is remembered. A revision by itself is kept as a number, which needs no object. */
-export type Answer = RefusalCode | number | Remembered;
+/**
+ * The code of a refusal, or the summary of a result. A summary with only a revision is a number, which needs no object.
+ */
+export type Answer = RefusalCode | number | ResultSummary;
 
 /** An answer belongs to one request. */
 export interface StoredAnswer {
@@ -24,22 +29,23 @@ export interface StoredAnswer {
   readonly answer: Answer;
 }
 
-export function packed(remembered: Remembered): Answer {
+/** Converts a result to its smallest form. */
+export function packAnswer(remembered: ResultSummary): Answer {
   const { revision, value, counts, branches } = remembered;
   return (value ?? counts ?? branches) === undefined ? revision : remembered;
 }
 
-export function unpacked(answer: number | Remembered): Required<Remembered> {
-  const {
-    revision,
-    value = 0,
-    counts = [],
-    branches = [],
-  }: Remembered = typeof answer === 'number' ? { revision: answer } : answer;
+/** Reverses `packAnswer`, and fills in the missing fields. */
+export function unpackAnswer(answer: number | ResultSummary): Required<ResultSummary> {
+  const summary: ResultSummary = typeof answer === 'number' ? { revision: answer } : answer;
+  const { revision, value = 0, counts = [], branches = [] } = summary;
   return { revision, value, counts, branches };
 }
 
-/** What an answer takes in its session; what the lists of the details add; one count or branch. */
+/**
+ * The approximate memory of an answer, of its lists of details, and of one detail, in bytes. A detail is a count or a
+ * branch.
+ */
 const MEMORY_OF_ANSWER = 100;
 const MEMORY_OF_DETAILS = 150;
 const MEMORY_OF_DETAIL = 8;

@@ -1,16 +1,19 @@
-/** The lines of a snapshot about users, roles and logins. */
+/**
+ * Writes and reads the lines about users, roles and logins. They are one section of a snapshot or a backup
+ * (`state-lines.ts`). They contain password hashes and token digests, but no password and no token.
+ */
 import { Auth, type AuthContents, type User } from '../auth/auth.js';
 import * as text from '../text/json-fields.js';
 import { ACCESSES } from '../types.js';
 import {
-  asMembers,
-  countMember,
-  flagMember,
-  listMember,
+  asObject,
+  readCount,
+  readFlag,
+  readList,
   Malformed,
-  optionalCount,
-  textMember,
-  type Members,
+  readOptionalCount,
+  readString,
+  type JsonObject,
 } from '../text/json-members.js';
 import { LoginTable, type Login } from '../auth/login-table.js';
 import type { Permission } from '../types.js';
@@ -21,7 +24,8 @@ export const PERMISSION_TEXT = text.record<Permission>({
   access: text.choice('access', ACCESSES),
 });
 
-const permissionText = (permission: Permission): string => `{${PERMISSION_TEXT.write(permission)}}`;
+const encodePermission = (permission: Permission): string =>
+  `{${PERMISSION_TEXT.write(permission)}}`;
 
 /** The settings come first, then the users, the roles and the logins. */
 export type AuthLine =
@@ -36,22 +40,25 @@ const ITEMS_PER_LINE = 16;
 /** A permission with longer keys makes its role take one line for each permission. */
 const SHORT_KEYS_BYTES_MAX = 64 * 1024;
 
-type Item = string | Permission;
+type RoleOrPermission = string | Permission;
 
-const isLong = (item: Item): boolean =>
+const isLong = (item: RoleOrPermission): boolean =>
   typeof item !== 'string' && item.key.length + (item.end?.length ?? 0) > SHORT_KEYS_BYTES_MAX;
 
-const itemsPerLine = (list: readonly Item[]): number => (list.some(isLong) ? 1 : ITEMS_PER_LINE);
+const itemsPerLine = (list: readonly RoleOrPermission[]): number =>
+  list.some(isLong) ? 1 : ITEMS_PER_LINE;
 
-const partCount = (list: readonly Item[]): number =>
+const countLines = (list: readonly RoleOrPermission[]): number =>
   Math.ceil(list.length / itemsPerLine(list)) || 1;
 
-function* partsOf<Each extends Item>(list: readonly Each[]): Iterable<readonly Each[]> {
-  const [size, parts] = [itemsPerLine(list), partCount(list)];
+function* splitIntoLines<Each extends RoleOrPermission>(
+  list: readonly Each[],
+): Iterable<readonly Each[]> {
+  const [size, parts] = [itemsPerLine(list), countLines(list)];
   for (let part = 0; part < parts; part++) yield list.slice(part * size, (part + 1) * size);
 }
 
-/** All lines about users and roles; none if there never was a change. */
+/** Yields all lines of the section. There are none if users and roles were never changed. */
 export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
   const { enabled, revision, users, roles } = tables;
   if (revision === 1) return;
@@ -59,13 +66,13 @@ export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
   for (const [name, user] of users) {
     const since = user.passwordRevision === 0 ? '' : `,"since":${user.passwordRevision}`;
     const password = `"verifier":${JSON.stringify(user.verifier)}${since}`;
-    for (const part of partsOf(user.roles)) {
+    for (const part of splitIntoLines(user.roles)) {
       yield `{"user":${JSON.stringify(name)},${password},"roles":${JSON.stringify(part)}}`;
     }
   }
   for (const [name, permissions] of roles) {
-    for (const part of partsOf(permissions)) {
-      yield `{"role":${JSON.stringify(name)},"permissions":[${part.map(permissionText).join()}]}`;
+    for (const part of splitIntoLines(permissions)) {
+      yield `{"role":${JSON.stringify(name)},"permissions":[${part.map(encodePermission).join()}]}`;
     }
   }
   for (const { digest, user, index } of logins) {
@@ -73,44 +80,46 @@ export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
   }
 }
 
+/** Counts the lines that `authLines` yields, for the first line of the snapshot. */
 export function authLineCount({ tables, logins }: AuthContents): number {
   const { revision, users, roles } = tables;
   if (revision === 1) return 0;
   let lines = 1 + logins.length;
-  for (const user of users.values()) lines += partCount(user.roles);
-  for (const permissions of roles.values()) lines += partCount(permissions);
+  for (const user of users.values()) lines += countLines(user.roles);
+  for (const permissions of roles.values()) lines += countLines(permissions);
   return lines;
 }
 
 /** Returns null if the line is about something else. Throws `Malformed`. */
-export function authLineOf(members: Members): AuthLine | null {
-  const { auth, user, role, login } = members;
+export function decodeAuthLine(json: JsonObject): AuthLine | null {
+  const { auth, user, role, login } = json;
   if (auth !== undefined) {
-    const settings = asMembers(auth, '"auth"');
-    const revision = countMember(settings, 'revision');
-    return { kind: 'auth', enabled: flagMember(settings, 'enabled'), revision };
+    const settings = asObject(auth, '"auth"');
+    const revision = readCount(settings, 'revision');
+    return { kind: 'auth', enabled: readFlag(settings, 'enabled'), revision };
   }
   if (user !== undefined) {
-    const roles = listMember(members, 'roles').map((name) => textMember({ name }, 'name'));
-    const passwordRevision = optionalCount(members, 'since', 0);
-    const verifier = textMember(members, 'verifier');
+    const roles = readList(json, 'roles').map((name) => readString({ name }, 'name'));
+    const passwordRevision = readOptionalCount(json, 'since', 0);
+    const verifier = readString(json, 'verifier');
     return {
       kind: 'user',
-      name: textMember(members, 'user'),
+      name: readString(json, 'user'),
       user: { verifier, passwordRevision, roles },
     };
   }
   if (role !== undefined) {
-    const permissions = listMember(members, 'permissions').map((each) =>
-      PERMISSION_TEXT.read(asMembers(each, 'a permission'), 0),
+    const permissions = readList(json, 'permissions').map((each) =>
+      PERMISSION_TEXT.read(asObject(each, 'a permission'), 0),
     );
-    return { kind: 'role', name: textMember(members, 'role'), permissions };
+    return { kind: 'role', name: readString(json, 'role'), permissions };
   }
   if (login === undefined) return null;
-  const [digest, index] = [textMember(members, 'login'), countMember(members, 'at')];
-  return { kind: 'login', login: { index, digest, user: textMember(members, 'of') } };
+  const [digest, index] = [readString(json, 'login'), readCount(json, 'at')];
+  return { kind: 'login', login: { index, digest, user: readString(json, 'of') } };
 }
 
+/** Rebuilds `Auth` from the parsed lines. */
 export class AuthReader {
   lines = 0;
   #settings = { enabled: false, revision: 1 };

@@ -76,7 +76,7 @@ test('of a whole state, history, sessions and members stay behind', () => {
   expect(lines.length).toBeGreaterThan(4);
   const state = restoredState(lines);
   expect(state.lines).toEqual([
-    '{"state":{"revision":3,"compacted":3,"keys":1,"sessions":0,"members":0,"source":"restored"}}',
+    '{"state":{"revision":3,"compacted":3,"keys":1,"sessions":0,"members":0,"format":2,"source":"restored"}}',
     '{"key":"a","value":"2","create":2,"mod":3,"version":2}',
   ]);
 });
@@ -141,7 +141,7 @@ describe('the epoch of a restored cluster', () => {
   test('ends a watch of an earlier life, wherever it is', () => {
     const store = life(backupLines(6, PAIRS), NOW_US);
     for (const revision of [7, NOW_US - SECOND_US]) {
-      expect(store.changesFrom({ revision, sub: 0, key: '' }, 9)).toMatchObject({
+      expect(store.history.changesFrom({ revision, sub: 0, key: '' }, 9)).toMatchObject({
         code: 'revision-compacted',
       });
     }

@@ -1,9 +1,13 @@
-/** The lines of a backup, and the lines that a new cluster starts with when it is restored from one. */
+/**
+ * The contents of a backup, for the commands that save and restore one. A backup has the lines of a snapshot
+ * (`state-lines.ts`), but only the current keys, the leases and the users. This file writes its first line, the head.
+ * It also checks a backup, and converts it into the first state of a new cluster.
+ */
 import { Auth } from '../auth/auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
 import { NO_EPOCHS, RESTORED_REVISION_MAX } from '../epoch.js';
-import { FIRST_FORMAT, FIRST_RELEASE_FORMAT } from '../format-level.js';
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { Malformed } from '../text/json-members.js';
 import { MEMORY_OF_KEY } from '../data/keyspace.js';
 import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
@@ -19,7 +23,7 @@ import type { ByteString, LeaseId } from '../types.js';
 
 /** What a backup has besides the keys. */
 export interface BackupTables {
-  /** Seconds to live by id. */
+  /** The time to live of each lease, in seconds. */
   readonly leases: ReadonlyMap<LeaseId, number>;
   /** Users and roles. Their logins are left out. */
   readonly auth: Auth;
@@ -28,15 +32,13 @@ export interface BackupTables {
 const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
 
 /**
- * The first line of a state that has only current keys, leases and users: no history, no sessions and no members. If there
- * are only keys, every release can read it. A backup of a running cluster does not count the others here, because they are
- * read after the keys.
+ * Returns the head of a backup. A backup of a running cluster passes no `tables`, because it reads them after the keys.
  */
 export function backupHead(revision: number, keys: number | null, tables = NO_TABLES): string {
-  return headLine({ ...headOf(revision, keys, tables), epochs: NO_EPOCHS });
+  return headLine({ ...createHead(revision, keys, tables), epochs: NO_EPOCHS });
 }
 
-/** The same for the first state of a new cluster, whose leader then begins an epoch (`epoch.ts`). `highestMember`: see `Store`. */
+/** Returns the head for a restored cluster, whose first leader skips to a higher revision (`epoch.ts`). */
 export function restoredHead(
   revision: number,
   keys: number,
@@ -44,46 +46,51 @@ export function restoredHead(
   highestMember = 0,
 ): string {
   const epochs = { ...NO_EPOCHS, source: 'restored' } as const;
-  return headLine({ ...headOf(revision, keys, tables), epochs, highestMember });
+  return headLine({ ...createHead(revision, keys, tables), epochs, highestMember });
 }
 
-/** The same for a new cluster that goes on at the revision of a stopped one, with its history. */
+/** Returns the head for a new cluster that continues at the revision of a stopped one, with its history. */
 export function movedHead(
   { revision, compacted, keys }: Pick<StateHead, 'revision' | 'compacted' | 'keys'>,
   tables: BackupTables,
 ): string {
   const epochs = { ...NO_EPOCHS, source: 'moved' } as const;
-  return headLine({ ...headOf(revision, keys, tables), compacted, epochs });
+  return headLine({ ...createHead(revision, keys, tables), compacted, epochs });
 }
 
-function headOf(
+function createHead(
   revision: number,
   keys: number | null,
   tables: BackupTables,
 ): Omit<StateHead, 'epochs'> {
   const [leases, auth] = [tables.leases.size, authLineCount(tables.auth.withoutLogins())];
-  const formatLevel = leases + auth === 0 ? FIRST_FORMAT : FIRST_RELEASE_FORMAT;
-  const others = { sessions: 0, members: 0, highestMember: 0, leases, auth, formatLevel };
-  return { revision, compacted: revision, keys, ...others };
+  const counts = { keys, sessions: 0, members: 0, leases, auth };
+  return {
+    revision,
+    compacted: revision,
+    highestMember: 0,
+    formatLevel: FIRST_RELEASE_FORMAT,
+    ...counts,
+  };
 }
 
 /** The log index before the first entry of a new cluster. All leases of a backup count as granted there. */
-const GRANTED = 1;
+const GRANT_INDEX = 1;
 
-/** The lines after those of the keys. */
+/** Returns the lines of the leases and the users, which follow those of the keys. */
 export function tableLines({ leases, auth }: BackupTables): string[] {
   const lines = [...leases]
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([lease, ttl]) => leaseLine({ lease, ttl, granted: GRANTED }));
+    .map(([lease, ttl]) => leaseLine({ lease, ttl, granted: GRANT_INDEX }));
   return [...lines, ...authLines(auth.withoutLogins())];
 }
 
-/** The tables have the last lines of the new state (`tableLines`). */
+/** What a restore needs to know before it writes the new state. */
 export interface RestoredHead extends BackupTables {
   /** The first line of the new state. */
   readonly line: string;
   readonly keys: number;
-  /** See `Store.highestMember`. Only a node's snapshot has it. */
+  /** The highest node id of the old cluster. It is 0 unless the file is a node's snapshot. */
   readonly highestMember: number;
   /** The revision of the backup. */
   readonly revision: number;
@@ -110,7 +117,7 @@ export class BackupCheck {
   readonly #leases = new Map<LeaseId, number>();
   readonly #auth = new AuthReader();
   /** How many keys each lease has. */
-  readonly #keysOf = new Map<LeaseId, number>();
+  readonly #keyCountByLease = new Map<LeaseId, number>();
   #lastKey: ByteString = '';
   #isPastKeys = false;
 
@@ -118,7 +125,7 @@ export class BackupCheck {
     if (this.#fault !== null) return;
     this.#lines += 1;
     try {
-      this.#look(line);
+      this.#checkLine(line);
     } catch (error) {
       if (!(error instanceof Malformed)) throw error;
       this.#fault = error.message;
@@ -144,7 +151,7 @@ export class BackupCheck {
       throw new SnapshotMalformed(this.#lines + 1, problem);
     }
     let keys = this.#keys;
-    for (const [lease, count] of this.#keysOf) if (!this.#leases.has(lease)) keys -= count;
+    for (const [lease, count] of this.#keyCountByLease) if (!this.#leases.has(lease)) keys -= count;
     const tables = { leases: this.#leases, auth: this.#auth.auth };
     const line = restoredHead(revision, keys, tables);
     const memory = this.#memoryOfKeys + tables.leases.size * MEMORY_OF_LEASE + tables.auth.memory;
@@ -159,7 +166,7 @@ export class BackupCheck {
     };
   }
 
-  #look(text: string): void {
+  #checkLine(text: string): void {
     const line = parseStateLine(text);
     if (line.kind === 'head') {
       if (this.#head !== null) throw new Malformed('is a second head');
@@ -182,16 +189,14 @@ export class BackupCheck {
     const bytes = key.length + value.length;
     this.#pairBytesMax = Math.max(this.#pairBytesMax, bytes);
     this.#memoryOfKeys += MEMORY_OF_KEY + bytes + (lease === 0 ? 0 : MEMORY_OF_ATTACHMENT);
-    if (lease !== 0) this.#keysOf.set(lease, (this.#keysOf.get(lease) ?? 0) + 1);
+    if (lease !== 0) this.#keyCountByLease.set(lease, (this.#keyCountByLease.get(lease) ?? 0) + 1);
   }
 }
 
 const isAboutAuth = (line: StateLine): line is AuthLine =>
   line.kind === 'auth' || line.kind === 'user' || line.kind === 'role' || line.kind === 'login';
 
-/**
- * The line of a key for the new cluster, or null if the line is left out. `BackupCheck` must have accepted the line.
- */
+/** Returns the line of a key for the new cluster, or null to omit the line. `BackupCheck` must have accepted it. */
 export function restoredLine(
   text: string,
   { leases }: Pick<RestoredHead, 'leases'>,

@@ -1,16 +1,14 @@
 /**
- * Reads the state at one moment, the marker, in slices, while writes continue. Keys are read at the revision of the
- * marker, and sessions through a view. The small tables are copied at the marker.
+ * Produces the lines of a snapshot (`state-lines.ts`) in slices, while writes continue. The storage writes them to a
+ * file.
+ *
+ * All lines show the state at the marker: the log entry at which the snapshot began. Keys are read at the revision of
+ * the marker, and sessions and leases through views. The small tables are copied.
  */
-import type { Alarm } from '../alarms.js';
-import type { AuthContents } from '../auth/auth.js';
 import { authLineCount, authLines } from './auth-lines.js';
-import type { Epochs } from '../epoch.js';
 import { isTombstone, type Item } from '../data/item.js';
 import { Malformed } from '../text/json-members.js';
 import type { Keyspace } from '../data/keyspace.js';
-import type { LeasesView } from '../lease-table.js';
-import type { SessionsView } from '../sessions/session-table.js';
 import {
   changedKeyLine,
   headLine,
@@ -21,12 +19,12 @@ import {
   sessionLine,
 } from './state-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
-import type { Member } from '../members.js';
 import type { ByteString, Pair } from '../types.js';
 import { unitsOf } from '../work.js';
+import type { State } from '../state.js';
 
 /** How many keys without a line a slice may skip, for each line that was requested. */
-const PASSED_PER_LINE = 8;
+const VISITED_KEYS_PER_LINE = 8;
 
 /** The lines of one slice. It is full at `linesMax` lines, or after the line that reaches `charsMax` characters. */
 interface Slice {
@@ -46,25 +44,28 @@ function add(slice: Slice, line: string): void {
 
 type Section = 'head' | 'keys' | 'old' | 'tables' | 'end';
 
-/** What a cursor reads: the state at the marker. */
-export interface MarkedState {
-  readonly revision: number;
-  /** Versions that are visible from this revision on stay in memory while the cursor is open. */
-  readonly compacted: number;
-  readonly nextCompact: number;
-  readonly keys: number;
-  readonly sessions: SessionsView;
-  readonly leases: LeasesView;
-  readonly auth: AuthContents;
-  readonly alarms: readonly Alarm[];
-  /** Ordered by id. */
-  readonly members: readonly (readonly [number, Member])[];
-  readonly formatLevel: number;
-  readonly epochs: Epochs;
-  readonly highestMember: number;
+/** Captures the state at the marker, without copying keys, sessions or leases. */
+function captureState(state: State) {
+  const { keyspace, alarms, epochs, formatLevel, highestMember, nextCompact } = state;
+  return {
+    revision: keyspace.revision,
+    compacted: keyspace.compacted,
+    keys: keyspace.size,
+    sessions: state.sessions.view(),
+    leases: state.leases.view(),
+    auth: state.auth.contents(),
+    members: [...state.members].sort(([a], [b]) => a - b),
+    alarms,
+    epochs,
+    formatLevel,
+    highestMember,
+    nextCompact,
+  };
 }
 
-function* tableLines({ sessions, leases, auth, members }: MarkedState): Generator<string, void> {
+type CapturedState = ReturnType<typeof captureState>;
+
+function* tableLines({ sessions, leases, auth, members }: CapturedState): Generator<string, void> {
   for (let each = sessions.next(); each !== undefined; each = sessions.next()) {
     yield sessionLine(each);
   }
@@ -75,9 +76,9 @@ function* tableLines({ sessions, leases, auth, members }: MarkedState): Generato
 
 export class SnapshotCursor {
   readonly #keyspace: Keyspace;
-  readonly #state: MarkedState;
+  readonly #state: CapturedState;
   readonly #tables: Iterator<string>;
-  readonly #closed: (cursor: SnapshotCursor) => void;
+  readonly #onClose: (cursor: SnapshotCursor) => void;
   #section: Section = 'head';
   /** The next slice of a section with keys begins at this key, with its versions after the revision `#after`. */
   #from: ByteString = '';
@@ -85,14 +86,15 @@ export class SnapshotCursor {
   /** How many lines the earlier slices had. */
   #lines = 0;
 
-  constructor(keyspace: Keyspace, state: MarkedState, closed: (cursor: SnapshotCursor) => void) {
-    this.#keyspace = keyspace;
-    this.#state = state;
-    this.#tables = tableLines(state);
-    this.#closed = closed;
+  constructor(state: State, onClose: (cursor: SnapshotCursor) => void) {
+    this.#keyspace = state.keyspace;
+    this.#state = captureState(state);
+    this.#tables = tableLines(this.#state);
+    this.#onClose = onClose;
   }
 
-  get compacted(): number {
+  /** Versions that are visible from this revision on stay in memory while the cursor is open. */
+  get oldestRevision(): number {
     return this.#state.compacted;
   }
 
@@ -119,7 +121,7 @@ export class SnapshotCursor {
   close(): void {
     this.#section = 'end';
     this.#state.sessions.close();
-    this.#closed(this);
+    this.#onClose(this);
   }
 
   /** Adds lines of the current section. Returns true at the end of the section. */
@@ -166,7 +168,10 @@ export class SnapshotCursor {
     return false;
   }
 
-  /** The lines of keys are not checked, because they are many, and their texts have read back as commands. */
+  /**
+   * Adds a line, and verifies that it can be parsed. Lines of keys skip this, because they are many, and their commands
+   * were verified.
+   */
   #addChecked(slice: Slice, line: string): void {
     add(slice, line);
     try {
@@ -180,18 +185,18 @@ export class SnapshotCursor {
   /** Continues to walk through the keys. Returns true after the last key. */
   #walk(slice: Slice): boolean {
     const items = this.#keyspace.items(this.#from, null);
-    let passed = 0;
+    let visited = 0;
     for (let item = items.next(); item !== null; item = items.next()) {
       const { key } = item;
       if (key !== this.#from) {
         this.#from = key;
         this.#after = 0;
       }
-      if (isFull(slice) || passed++ === slice.linesMax * PASSED_PER_LINE) return false;
+      if (isFull(slice) || visited++ === slice.linesMax * VISITED_KEYS_PER_LINE) return false;
       if (this.#section === 'keys') {
         const pair = item.asOf(this.#state.revision);
-        if (pair !== undefined) add(slice, changedKeyLine(pair, this.#subOf(item, pair)));
-      } else if (!this.#oldLines(item, slice)) return false;
+        if (pair !== undefined) add(slice, changedKeyLine(pair, this.#subRevision(item, pair)));
+      } else if (!this.#addOldVersions(item, slice)) return false;
     }
     return true;
   }
@@ -200,21 +205,21 @@ export class SnapshotCursor {
    * Adds the versions that are visible between the compacted revision and the marker, except the current one. Returns
    * true if all of them are added.
    */
-  #oldLines(item: Item, slice: Slice): boolean {
-    const last = item.placeOf(this.#state.revision);
-    for (let place = this.#firstPlace(item); place <= last; place++) {
+  #addOldVersions(item: Item, slice: Slice): boolean {
+    const last = item.findVersion(this.#state.revision);
+    for (let place = this.#firstOldPosition(item); place <= last; place++) {
       const version: Pair = item.versionAt(place);
       if (place === last && !isTombstone(version)) break;
       if (isFull(slice)) return false;
-      add(slice, oldLine(version, this.#subOf(item, version)));
+      add(slice, oldLine(version, this.#subRevision(item, version)));
       this.#after = version.modRevision;
     }
     return true;
   }
 
-  #firstPlace(item: Item): number {
-    if (this.#after > 0) return item.placeOf(this.#after) + 1;
-    const base = item.placeOf(this.#state.compacted);
+  #firstOldPosition(item: Item): number {
+    if (this.#after > 0) return item.findVersion(this.#after) + 1;
+    const base = item.findVersion(this.#state.compacted);
     if (base < 0) return 0;
     // A watch that begins at the compacted revision gets its deletions.
     const version = item.versionAt(base);
@@ -222,7 +227,7 @@ export class SnapshotCursor {
   }
 
   /** No watch sees changes before the compacted revision, so their order is left out. */
-  #subOf(item: Item, { modRevision }: Pair): number {
-    return modRevision < this.#state.compacted ? 0 : item.subAt(item.placeOf(modRevision));
+  #subRevision(item: Item, { modRevision }: Pair): number {
+    return modRevision < this.#state.compacted ? 0 : item.subAt(item.findVersion(modRevision));
   }
 }

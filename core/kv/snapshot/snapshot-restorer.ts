@@ -1,25 +1,27 @@
-/** Restores a state from the lines of a snapshot. Lines that do not fit together are refused. */
-import type { Alarm } from '../alarms.js';
-import type { Auth } from '../auth/auth.js';
+/**
+ * Rebuilds the state from the lines of a snapshot (`state-lines.ts`), when a node starts or receives a snapshot from
+ * the leader. It verifies their order and their counts, so that a node never runs with an inconsistent state.
+ * `Store.restored` takes the result.
+ */
 import { AuthReader } from './auth-lines.js';
-import type { Epochs } from '../epoch.js';
-import { FIRST_FORMAT } from '../format-level.js';
+import { INITIAL_FORMAT } from '../format-level.js';
 import { isTombstone, Items } from '../data/item.js';
 import { Malformed } from '../text/json-members.js';
 import { Keyspace } from '../data/keyspace.js';
-import { isBefore, LeaseTable } from '../lease-table.js';
-import type { Members } from '../members.js';
+import { isGrantedBefore, LeaseTable, BEFORE_ALL_LEASES } from '../lease-table.js';
 import { KeyIndex } from '../data/key-index.js';
 import { SessionTable } from '../sessions/session-table.js';
 import { nextCompactAfter, parseStateLine, type StateHead } from './state-lines.js';
-import type { ByteString, LeaseView, Pair } from '../types.js';
+import type { ByteString, Pair } from '../types.js';
 import { unitsOf, WorkCounter, type Steps } from '../work.js';
+import type { Member } from '../members.js';
+import type { StateContents } from '../state.js';
 
 /** The lines are not a valid state. The message contains the number of the line, counted from 1, and the problem. */
 export class SnapshotMalformed extends Error {
   override readonly name = 'SnapshotMalformed';
   readonly line: number;
-  /** The problem, as a continuation of "it ". */
+  /** The problem without its subject, such as "is out of order". */
   readonly problem: string;
 
   constructor(line: number, problem: string) {
@@ -27,19 +29,6 @@ export class SnapshotMalformed extends Error {
     this.line = line;
     this.problem = problem;
   }
-}
-
-export interface Restored {
-  readonly keyspace: Keyspace;
-  readonly leases: LeaseTable;
-  readonly sessions: SessionTable;
-  readonly auth: Auth;
-  readonly members: Members;
-  readonly alarms: readonly Alarm[];
-  readonly formatLevel: number;
-  readonly epochs: Epochs;
-  readonly highestMember: number;
-  readonly nextCompact: number;
 }
 
 /** What was read so far. */
@@ -51,20 +40,20 @@ class RestoreProgress {
   lastKey: ByteString = '';
   lastOld: Pair | null = null;
   lastSession = 0;
-  lastLease: Pick<LeaseView, 'granted' | 'lease'> = { granted: 0, lease: 0 };
+  lastLease = BEFORE_ALL_LEASES;
   lastMember = 0;
   /** The size of the current keys and values. */
   bytes = 0;
   readonly items = new Items();
   readonly live = new KeyIndex(this.items);
   /** Deleted keys that have older versions. */
-  readonly dead = new KeyIndex(this.items);
+  readonly deleted = new KeyIndex(this.items);
   readonly leases = new LeaseTable(this.items);
   readonly sessions = new SessionTable();
-  readonly members: Members = new Map();
+  readonly members = new Map<number, Member>();
   readonly auth = new AuthReader();
-  steps: Steps<Restored> | null = null;
-  restored: Restored | null = null;
+  steps: Steps<StateContents> | null = null;
+  restored: StateContents | null = null;
 }
 
 /**
@@ -92,12 +81,12 @@ export class SnapshotRestorer {
     return this.#progress.lines === 0;
   }
 
-  /** The format level in the head, or the first level if there is no valid head. */
+  /** The format level of the snapshot, or the initial level if its first line was not read. */
   get formatLevel(): number {
-    return this.#progress.head?.formatLevel ?? FIRST_FORMAT;
+    return this.#progress.head?.formatLevel ?? INITIAL_FORMAT;
   }
 
-  /** Why the lines are no valid state, as far as that is known; null if they are. */
+  /** The first problem that was found in the lines, or null. */
   get fault(): string | null {
     const { lines, fault } = this.#progress;
     return fault === null ? null : `line ${lines} of its state ${fault}`;
@@ -108,30 +97,30 @@ export class SnapshotRestorer {
     this.#progress.lines += 1;
     this.work.total += 1 + unitsOf(line.length);
     try {
-      this.#take(line);
+      this.#addLine(line);
     } catch (error) {
-      this.#progress.fault = faultOf(error);
+      this.#progress.fault = describeMalformed(error);
     }
   }
 
   /** Does a slice of the remaining work after the last line, before `end`. Returns true if nothing remains. */
   finish(): boolean {
     if (this.#progress.fault !== null || this.#progress.restored !== null) return true;
-    this.#progress.steps ??= this.#finished();
+    this.#progress.steps ??= this.#buildState();
     this.work.beginSlice(this.#sliceUnits);
     try {
       const step = this.#progress.steps.next();
       if (step.done === true) this.#progress.restored = step.value;
       return step.done === true;
     } catch (error) {
-      this.#progress.fault = faultOf(error);
+      this.#progress.fault = describeMalformed(error);
       this.#progress.lines += 1;
       return true;
     }
   }
 
   /** Returns the restored state and resets this object. Throws `SnapshotMalformed`. */
-  end(): Restored {
+  end(): StateContents {
     while (!this.finish());
     const restored = this.#progress.restored;
     if (restored === null)
@@ -140,24 +129,24 @@ export class SnapshotRestorer {
     return restored;
   }
 
-  #take(text: string): void {
+  #addLine(text: string): void {
     const line = parseStateLine(text);
     if (line.kind === 'head') {
       if (this.#progress.head !== null) throw new Malformed('is a second head');
       this.#progress.head = line.head;
       return;
     }
-    const head = this.#headRead();
+    const head = this.#requireHead();
     switch (line.kind) {
       case 'key':
         this.#addKey(line.pair, line.sub, head);
         return;
       case 'old':
-        this.#addOld(line.version, checkedSub(line.sub), head);
+        this.#addOld(line.version, checkSubRevision(line.sub), head);
         return;
       case 'session': {
         const { sessions, lastSession } = this.#progress;
-        inOrder(lastSession, line.session.opened);
+        checkOrder(lastSession, line.session.opened);
         if (sessions.get(line.session.session) !== undefined)
           throw new Malformed('is a second line of a session');
         this.#progress.lastSession = line.session.opened;
@@ -167,7 +156,7 @@ export class SnapshotRestorer {
       case 'lease': {
         const { lease } = line;
         const { leases, lastLease } = this.#progress;
-        if (!isBefore(lastLease, lease)) throw new Malformed('is out of order');
+        if (!isGrantedBefore(lastLease, lease)) throw new Malformed('is out of order');
         if (leases.get(lease.lease) !== undefined)
           throw new Malformed('is a second line of a lease');
         this.#progress.lastLease = lease;
@@ -181,16 +170,16 @@ export class SnapshotRestorer {
         this.#progress.auth.add(line);
         return;
       case 'member':
-        inOrder(this.#progress.lastMember, line.node);
+        checkOrder(this.#progress.lastMember, line.node);
         this.#progress.lastMember = line.node;
         this.#progress.members.set(line.node, line.member);
     }
   }
 
-  *#finished(): Steps<Restored> {
-    const head = this.#headRead();
+  *#buildState(): Steps<StateContents> {
+    const head = this.#requireHead();
     this.#checkLastOld();
-    const { items, live, dead, leases, sessions, members, bytes } = this.#progress;
+    const { items, live, deleted, leases, sessions, members, bytes } = this.#progress;
     const { auth } = this.#progress;
     expectCount('keys', live.size, head.keys);
     expectCount('sessions', sessions.size, head.sessions);
@@ -203,13 +192,7 @@ export class SnapshotRestorer {
       if (leases.get(lease) === undefined)
         throw new Malformed(`is missing: that of lease ${lease}`);
     }
-    const keyspace = yield* Keyspace.restored(items, live, dead, { ...head, bytes }, this.work);
-    const {
-      formatLevel,
-      epochs,
-      highestMember,
-      nextCompact = nextCompactAfter(head.compacted),
-    } = head;
+    const keyspace = yield* Keyspace.restored(items, live, deleted, { ...head, bytes }, this.work);
     return {
       keyspace,
       leases,
@@ -217,14 +200,14 @@ export class SnapshotRestorer {
       auth: auth.auth,
       members,
       alarms: head.alarms ?? [],
-      formatLevel,
-      epochs,
-      highestMember,
-      nextCompact,
+      formatLevel: head.formatLevel,
+      epochs: head.epochs,
+      highestMember: head.highestMember,
+      nextCompact: head.nextCompact ?? nextCompactAfter(head.compacted),
     };
   }
 
-  #headRead(): StateHead {
+  #requireHead(): StateHead {
     if (this.#progress.head === null) throw new Malformed('comes before the head');
     return this.#progress.head;
   }
@@ -235,7 +218,7 @@ export class SnapshotRestorer {
     if (pair.key === '') throw new Malformed('has an empty key');
     if (pair.modRevision > head.revision) throw new Malformed('is newer than the state');
     if (this.#progress.lastOld !== null) throw new Malformed('is a key after older versions');
-    const { id } = this.#progress.items.add(pair, checkedSub(sub));
+    const { id } = this.#progress.items.add(pair, checkSubRevision(sub));
     if (pair.lease !== 0) this.#progress.leases.move(pair.key, id, 0, pair.lease);
     this.#progress.live.append(pair.key, id);
     this.#progress.bytes += pair.key.length + pair.value.length;
@@ -259,15 +242,15 @@ export class SnapshotRestorer {
     this.#progress.lastOld = version;
     const id = this.#progress.live.get(version.key);
     const live = id === undefined ? id : this.#progress.items.get(id);
-    if (live === undefined) this.#addDead(version, sub);
-    else if (version.modRevision < live.changedAt) live.precede(version, sub);
+    if (live === undefined) this.#addToDeletedKey(version, sub);
+    else if (version.modRevision < live.changedAt) live.addOldVersion(version, sub);
     else throw new Malformed('follows a version newer than its key');
   }
 
-  #addDead(version: Pair, sub: number): void {
-    const { items, dead } = this.#progress;
-    const id = dead.get(version.key);
-    if (id === undefined) dead.set(version.key, items.add(version, sub).id);
+  #addToDeletedKey(version: Pair, sub: number): void {
+    const { items, deleted } = this.#progress;
+    const id = deleted.get(version.key);
+    if (id === undefined) deleted.set(version.key, items.add(version, sub).id);
     else if (isTombstone(version)) items.get(id).delete(version.modRevision, sub);
     else items.get(id).supersede(version, sub);
   }
@@ -282,20 +265,21 @@ export class SnapshotRestorer {
 }
 
 /** The problem, as a continuation of "line 12 of the state ". Throws any other error again. */
-function faultOf(error: unknown): string {
+function describeMalformed(error: unknown): string {
   if (error instanceof Malformed) return error.message;
   throw error;
 }
 
-function checkedSub(sub: number): number {
+function checkSubRevision(sub: number): number {
   if (sub < 2 ** 32) return sub;
   throw new Malformed('has a "sub" above 2^32 - 1');
 }
 
-function inOrder(last: number, next: number): void {
+function checkOrder(last: number, next: number): void {
   if (next <= last) throw new Malformed('is out of order');
 }
 
-function expectCount(what: string, is: number, told: number | null): void {
-  if (is !== told) throw new Malformed(`is missing: the head tells of ${told} ${what}, not ${is}`);
+function expectCount(what: string, actual: number, expected: number | null): void {
+  if (actual !== expected)
+    throw new Malformed(`is missing: the head tells of ${expected} ${what}, not ${actual}`);
 }

@@ -89,7 +89,7 @@ describe('snapshots', () => {
         expect(other.hash()).toBe(store.hash());
         while (other.work(1));
         expect([...other.lines()]).toEqual([...store.lines()]);
-        expect(other.historyBytes).toEqual(store.historyBytes);
+        expect(other.sizes.historyBytes).toEqual(store.sizes.historyBytes);
       }),
       { numRuns: sized(135) },
     );
@@ -103,12 +103,12 @@ describe('snapshots', () => {
         const original = new Store();
         replay(original, texts.slice(0, marker));
         const restored = storeFrom(rest(original.beginSnapshot()), marker);
-        expect(restored.historyBytes).toEqual(original.historyBytes);
+        expect(restored.sizes.historyBytes).toEqual(original.sizes.historyBytes);
         expect(replay(restored, texts)).toEqual(replay(original, texts));
         expect([...restored.lines()]).toEqual([...original.lines()]);
         const oldest = { revision: original.compactedRevision, sub: 0, key: '' };
-        expect(restored.changesFrom(oldest, Infinity)).toEqual(
-          original.changesFrom(oldest, Infinity),
+        expect(restored.history.changesFrom(oldest, Infinity)).toEqual(
+          original.history.changesFrom(oldest, Infinity),
         );
         while (restored.work(1));
         while (original.work(1));
@@ -338,10 +338,10 @@ describe('a restoration', () => {
     const restored = Store.restored(restorer, 3_000);
     expect(work.total).toBe(before);
     expect([...restored.lines()]).toEqual(lines);
-    expect(restored.changesFrom({ revision: 2, sub: 0, key: '' }, Infinity)).toEqual(
-      store.changesFrom({ revision: 2, sub: 0, key: '' }, Infinity),
+    expect(restored.history.changesFrom({ revision: 2, sub: 0, key: '' }, Infinity)).toEqual(
+      store.history.changesFrom({ revision: 2, sub: 0, key: '' }, Infinity),
     );
-    expect(restored.historyBytes).toEqual(store.historyBytes);
+    expect(restored.sizes.historyBytes).toEqual(store.sizes.historyBytes);
   });
 
   test('a slice ends behind the line with which it has enough characters', () => {

@@ -14,7 +14,10 @@ import type {
   Range,
   Refused,
   Txn,
+  LeaseId,
 } from '../types.js';
+import { METHODS } from '../../api/methods.js';
+import { decode } from '../../protobuf/index.js';
 
 export function put(key: string, value: string, more: Partial<Put> = {}): Put {
   return { kind: 'put', key, value, lease: 0, prevKv: false, ...more };
@@ -95,4 +98,12 @@ export class Driver {
   lines(): string[] {
     return [...this.store.lines()];
   }
+}
+
+/** Lists the keys of a lease, as a client would. */
+export function leaseKeys(store: Store, lease: LeaseId) {
+  const context = { user: undefined, deadlines: null, audit: () => undefined };
+  const response = store.answer({ kind: 'list-lease-keys', lease, after: '' }, context);
+  const { keys, more } = decode(METHODS.ListLeaseKeys.response, response as Uint8Array);
+  return { keys, more };
 }

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { fromBase64, toBase64 } from './base64.js';
-import { fromBytes, fromText, shownKey, toBytes, toText } from './conversions.js';
+import { fromBytes, fromText, toBytes, toText } from './conversions.js';
+import { quoteKey } from './descriptions.js';
 
 const byteStrings = fc.uint8Array({ maxLength: 40 }).map((bytes) => String.fromCharCode(...bytes));
 
@@ -34,9 +35,9 @@ describe('byte-strings', () => {
   });
 
   test('a key in a message is readable and short', () => {
-    expect(shownKey('a"b')).toBe('"a\\"b"');
-    expect(shownKey('\xff\x00')).toBe('ff00 (hexadecimal)');
-    expect(shownKey('k'.repeat(5000)).length).toBeLessThan(100);
+    expect(quoteKey('a"b')).toBe('"a\\"b"');
+    expect(quoteKey('\xff\x00')).toBe('ff00 (hexadecimal)');
+    expect(quoteKey('k'.repeat(5000)).length).toBeLessThan(100);
   });
 });
 

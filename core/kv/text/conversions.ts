@@ -1,12 +1,9 @@
 /**
- * Byte-strings have one character for each byte, with codes 0 to 255. Text is stored as its UTF-8 bytes, so ASCII text
- * is the same string in both forms.
+ * Converts keys and values between their three forms: Unicode text, `Uint8Array`, and `ByteString`, which the store
+ * uses. A byte string has one character for each byte. Text is stored as UTF-8, so ASCII text needs no conversion.
  */
 import type { ByteString } from '../types.js';
-import { escapeControl } from '../../text/safe-text.js';
-
-/** String.fromCharCode gets the codes as arguments, and the number of arguments is limited. */
-const CODES_AT_ONCE = 8192;
+import { copies } from '../../protobuf/index.js';
 
 /** `fatal` rejects invalid bytes, so that text and bytes convert in both directions. A byte order mark is kept. */
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -36,58 +33,37 @@ export function toText(bytes: ByteString): string | null {
 }
 
 /**
- * A quick check that each character has the number of bytes that its first byte says. The decoder checks the rest, but
- * needs a copy of all bytes.
+ * Checks that each UTF-8 lead byte (0xc2 to 0xf4) is followed by its continuation bytes (binary 10xxxxxx). This rejects
+ * most binary values without the copy and the exception that the decoder needs.
  */
 function looksLikeText(bytes: ByteString): boolean {
   for (let i = 0; i < bytes.length; i++) {
     const first = bytes.charCodeAt(i);
     if (first < 0x80) continue;
     if (first < 0xc2 || first > 0xf4) return false;
-    const end = i + (first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1);
+    const end = i + countContinuationBytes(first);
     while (i < end) if ((bytes.charCodeAt(++i) & 0xc0) !== 0x80) return false;
   }
   return true;
 }
 
+/** Returns how many bytes follow this lead byte in a UTF-8 character. */
+export function countContinuationBytes(lead: number): number {
+  if (lead >= 0xf0) return 3;
+  return lead >= 0xe0 ? 2 : 1;
+}
+
 export function fromBytes(bytes: Uint8Array): ByteString {
-  if (bytes.length <= CODES_AT_ONCE) return charactersOf(bytes);
-  const parts: string[] = [];
-  for (let at = 0; at < bytes.length; at += CODES_AT_ONCE) {
-    parts.push(charactersOf(bytes.subarray(at, at + CODES_AT_ONCE)));
-  }
-  return parts.join('');
+  return copies.read(bytes, 0, bytes.length);
 }
 
 export function toBytes(bytes: ByteString): Uint8Array<ArrayBuffer> {
   const out = new Uint8Array(bytes.length);
-  for (let i = 0; i < bytes.length; i++) out[i] = bytes.charCodeAt(i);
+  copies.write(out, 0, bytes);
   return out;
 }
 
-/** `String.fromCharCode(...bytes)` takes six times as long, because it uses an iterator. */
-function charactersOf(bytes: Uint8Array): string {
-  return Reflect.apply(String.fromCharCode, null, bytes) as string;
-}
-
-/** A copy of a part of a string. In V8 a part keeps the whole string in memory, and is compared several times slower. */
-export function flattened(part: string): string {
+/** Copies a substring. In V8 a substring keeps the whole string in memory, and is several times slower to compare. */
+export function flatten(part: string): string {
   return [part.slice(0, 1), part.slice(1)].join('');
-}
-
-/** A key for use in messages: readable, and short enough for a log line. */
-export function shownKey(key: ByteString): string {
-  const text = toText(key);
-  return text === null ? cut(`${toHex(key.slice(0, 32))} (hexadecimal)`) : shownText(text);
-}
-
-/** Text from outside for use in messages: in quotes, and without control characters that a terminal would execute. */
-export function shownText(text: string): string {
-  return cut(escapeControl(JSON.stringify(text.slice(0, 100))));
-}
-
-const cut = (shown: string): string => (shown.length <= 80 ? shown : `${shown.slice(0, 80)}...`);
-
-function toHex(bytes: ByteString): string {
-  return Array.from(bytes, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join('');
 }

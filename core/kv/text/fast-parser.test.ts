@@ -3,7 +3,7 @@ import { int64Of } from '../../protobuf/index.js';
 import { CommandMalformed, decodeAnyCommand, decodeCommand } from '../commands/command-decoding.js';
 import { encodeCommand } from '../commands/command-encoding.js';
 import { Malformed } from './json-members.js';
-import { COUNT, numberOf, TEXT } from './fast-parser.js';
+import { COUNT, parseCount, TEXT } from './fast-parser.js';
 import { keyLine, oldLine, parseAnyLine, parseStateLine } from '../snapshot/state-lines.js';
 import { sized } from '../../../testing/jest/size.js';
 
@@ -89,7 +89,7 @@ describe('the plain form', () => {
     expect(read('"a key of more than a few letters"')).toBe('a key of more than a few letters');
     expect(['"a\\n"', '"é"', '"open', '"tab\t"', '"a"b"'].map(read)).toEqual(Array(5).fill(null));
     const count = new RegExp(`^${COUNT}$`);
-    const number = (text: string): number => numberOf(count.exec(text)?.[1] ?? '-');
+    const number = (text: string): number => parseCount(count.exec(text)?.[1] ?? '-');
     expect(['0', '17', '9007199254740991'].map(number)).toEqual([0, 17, Number.MAX_SAFE_INTEGER]);
     expect(['', '-1', '01', 'x', '9007199254740992'].map(number)).toEqual([-1, -1, -1, -1, -1]);
   });

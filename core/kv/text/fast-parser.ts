@@ -1,7 +1,8 @@
 /**
- * A fast parser for the two most frequent texts, a put and a pair, if their key is plain ASCII, and their value too or base64. It is
- * several times as fast as JSON.parse. It accepts only the exact form that this program writes, and leaves any other
- * text to the general parser (`json-members.ts`). Both give the same result for the same text.
+ * A fast parser for the two most frequent texts: a put in the log, and a pair in a snapshot. It is several times as
+ * fast as JSON.parse. It accepts only plain texts: the fields have our order, the key is ASCII without escapes, and the
+ * value is such ASCII or base64. Any other text goes to the general parser (`json-members.ts`), which gives the same
+ * results.
  */
 import { fromBase64 } from './base64.js';
 import type { ByteString } from '../types.js';
@@ -11,10 +12,12 @@ export const TEXT = String.raw`"([ !#-[\]-~]*)"`;
 export const COUNT = String.raw`(0|[1-9]\d{0,15})`;
 export const POSITIVE = String.raw`([1-9]\d{0,15})`;
 
+const DIGIT_ZERO = '0'.charCodeAt(0);
+
 export interface PlainPair {
   readonly key: ByteString;
   readonly value: ByteString;
-  /** The groups of what follows the value, from 1. */
+  /** The match of the pattern that follows the value. */
   readonly after: RegExpExecArray;
 }
 
@@ -22,7 +25,10 @@ export interface PlainPair {
  * Makes a parser for whole texts with a key and a value, between two regular expressions. `before` has no groups. The parser
  * returns null for any other text.
  */
-export function plainForm(before: string, after: string): (text: string) => PlainPair | null {
+export function createPairParser(
+  before: string,
+  after: string,
+): (text: string) => PlainPair | null {
   const head = new RegExp(`^${before}"key":${TEXT},"value(?:":${TEXT}|64":")`);
   const tail = new RegExp(`${after}$`, 'y');
   return (text) => {
@@ -40,13 +46,13 @@ export function plainForm(before: string, after: string): (text: string) => Plai
   };
 }
 
-/** The number in a group; 0 if the group is missing, -1 if the number is above 2^53 - 1. */
-export function numberOf(group: string | undefined): number {
+/** Parses the digits of a group. Returns 0 if the group is missing, and -1 if the number is above 2^53 - 1. */
+export function parseCount(group: string | undefined): number {
   if (group === undefined) return 0;
   // `Number` takes several times as long.
   let count = 0;
   for (let at = 0; at < group.length; at++) {
-    const digit = group.charCodeAt(at) - 48;
+    const digit = group.charCodeAt(at) - DIGIT_ZERO;
     if (digit < 0 || digit > 9) return -1;
     count = count * 10 + digit;
   }

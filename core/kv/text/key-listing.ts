@@ -1,13 +1,14 @@
 /**
- * The text of keys.txt: the line `# revision 42`, and then `key = value` for each key, in the order of their bytes. It
- * depends on nothing but the keys and values of that revision, so it is the same on all nodes.
+ * Produces the text of keys.txt, the file in which people can read a node's data with `cat`. It has the line `#
+ * revision 42`, and then `key = value` for each key, in the order of their bytes. It depends only on the keys and
+ * values of that revision, so it is the same on all nodes.
  */
 import type { RangeCursor } from '../ranges/range-cursor.js';
 import { ReadableBytes } from './readable-bytes.js';
 import type { Store } from '../store.js';
 import { StoredPair } from '../data/stored-pair.js';
 
-/** About 1 ms of work. A slice also ends after 256 KiB of keys and values. */
+/** This many keys take about 1 ms. A slice also ends after 256 KiB of keys and values. */
 const KEYS_AT_ONCE = 1_000;
 
 const ALL_KEYS = {
@@ -32,7 +33,7 @@ export class KeyListing {
     this.#text.addAscii(`# revision ${revision}\n`);
   }
 
-  /** Null if the store has not reached this revision, or has compacted it. */
+  /** Returns null if the store has not reached this revision, or has compacted it. */
   static at(store: Store, revision: number): KeyListing | null {
     const cursor = store.beginRange({ ...ALL_KEYS, revision });
     return 'kind' in cursor ? null : new KeyListing(cursor, revision);

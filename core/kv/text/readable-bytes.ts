@@ -1,8 +1,9 @@
 /**
- * Writes keys and values for people: on one line, safe for a terminal, and without ambiguity. Text stays as it is, in any
- * language. The escapes are `\\`, `\n`, `\r`, `\t`, and `\xNN` for one byte, so `printf %b` returns the original bytes.
+ * Escapes keys and values for keys.txt and `relevo inspect`: on one line, safe for a terminal, and without ambiguity.
+ * Text stays as it is, in any language. The escapes are `\\`, `\n`, `\r`, `\t`, and `\xNN` for one byte, so `printf %b`
+ * returns the original bytes.
  */
-import { toBytes } from './conversions.js';
+import { toBytes, countContinuationBytes } from './conversions.js';
 import type { ByteString } from '../types.js';
 
 const SPACE = 0x20;
@@ -14,7 +15,7 @@ const DIGITS = '0123456789abcdef';
 /** The longest escape of one byte. */
 const ESCAPE_BYTES = 4;
 
-/** For each byte, the character after the backslash; 0: it has no short escape. */
+/** For each byte, the character after the backslash, or 0 if the byte has no short escape. */
 const SHORT_ESCAPES = new Uint8Array(256);
 for (const [byte, letter] of Object.entries({ '\\': '\\', '\n': 'n', '\r': 'r', '\t': 't' })) {
   SHORT_ESCAPES[byte.charCodeAt(0)] = letter.charCodeAt(0);
@@ -26,9 +27,13 @@ for (const [byte, letter] of Object.entries({ '\\': '\\', '\n': 'n', '\r': 'r', 
  * and not a Unicode category, so that all versions of Node write the same bytes.
  */
 function isHidden(code: number): boolean {
+  // C1 controls, the soft hyphen, and the Arabic letter mark.
   if (code < 0x2000) return code <= 0x9f || code === 0xad || code === 0x61c;
+  // The byte order mark, and interlinear annotations.
   if (code > 0x206f) return code === 0xfeff || (code >= 0xfff9 && code <= 0xfffb);
+  // Invisible operators, line and paragraph separators, and controls of direction.
   if (code >= 0x2060 || (code >= 0x2028 && code <= 0x202e)) return true;
+  // The zero-width space, and the two marks of direction.
   return code === 0x200b || code === 0x200e || code === 0x200f;
 }
 
@@ -132,7 +137,7 @@ function isUtf8(bytes: Uint8Array, from: number): boolean {
     const first = bytes[at] as number;
     if (first <= DELETE) continue;
     if (first < 0xc2 || first > 0xf4 || !mayFollow(first, bytes[at + 1] ?? 0)) return false;
-    const last = at + (first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1);
+    const last = at + countContinuationBytes(first);
     while (at < last) if (((bytes[++at] ?? 0) & 0xc0) !== 0x80) return false;
   }
   return true;

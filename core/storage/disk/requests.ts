@@ -1,8 +1,10 @@
-/** The requests that the disk has not completed, and the purpose of each one. */
+/**
+ * Tracks the requests that the disk has not completed yet. The log and the snapshots submit their operations here, each
+ * with a purpose. When a completion arrives, `Storage` looks up that purpose to decide what happens next.
+ */
 import type { LogIndex, Vote } from '../../raft/index.js';
 import type { Disk, DiskLane, DiskOperation, Identity } from '../types.js';
 
-/** What a request is for. It decides what happens when the request is completed. */
 export type Purpose =
   /** One operation of several. Only its failure matters. */
   | { readonly for: 'step' }
@@ -22,39 +24,29 @@ export type Purpose =
       readonly token: number;
     };
 
-const step: Purpose = Object.freeze({ for: 'step' });
+const STEP: Purpose = Object.freeze({ for: 'step' });
 
-export interface Requests {
-  readonly disk: Disk;
-  /** The id of the next request. */
-  next: number;
-  /** By id, the oldest first. */
-  readonly waiting: Map<number, Purpose>;
-  /** True after a failure. Then nothing more is written. */
-  stopped: boolean;
-}
+export class DiskRequests {
+  /** The purpose of each incomplete request by its id, the oldest first. */
+  readonly waiting = new Map<number, Purpose>();
+  /** `Storage` sets this after a failure of the disk. Then nothing more is submitted. */
+  stopped = false;
+  #nextId = 1;
 
-export function submit(
-  requests: Requests,
-  lane: DiskLane,
-  operation: DiskOperation,
-  purpose: Purpose = step,
-): void {
-  if (requests.stopped) return;
-  const id = requests.next++;
-  requests.waiting.set(id, purpose);
-  requests.disk.submit({ id, lane, ...operation });
-}
+  constructor(readonly disk: Disk) {}
 
-/** Submits the operations in order. Only the last one gets the purpose. */
-export function submitAll(
-  requests: Requests,
-  lane: DiskLane,
-  operations: readonly DiskOperation[],
-  purpose: Purpose = step,
-): void {
-  const last = operations.length - 1;
-  operations.forEach((operation, at) => {
-    submit(requests, lane, operation, at === last ? purpose : step);
-  });
+  submit(lane: DiskLane, operation: DiskOperation, purpose = STEP): void {
+    if (this.stopped) return;
+    const id = this.#nextId++;
+    this.waiting.set(id, purpose);
+    this.disk.submit({ id, lane, ...operation });
+  }
+
+  /** Submits several operations. A lane executes them in order, so only the last one needs the purpose. */
+  submitAll(lane: DiskLane, operations: readonly DiskOperation[], purpose = STEP): void {
+    const last = operations.length - 1;
+    operations.forEach((operation, at) =>
+      this.submit(lane, operation, at === last ? purpose : STEP),
+    );
+  }
 }

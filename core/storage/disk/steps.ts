@@ -1,6 +1,10 @@
-/** Recovery and initialisation are generators: they yield disk operations one by one, and get the results. */
-import { concatenate } from '../log/log-cache.js';
+/**
+ * Sequential disk access for pure code. Recovery, initialisation and inspection are generators: they yield one disk
+ * operation at a time, and their caller sends back its result. So they read like blocking code, and still run on the
+ * simulated disk.
+ */
 import type { DiskOperation, DiskResult, Refusal } from '../types.js';
+import { concatenate } from '../../collections/concatenate.js';
 
 export type Steps<Result> = Generator<DiskOperation, Result, DiskResult>;
 
@@ -11,17 +15,19 @@ export class Refused extends Error {
   }
 }
 
-export const RESTORE =
+/** The advice at the end of each message about damage. */
+export const RESTORE_ADVICE =
   'Nothing was changed. Restore the file from a copy of this very node, or remove the directory and let the node join as a new member with a new id.';
 
 export const damaged = (what: string): Refused =>
-  new Refused({ code: 'damaged', message: `${what}. ${RESTORE}` });
+  new Refused({ code: 'damaged', message: `${what}. ${RESTORE_ADVICE}` });
 
 /** How much of a file is read at once, in bytes. */
 const READ_BYTES = 4 * 1024 * 1024;
-/** The same for a file that is needed whole. A segment of the log fits, so it need not be joined from parts. */
-const WHOLE_BYTES = 32 * 1024 * 1024;
+/** The size of a read if the whole file is needed. A segment of the log fits, so it need not be joined from parts. */
+const READ_FILE_BYTES = 32 * 1024 * 1024;
 
+/** Executes one operation. Throws `Refused` if the disk fails. */
 export function* perform(operation: DiskOperation): Steps<DiskResult & { ok: true }> {
   const result = yield operation;
   if (result.ok) return result;
@@ -44,21 +50,21 @@ export function* listDirectory(path: string): Steps<readonly string[]> {
 /** Reads a file in parts, in order. Returns its size in bytes, or null if it does not exist. */
 export function* readParts(
   path: string,
-  take: (part: Uint8Array) => void,
+  onPart: (part: Uint8Array) => void,
   length = READ_BYTES,
 ): Steps<number | null> {
   for (let offset = 0; ;) {
     const { data } = yield* perform({ op: 'read', path, offset, length });
     if (data === undefined || data === null) return offset === 0 ? null : offset;
     if (data.length === 0) return offset;
-    take(data);
+    onPart(data);
     offset += data.length;
   }
 }
 
-/** Null if the file does not exist. */
+/** Returns null if the file does not exist. */
 export function* readFile(path: string): Steps<Uint8Array | null> {
   const parts: Uint8Array[] = [];
-  const size = yield* readParts(path, (part) => parts.push(part), WHOLE_BYTES);
+  const size = yield* readParts(path, (part) => parts.push(part), READ_FILE_BYTES);
   return size === null ? null : concatenate(parts);
 }

@@ -2,7 +2,8 @@ import fc from 'fast-check';
 import { logIndex, nodeId, term, type Entry, type EntryBody } from '../../raft/index.js';
 import { LogCache } from './log-cache.js';
 import { BEGINNING } from './notes-and-headers.js';
-import { decodeLines, encodeEntries, LinesMalformed, StoredEntry } from './entry-line.js';
+import { decodeLines, encodeEntries, LinesMalformed } from './entry-line.js';
+import { StoredEntry } from './stored-entry.js';
 
 const NO_CHAIN = '00000000';
 const decoder = new TextDecoder();

@@ -1,23 +1,23 @@
 /**
- * Reads lines of the log that are no longer in memory from their segment. The log may be half as large as the data, and only a
- * follower that is far behind needs its older part. docs/decisions/slabs.md says why this read blocks.
+ * Reads lines that were evicted from memory back from their log file. The log may be half as large as the data, so
+ * `LogCache` keeps only its end. The older part is needed after a restart, and for a follower that is far behind.
+ * docs/decisions/slabs.md says why these reads are synchronous.
  */
 import { copies } from '../../protobuf/index.js';
-import { readHex } from '../crc32.js';
 import type { Piece, Segment } from './log-state.js';
 import { segmentPath } from '../paths.js';
-import { chained } from './entry-line.js';
+import { computeChain, readChain } from './entry-line.js';
 import { checksumAt, LINE_FEED, TAIL_BYTES } from '../sealed-line.js';
 import type { Disk } from '../types.js';
 
 export type LineReader = Pick<Required<Disk>, 'readNow'>;
 
-/** One read has this many bytes, or one line. */
+/** One read has at most this many bytes, unless a single line is longer. */
 const READ_BYTES = 256 * 1024;
 
 /**
- * The lines from the entry `first` on, at most up to `last`, without the notes between them. They must be synced. Throws if they cannot
- * be read, or if a checksum does not hold.
+ * Reads the lines from the entry `first` on, at most up to `last`, without the notes between them. They must be synced.
+ * Throws if the read fails, or if a checksum is wrong.
  */
 export function readPiece(
   disk: LineReader,
@@ -39,13 +39,11 @@ export function readPiece(
   const bytes = new Uint8Array(startOf(end) - startOf(from));
   const starts = [0];
   let chain =
-    from === 0
-      ? segment.after.chain
-      : readHex(file, copies.indexOf(file, LINE_FEED, 0) - TAIL_BYTES + 8);
+    from === 0 ? segment.after.chain : readChain(file, copies.indexOf(file, LINE_FEED, 0) + 1);
   for (let line = from, filled = 0; line < end; line++) {
     const start = startOf(line) - offset;
     const feed = copies.indexOf(file, LINE_FEED, start);
-    chain = feed < 0 ? NaN : chained(chain, file, start, feed - TAIL_BYTES);
+    chain = feed < 0 ? NaN : computeChain(chain, file, start, feed - TAIL_BYTES);
     if (chain !== checksumAt(file, start, feed)) {
       throw new Error(
         `${path}: the checksum of entry ${segment.first + line} does not hold any more; the disk is damaged`,
@@ -57,7 +55,7 @@ export function readPiece(
   return { first, bytes, starts };
 }
 
-/** Reads the lines of pieces again. It keeps the last ones, because entries are used in order. */
+/** Reads the bytes of evicted pieces. It caches the last piece, because entries are applied in order. */
 export class PieceReader {
   readonly #disk: LineReader;
   #last: Piece | null = null;
@@ -67,8 +65,10 @@ export class PieceReader {
   }
 
   bytesOf(segment: Segment, { first, starts }: Piece): Uint8Array {
-    if (this.#last?.first !== first)
-      this.#last = readPiece(this.#disk, segment, first, first + starts.length - 2, Infinity);
+    if (this.#last?.first !== first) {
+      const lineCount = starts.length - 1;
+      this.#last = readPiece(this.#disk, segment, first, first + lineCount - 1, Infinity);
+    }
     return this.#last.bytes;
   }
 }
@@ -79,7 +79,7 @@ export class RecoveredPiece implements Piece {
   readonly #segment: Segment;
   #source: Uint8Array | PieceReader;
 
-  /** `length`: the most bytes that the lines have. */
+  /** Reserves `length` bytes, which the scanner fills with the lines. */
   constructor(
     segment: Segment,
     readonly first: number,

@@ -1,13 +1,23 @@
 /**
- * Reads the segments of a log. Finds the valid entries, the first invalid line, and how far the notes confirm the log.
+ * Reads and verifies the files of a log (its segments), for recovery and for `relevo inspect`. It finds the valid
+ * entries, the first invalid line, and how far the notes confirm that the log was synced. An invalid line before that
+ * point is damage. After it, it is a write that a crash interrupted, and can be removed.
  */
 import { logIndex, term, type Entry } from '../../raft/index.js';
 import type { ChainPosition, Segment } from './log-state.js';
-import { BEGINNING, isOtherFormat, readHeader, readNote, type SegmentHeader } from './notes-and-headers.js';
+import {
+  BEGINNING,
+  isOtherFormat,
+  readHeader,
+  readNote,
+  type SegmentHeader,
+} from './notes-and-headers.js';
 import { RecoveredPiece, type PieceReader } from './evicted-lines.js';
 import { segmentPath } from '../paths.js';
-import { readEntry, skipLine, StoredEntry, withoutText, type LineCursor } from './entry-line.js';
-import { LINE_FEED, TAIL_BYTES } from '../sealed-line.js';
+import { readEntry, skipLine, type LineCursor } from './entry-line.js';
+import { LINE_FEED, TAIL_BYTES, TAIL_START } from '../sealed-line.js';
+import type { StorageRules } from '../rules.js';
+import { StoredEntry, withLazyText } from './stored-entry.js';
 
 export interface SegmentFile {
   /** The index in its name. */
@@ -49,12 +59,16 @@ export class Scan {
   superseded = 0;
 }
 
+/** Returns whether the log has an invalid line that no crash can explain. */
+export const isDamaged = ({ bad, confirmed }: Scan, rules: StorageRules): boolean =>
+  bad !== null && (bad.isImpossible || rules.isDamage(bad.expected, confirmed));
+
 /** How many bytes are decoded, and kept as one piece, at a time. */
 const BLOCK_BYTES = 256 * 1024;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** The header of a segment, or null if it is not a valid header of this format. */
-export function headerOf(bytes: Uint8Array): SegmentHeader | null {
+export function readFirstLine(bytes: Uint8Array): SegmentHeader | null {
   const feed = bytes.indexOf(LINE_FEED);
   return feed < 0 ? null : readHeader(bytes, 0, feed);
 }
@@ -88,10 +102,10 @@ export class LogScanner {
     return this.scan.segments.length === 0;
   }
 
-  take(file: SegmentFile): void {
-    const number = this.#files++;
-    if (this.scan.bad === null || this.#isReplacedBy(file)) this.#read(number, file);
-    else if (!this.scan.bad.isCut) this.#confirm(file.bytes, 0);
+  add(file: SegmentFile): void {
+    const fileNumber = this.#files++;
+    if (this.scan.bad === null || this.#isReplacedBy(file)) this.#read(fileNumber, file);
+    else if (!this.scan.bad.isCut) this.#searchConfirmations(file.bytes, 0);
   }
 
   /**
@@ -100,31 +114,31 @@ export class LogScanner {
    * none of its notes confirms it.
    */
   #isReplacedBy(file: SegmentFile): boolean {
-    const [after, snapshot] = [headerOf(file.bytes)?.after ?? null, this.#snapshot];
+    const [after, snapshot] = [readFirstLine(file.bytes)?.after ?? null, this.#snapshot];
     if (this.scan.bad === null || this.scan.bad.isImpossible || this.scan.bad.isCut) return false;
     if (this.scan.confirmed >= this.scan.bad.expected) return false;
     if (after === null || snapshot === null || after.index + 1 !== file.first) return false;
     return after.index > this.scan.last.index && samePosition(after, snapshot);
   }
 
-  #read(number: number, file: SegmentFile): void {
+  #read(fileNumber: number, file: SegmentFile): void {
     this.scan.bad = null;
     const feed = file.bytes.indexOf(LINE_FEED);
-    const after = headerOf(file.bytes)?.after ?? null;
-    const why = this.#faultOfHeader(file, feed, after);
+    const after = readFirstLine(file.bytes)?.after ?? null;
+    const why = this.#checkHeader(file, feed, after);
     if (why !== null) {
       // A crash may leave a new segment incomplete, which is created with one write. The first one was synced long ago.
       const isImpossible = this.#isFirst || after !== null;
-      this.#reject(number, file, 0, 1, why, isImpossible);
+      this.#reject(fileNumber, file, 0, 1, why, isImpossible);
       return;
     }
     if (after === null) return;
-    this.#begin(number, after);
+    this.#begin(fileNumber, after);
     this.scan.confirmed = Math.max(this.scan.confirmed, after.index);
-    this.#readLines(number, file, feed + 1);
+    this.#readLines(fileNumber, file, feed + 1);
   }
 
-  #faultOfHeader(file: SegmentFile, feed: number, after: ChainPosition | null): string | null {
+  #checkHeader(file: SegmentFile, feed: number, after: ChainPosition | null): string | null {
     if (after === null) {
       return isOtherFormat(file.bytes, 0, feed)
         ? 'its format is of another version of this program'
@@ -139,7 +153,8 @@ export class LogScanner {
   }
 
   /**
-   * True if `after` starts a log that follows a snapshot, and the files before it remain from an interrupted removal.
+   * Returns true if `after` starts a log that follows a snapshot. Then the earlier files remain from an interrupted
+   * removal.
    */
   #supersedes(after: ChainPosition): boolean {
     const snapshot = this.#snapshot;
@@ -148,18 +163,18 @@ export class LogScanner {
     return after.index < snapshot.index || samePosition(after, snapshot);
   }
 
-  #begin(number: number, after: ChainPosition): void {
+  #begin(fileNumber: number, after: ChainPosition): void {
     if (!this.#isFirst && samePosition(after, this.scan.last)) return;
     this.scan.base = after;
     this.scan.last = after;
-    this.scan.superseded = number;
+    this.scan.superseded = fileNumber;
     this.scan.segments = [];
     this.scan.pieces = [];
     this.#evicted = 0;
     this.scan.entries = [];
   }
 
-  #readLines(number: number, file: SegmentFile, header: number): void {
+  #readLines(fileNumber: number, file: SegmentFile, header: number): void {
     const segment: Segment = {
       first: file.first,
       after: this.scan.last,
@@ -169,7 +184,7 @@ export class LogScanner {
     this.scan.segments.push(segment);
     let line = 2;
     while (segment.size < file.bytes.length && this.scan.bad === null) {
-      line += this.#readBlock(number, file, segment, line);
+      line += this.#readBlock(fileNumber, file, segment, line);
     }
   }
 
@@ -177,7 +192,7 @@ export class LogScanner {
    * Reads some complete lines from `segment.size` on, and returns how many. Each block becomes its own piece, so memory
    * can be released in small steps, and no decoded text is longer than a block and a line.
    */
-  #readBlock(number: number, file: SegmentFile, segment: Segment, first: number): number {
+  #readBlock(fileNumber: number, file: SegmentFile, segment: Segment, first: number): number {
     const { bytes } = file;
     const from = segment.size;
     const block = bytes.subarray(from, endOfBlock(bytes, from));
@@ -189,31 +204,34 @@ export class LogScanner {
     for (; cursor.at < block.length; line++) {
       const start = from + cursor.at;
       if (this.#isCutAt(bytes, start)) {
-        this.#reject(number, file, start, line, underWay(this.scan.last.index + 1), false);
+        this.#reject(
+          fileNumber,
+          file,
+          start,
+          line,
+          describeTruncation(this.scan.last.index + 1),
+          false,
+        );
         break;
       }
       if (isNoteAt(bytes, start)) {
-        if (!this.#takeNote(bytes, start, cursor)) {
-          this.#reject(number, file, start, line, 'it is no note whose checksum holds', false);
+        if (!this.#readNote(bytes, start, cursor)) {
+          this.#reject(fileNumber, file, start, line, 'it is no note whose checksum holds', false);
           break;
         }
       } else {
         const entry = readEntry(cursor);
-        const why = typeof entry === 'string' ? entry : this.#faultOfIndex(entry.index);
+        const why = typeof entry === 'string' ? entry : this.#checkIndex(entry.index);
         if (typeof entry === 'string' || why !== null) {
-          this.#reject(number, file, start, line, why ?? '', false);
+          this.#reject(fileNumber, file, start, line, why ?? '', false);
           break;
         }
         run.bytes.set(bytes.subarray(start, from + cursor.at), filled);
         filled += from + cursor.at - start;
+        const { index, body } = entry;
+        const lineInRun = run.starts.length - 1;
         this.scan.entries.push(
-          new StoredEntry(
-            logIndex(entry.index),
-            term(entry.term),
-            entry.body,
-            run,
-            run.starts.length - 1,
-          ),
+          new StoredEntry(logIndex(index), term(entry.term), body, run, lineInRun),
         );
         run.starts.push(filled);
         segment.positions.push(start);
@@ -230,7 +248,7 @@ export class LogScanner {
     pieces.push(piece);
     for (let at = entries.length - piece.starts.length + 1; at < entries.length; at++) {
       const entry = entries[at];
-      if (entry !== undefined) entries[at] = withoutText(entry, piece);
+      if (entry !== undefined) entries[at] = withLazyText(entry, piece);
     }
     // Committed lines are never cut, so their files keep them. The newest piece stays, because its file is being written.
     while (
@@ -241,7 +259,8 @@ export class LogScanner {
   }
 
   /**
-   * True at the first entry that was being removed: its bytes may be partly cleared. A valid note before it is kept.
+   * Returns true at the first entry of an interrupted truncation, whose bytes may be partly cleared. A valid note
+   * before it is kept.
    */
   #isCutAt(bytes: Uint8Array, start: number): boolean {
     if (this.scan.last.index + 1 !== this.#cutFrom) return false;
@@ -249,12 +268,12 @@ export class LogScanner {
     return feed < 0 || readNote(bytes, start, feed) === null;
   }
 
-  #faultOfIndex(index: number): string | null {
+  #checkIndex(index: number): string | null {
     const expected = this.scan.last.index + 1;
     return index === expected ? null : `it is entry ${index}, and entry ${expected} has to follow`;
   }
 
-  #takeNote(bytes: Uint8Array, start: number, cursor: LineCursor): boolean {
+  #readNote(bytes: Uint8Array, start: number, cursor: LineCursor): boolean {
     const feed = bytes.indexOf(LINE_FEED, start);
     const note = feed < 0 ? null : readNote(bytes, start, feed);
     if (note === null || note.synced > this.scan.last.index) return false;
@@ -276,13 +295,14 @@ export class LogScanner {
     const path = segmentPath(first);
     const isCut = expected === this.#cutFrom;
     this.scan.bad = { path, file, line, offset, expected, why, isImpossible, isCut };
-    if (!isCut) this.#confirm(bytes, offset);
+    if (!isCut) this.#searchConfirmations(bytes, offset);
   }
 
   /**
-   * Searches the whole rest for notes and headers, not only at the start of lines, because a line feed may be missing.
+   * Searches the bytes after an invalid line for notes and headers. It does not rely on line feeds, because one may be
+   * damaged.
    */
-  #confirm(bytes: Uint8Array, from: number): void {
+  #searchConfirmations(bytes: Uint8Array, from: number): void {
     for (let at = bytes.indexOf(BRACE, from); at >= 0; at = bytes.indexOf(BRACE, at + 1)) {
       const isNote = isNoteAt(bytes, at);
       if (!isNote && !isHeaderAt(bytes, at)) continue;
@@ -302,19 +322,19 @@ function endOfBlock(bytes: Uint8Array, from: number): number {
   return feed < 0 ? bytes.length : feed + 1;
 }
 
-const underWay = (from: number): string => `a cut of the entries from ${from} on was under way`;
+const describeTruncation = (from: number): string =>
+  `a cut of the entries from ${from} on was under way`;
 
-const BRACE = 123;
+const BRACE = '{'.charCodeAt(0);
 const encoder = new TextEncoder();
 const NOTE_START = encoder.encode('{"note":');
 const HEADER_START = encoder.encode('{"log":');
-const CHECKSUM_START = encoder.encode(',"crc":"');
 /** More than the size of any note or header, in bytes. */
 const SEALED_BYTES_MAX = 512;
 
 function startsWith(bytes: Uint8Array, at: number, start: Uint8Array): boolean {
-  for (let place = 0; place < start.length; place++) {
-    if (bytes[at + place] !== start[place]) return false;
+  for (let offset = 0; offset < start.length; offset++) {
+    if (bytes[at + offset] !== start[offset]) return false;
   }
   return true;
 }
@@ -325,8 +345,8 @@ const isHeaderAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes,
 /** The end of a sealed line that starts at `at`, without its line feed. */
 function endOfSealed(bytes: Uint8Array, at: number): number {
   const limit = Math.min(bytes.length, at + SEALED_BYTES_MAX);
-  for (let place = at; place < limit; place++) {
-    if (startsWith(bytes, place, CHECKSUM_START)) return place + TAIL_BYTES;
+  for (let offset = at; offset < limit; offset++) {
+    if (startsWith(bytes, offset, TAIL_START)) return offset + TAIL_BYTES;
   }
   return at;
 }

@@ -1,4 +1,7 @@
-/** The parts of the log: its lines in memory, its files, and how far it is written. */
+/**
+ * The types that describe a log: its lines in memory, its files, and how far it is written. Recovery builds a
+ * `LogState` from the files, and `LogWriter` continues from it.
+ */
 
 /** A line in the log in which the node records its progress. Each node has its own notes. */
 export interface Note {
@@ -28,7 +31,7 @@ export interface LogLines {
   readonly pieces: readonly Piece[];
 }
 
-/** A segment as it is after all submitted writes. */
+/** A segment is one file of the log. This describes it as it will be after all submitted writes. */
 export interface Segment {
   /** The index of its first entry, which is also its file name. The entry may not exist yet. */
   readonly first: number;
@@ -42,17 +45,17 @@ export interface Segment {
 
 /** How far the log is written. */
 export interface LogProgress {
-  /** durable <= submitted <= the last entry. */
+  /** The last entry that is synced. */
   durable: number;
+  /** The last entry that was given to the disk. It is at least `durable`. */
   submitted: number;
   /** The newest index that is known to be committed; at most the last entry. */
   committed: number;
+  /** The newest note that was given to the disk. */
   noted: Note;
-  /**
-   * The last entry of the write in progress, without entries that were removed since then. Null if there is no write.
-   */
+  /** The last entry of the write in progress that was not truncated meanwhile, or null if there is no write. */
   writing: number | null;
-  /** When a note must be written alone, or null. */
+  /** The time at which a note is written without entries, in milliseconds, or null if none is due. */
   noteAt: number | null;
   now: number;
   /** True if the newest segment ends with a note that is not synced. */
@@ -63,6 +66,6 @@ export interface LogProgress {
 export interface LogState extends Readonly<LogProgress> {
   readonly lines: LogLines;
   readonly segments: readonly Segment[];
-  /** Snapshot markers after which a new segment may start, in ascending order. Passed ones are removed. */
+  /** The indexes of the entries that mark a snapshot, in ascending order. A new segment may start after each. */
   readonly markers: readonly number[];
 }

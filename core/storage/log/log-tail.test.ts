@@ -1,13 +1,13 @@
 import { logIndex } from '../../raft/index.js';
 import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
-import { LogFollower } from './log-tail.js';
+import { LogTail } from './log-tail.js';
 import { segmentPath } from '../paths.js';
 
 /** A log with small segments, and a reader that returns what is new as `index/term`. */
 function followed() {
   const bench = new StorageHarness(1, { segmentBytes: 512 });
   bench.start();
-  const follower = new LogFollower();
+  const follower = new LogTail();
   const append = (first: number, count: number, term = 1): void => {
     bench.storage.append(commands(first, count, term));
     bench.settle();

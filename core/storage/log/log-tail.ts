@@ -1,8 +1,8 @@
 /**
- * Reads the log of a running node as it grows, like `tail -f` across segments. It changes nothing, and verifies no
- * checksums: that is the job of `inspect`.
+ * Reads the log of a running node as it grows, like `tail -f` across segments, for `relevo inspect --follow`. It
+ * changes nothing, and verifies no checksums: that is the job of `inspect.ts`.
  */
-import { LOG, numberInName, segmentPath } from '../paths.js';
+import { LOG, segmentPath, parseFileNumbers } from '../paths.js';
 import { contentOf } from './entry-line.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { listDirectory, perform, type Steps } from '../disk/steps.js';
@@ -11,7 +11,7 @@ export interface FollowedEntry {
   readonly type: 'entry';
   readonly index: number;
   readonly term: number;
-  /** The JSON members between the term and the checksum. */
+  /** The JSON fields between the term and the checksum. */
   readonly content: string;
 }
 
@@ -22,25 +22,25 @@ export type LogEvent =
   /** A snapshot has replaced these entries before they were read. */
   | { readonly type: 'skipped'; readonly from: number; readonly to: number };
 
-/** More than any segment has. */
+/** No segment is this large, so one read gets the rest of a file. */
 const SEGMENT_BYTES_MAX = 1024 ** 3;
 const ENTRY = /^\{"index":(\d+),"term":(\d+),.*,"crc":"[0-9a-f]{8}"\}$/s;
-/** The end of a line that has its checksum. Bytes. */
+/** The last bytes of a line, which include its checksum, serve as a mark to recognize the line. */
 const MARK_BYTES = 12;
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** The end of the last entry that was read. If the file no longer has `mark` there, it was cut. */
-interface Place {
+interface ReadPosition {
   readonly segment: number;
   readonly offset: number;
   readonly mark: string;
 }
 
-const startOf = (segment: number): Place => ({ segment, offset: 0, mark: '' });
+const startOf = (segment: number): ReadPosition => ({ segment, offset: 0, mark: '' });
 
-export class LogFollower {
-  #place: Place | null = null;
+export class LogTail {
+  #place: ReadPosition | null = null;
   #lastIndex = 0;
   /** The first entry of each term that was read. Index and term identify an entry (Raft paper, section 5.3). */
   #terms: { readonly index: number; readonly term: number }[] = [];
@@ -49,22 +49,24 @@ export class LogFollower {
    * Passes on what has happened since the last call. The first call begins with the two newest segments. It yields only
    * `list` and `read` operations.
    */
-  *read(take: (event: LogEvent) => void): Steps<void> {
-    // Listed first: a segment is complete when the next one exists.
-    const segments = (yield* listDirectory(LOG)).flatMap((name) => numberInName(name) ?? []);
-    segments.sort((one, other) => one - other);
+  *read(onEvent: (event: LogEvent) => void): Steps<void> {
+    // The directory is listed before the files are read, because a segment is complete only when the next one exists.
+    const segments = parseFileNumbers(yield* listDirectory(LOG));
     const [oldest] = segments;
     if (oldest === undefined) return;
     const place = this.#place ?? startOf(segments.at(-2) ?? oldest);
-    const continues = yield* this.#readFrom(place, take);
+    const continues = yield* this.#readFrom(place, onEvent);
     for (const segment of segments) {
       if (continues && segment <= place.segment) continue;
-      if (!(yield* this.#readFrom(startOf(segment), take))) return;
+      if (!(yield* this.#readFrom(startOf(segment), onEvent))) return;
     }
   }
 
   /** Returns false if the place no longer exists. */
-  *#readFrom({ segment, offset, mark }: Place, take: (event: LogEvent) => void): Steps<boolean> {
+  *#readFrom(
+    { segment, offset, mark }: ReadPosition,
+    onEvent: (event: LogEvent) => void,
+  ): Steps<boolean> {
     const from = offset - mark.length;
     const path = segmentPath(segment);
     const { data } = yield* perform({ op: 'read', path, offset: from, length: SEGMENT_BYTES_MAX });
@@ -77,23 +79,23 @@ export class LogFollower {
       if (index === undefined) continue;
       this.#place = { segment, offset: from + start, mark: `${line.slice(1 - MARK_BYTES)}\n` };
       const content = contentOf(line);
-      this.#add({ type: 'entry', index: Number(index), term: Number(term), content }, take);
+      this.#add({ type: 'entry', index: Number(index), term: Number(term), content }, onEvent);
     }
     return true;
   }
 
-  #add(entry: FollowedEntry, take: (event: LogEvent) => void): void {
+  #add(entry: FollowedEntry, onEvent: (event: LogEvent) => void): void {
     const { index, term } = entry;
     if (index <= this.#lastIndex) {
       const known = this.#terms.findLast((first) => first.index <= index);
       if (known === undefined || known.term === term) return;
       this.#terms = this.#terms.filter((first) => first.index < index);
-      take({ type: 'replaced', from: index });
+      onEvent({ type: 'replaced', from: index });
     } else if (this.#lastIndex > 0 && index > this.#lastIndex + 1) {
-      take({ type: 'skipped', from: this.#lastIndex + 1, to: index - 1 });
+      onEvent({ type: 'skipped', from: this.#lastIndex + 1, to: index - 1 });
     }
     if (this.#terms.at(-1)?.term !== term) this.#terms.push({ index, term });
     this.#lastIndex = index;
-    take(entry);
+    onEvent(entry);
   }
 }

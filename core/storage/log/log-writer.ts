@@ -1,6 +1,10 @@
 /**
- * Writes the files of the log: group commit, notes, new segments and truncation. At most one write is in progress.
- * Entries that are appended in the meantime go into the next write, and share one sync.
+ * Writes the lines of the Raft log to the disk, for `Storage`. `append` encodes the entries (`entry-line.ts`), and
+ * `#flush` submits them with a sync. At most one write is in progress. Entries that arrive meanwhile share the next
+ * write and its sync (group commit).
+ *
+ * The log consists of files called segments. Between the entries stand notes, which say how far the log was synced.
+ * Recovery needs them to tell damage from a write that a crash interrupted.
  */
 import type { Entry } from '../../raft/index.js';
 import type { ChainPosition, LogProgress, LogState, Note, Piece, Segment } from './log-state.js';
@@ -8,26 +12,26 @@ import { LogCache } from './log-cache.js';
 import { noteLine } from './notes-and-headers.js';
 import { readPiece } from './evicted-lines.js';
 import { LOG, segmentPath } from '../paths.js';
-import { submit, submitAll, type Requests } from '../disk/requests.js';
+import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import {
-  lastOf,
+  lastIndexIn,
   newSegment,
-  replacement,
+  planReplacement,
   SEGMENT_BYTES,
-  syncDirectory,
-  truncation,
+  planTruncation,
 } from './segments.js';
 import type { Disk, DiskOperation, Owner } from '../types.js';
+import { syncDirectory } from '../disk/file-operations.js';
 
-/** If no other write comes for this time, the note about synced entries is written alone. */
-export const LONE_NOTE_MS = 20;
+/** A note usually travels with the next entries. If none come for this time, it is written alone. */
+const NOTE_DELAY_MS = 20;
 
-/** At the marker of a snapshot, a new segment starts if the current one has 1/16 of its full size: 1 MiB. */
-const MARKED_SHARE = 16;
+/** After an entry that marks a snapshot, a new segment starts if the current one has 1/16 of its full size. */
+const MARKER_SIZE_DIVISOR = 16;
 
-export class LogFile {
-  readonly #requests: Requests;
+export class LogWriter {
+  readonly #requests: DiskRequests;
   readonly #rules: StorageRules;
   readonly #owner: Owner;
   readonly #segmentBytes: number;
@@ -39,7 +43,7 @@ export class LogFile {
   corked = false;
 
   constructor(
-    requests: Requests,
+    requests: DiskRequests,
     rules: StorageRules,
     owner: Owner,
     { lines, segments, markers, ...progress }: LogState,
@@ -85,6 +89,7 @@ export class LogFile {
     this.#flush();
   }
 
+  /** Removes the entries from `from` on. Throws if one of them is committed. */
   truncate(from: number): void {
     if (from <= this.#progress.committed) {
       throw new Error(
@@ -95,7 +100,10 @@ export class LogFile {
     this.cache.truncate(from);
     this.#markers = this.#markers.filter((marker) => marker < from);
     if (from <= this.#progress.submitted) {
-      submitAll(this.#requests, 'log', truncation(this.#owner, this.#segments, from, this.#rules));
+      this.#requests.submitAll(
+        'log',
+        planTruncation(this.#owner, this.#segments, from, this.#rules),
+      );
     }
     const progress = this.#progress;
     progress.submitted = Math.min(progress.submitted, from - 1);
@@ -110,7 +118,7 @@ export class LogFile {
   noteCommit(index: number): void {
     const progress = this.#progress;
     progress.committed = Math.max(progress.committed, Math.min(index, this.cache.last.index));
-    this.#arm();
+    this.#scheduleNote();
   }
 
   uncork(): void {
@@ -118,12 +126,13 @@ export class LogFile {
     this.#flush();
   }
 
+  /** Writes a note without entries, if one is due. */
   tick(now: number): void {
     const progress = this.#progress;
     progress.now = now;
     if (now < this.deadline || this.corked) return;
     progress.noteAt = null;
-    const note = this.#note();
+    const note = this.#nextNote();
     const active = this.#segments.at(-1);
     if (note === null || active === undefined) return;
     const data = noteLine(note);
@@ -132,13 +141,15 @@ export class LogFile {
     const path = segmentPath(active.first);
     progress.writing = progress.durable;
     progress.unsynced = op === 'append';
-    submit(this.#requests, 'log', { op, path, size: active.size, data }, { for: 'log-write' });
+    this.#requests.submit('log', { op, path, size: active.size, data }, { for: 'log-write' });
     active.size += data.length;
     progress.noted = note;
   }
 
-  /** The write in progress is done. Returns the last position that became durable, or null if there is none. */
-  written(now: number): ChainPosition | null {
+  /**
+   * Handles the completion of the write, and starts the next one. Returns the last entry that became durable, or null.
+   */
+  onWritten(now: number): ChainPosition | null {
     const progress = this.#progress;
     const last = progress.writing ?? 0;
     progress.now = now;
@@ -146,14 +157,19 @@ export class LogFile {
     const position = last > progress.durable ? this.cache.position(last) : null;
     progress.durable = Math.max(progress.durable, last);
     this.#flush();
-    this.#arm();
+    this.#scheduleNote();
     return position;
   }
 
   /** Starts the log again after a snapshot that it does not contain. */
   reset(after: ChainPosition): void {
-    const { segment, operations } = replacement(this.#owner, this.#segments, after, this.#rules);
-    submitAll(this.#requests, 'log', operations);
+    const { segment, operations } = planReplacement(
+      this.#owner,
+      this.#segments,
+      after,
+      this.#rules,
+    );
+    this.#requests.submitAll('log', operations);
     this.#segments = [segment];
     this.cache.reset(after);
     this.#markers = [];
@@ -174,14 +190,14 @@ export class LogFile {
     const upTo = Math.min(index, this.#progress.durable);
     const operations: DiskOperation[] = [];
     for (let old = this.#segments[0]; old !== undefined; old = this.#segments[0]) {
-      if (this.#segments.length === 1 || lastOf(old) > upTo) break;
+      if (this.#segments.length === 1 || lastIndexIn(old) > upTo) break;
       this.#segments.shift();
       operations.push({ op: 'remove', path: segmentPath(old.first) });
     }
     if (operations.length > 0) operations.push(...syncDirectory(LOG, this.#rules));
-    // First, because it may read a line.
+    // The eviction may read a line from a file, so it must come before the removal.
     this.cache.evict(upTo);
-    submitAll(this.#requests, 'log', operations);
+    this.#requests.submitAll('log', operations);
   }
 
   /** Keeps at most `bytesMax` bytes of lines in memory, or more if they are after `applied` or not durable. */
@@ -214,45 +230,50 @@ export class LogFile {
     return readPiece(disk as Required<Disk>, segment, index, evicted);
   }
 
-  #note(): Note | null {
+  /** Returns the note to write, or null if nothing has changed since the last one. */
+  #nextNote(): Note | null {
     const { durable, committed: known, noted } = this.#progress;
     const committed = Math.min(known, durable);
     if (durable <= noted.synced && committed <= noted.committed) return null;
     return { synced: durable, committed };
   }
 
-  #arm(): void {
+  #scheduleNote(): void {
     const progress = this.#progress;
-    if (progress.writing !== null || progress.noteAt !== null || this.#note() === null) return;
-    progress.noteAt = progress.now + LONE_NOTE_MS;
+    if (progress.writing !== null || progress.noteAt !== null || this.#nextNote() === null) return;
+    progress.noteAt = progress.now + NOTE_DELAY_MS;
   }
 
+  /** Submits all entries that are not written yet, unless a write is in progress. */
   #flush(): void {
     const progress = this.#progress;
     const last = this.cache.last.index;
     if (this.corked || progress.writing !== null || progress.submitted === last) return;
-    const note = this.#note();
+    const note = this.#nextNote();
     const operations: DiskOperation[] = [];
-    let front: Uint8Array[] = [];
+    let prefix: Uint8Array[] = [];
     if (note !== null) {
-      front = [noteLine(note)];
+      prefix = [noteLine(note)];
       progress.noted = note;
     }
     progress.noteAt = null;
     while (progress.submitted < last) {
-      operations.push(...this.#fill(front));
-      front = [];
+      operations.push(...this.#fillSegment(prefix));
+      prefix = [];
     }
     progress.writing = last;
-    submitAll(this.#requests, 'log', operations, { for: 'log-write' });
+    this.#requests.submitAll('log', operations, { for: 'log-write' });
   }
 
-  /** Writes `front`, and as many entries as fit into one segment: the newest one, or a new one. */
-  #fill(front: readonly Uint8Array[]): DiskOperation[] {
+  /**
+   * Returns the operations that write `prefix` and as many entries as fit into one segment. Starts a new segment if the
+   * newest is full.
+   */
+  #fillSegment(prefix: readonly Uint8Array[]): DiskOperation[] {
     const after = this.cache.position(this.#progress.submitted);
     const operations: DiskOperation[] = [];
     let active = this.#segments.at(-1);
-    let parts = front;
+    let parts = prefix;
     let start = active?.size ?? 0;
     const isNew = active === undefined || this.#isFull(active);
     if (active === undefined || isNew) {
@@ -260,9 +281,9 @@ export class LogFile {
       if (active !== undefined && this.#progress.unsynced) {
         operations.push({ op: 'sync', path: segmentPath(active.first) });
       }
-      const made = newSegment(this.#owner, after);
-      active = made.segment;
-      parts = [made.header, ...front];
+      const created = newSegment(this.#owner, after);
+      active = created.segment;
+      parts = [created.header, ...prefix];
       start = 0;
       this.#segments.push(active);
     }
@@ -271,10 +292,10 @@ export class LogFile {
     const last = Math.min(this.cache.last.index, this.#markers[0] ?? Infinity);
     // Every segment gets at least one entry, even if its header and its note already fill it.
     const limit = Math.max(this.#segmentBytes, offset + 1);
-    const placed = this.cache.place(after.index + 1, last, offset, limit, active.positions);
-    const data = this.cache.lines(after.index + 1, placed, parts);
+    const lastFitting = this.cache.layOut(after.index + 1, last, offset, limit, active.positions);
+    const data = this.cache.lines(after.index + 1, lastFitting, parts);
     active.size = start + data.length;
-    this.#progress.submitted = placed;
+    this.#progress.submitted = lastFitting;
     this.#progress.unsynced = false;
     const op = this.#rules.syncsBeforeReporting() ? 'append-sync' : 'append';
     operations.push({ op, path: segmentPath(active.first), size: start, data });
@@ -287,6 +308,6 @@ export class LogFile {
     // After a snapshot, complete segments can be removed. But a minimum size avoids a large number of small files.
     const isMarked =
       this.#markers[0] === this.#progress.submitted && active.first <= this.#progress.submitted;
-    return isMarked && active.size >= this.#segmentBytes / MARKED_SHARE;
+    return isMarked && active.size >= this.#segmentBytes / MARKER_SIZE_DIVISOR;
   }
 }

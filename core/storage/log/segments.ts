@@ -1,15 +1,20 @@
-/** The files of the log, and the operations that change them. A crash between them never leaves a gap in the log. */
+/**
+ * Plans the disk operations that create, truncate and replace segments, which are the files of the log. `LogWriter` and
+ * recovery execute them. Their order matters: a crash between any two of them must not leave a gap in the log.
+ */
 import type { ChainPosition, Segment } from './log-state.js';
 import { cutFile } from '../metadata-files.js';
 import { headerLine } from './notes-and-headers.js';
-import { CUT, LOG, segmentPath, UNFINISHED } from '../paths.js';
+import { CUT, LOG, segmentPath } from '../paths.js';
 import type { StorageRules } from '../rules.js';
 import type { DiskOperation, Owner } from '../types.js';
+import { syncDirectory, replaceFile } from '../disk/file-operations.js';
 
 /** A new segment starts at the first entry that would begin at or after this size, in bytes. */
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
 
-export const lastOf = (segment: Segment): number => segment.first + segment.positions.length - 1;
+export const lastIndexIn = (segment: Segment): number =>
+  segment.first + segment.positions.length - 1;
 
 export function newSegment(
   owner: Owner,
@@ -19,15 +24,12 @@ export function newSegment(
   return { segment: { first: after.index + 1, after, size: header.length, positions: [] }, header };
 }
 
-export const syncDirectory = (path: string, rules: StorageRules): DiskOperation[] =>
-  rules.syncsDirectory() ? [{ op: 'sync-directory', path }] : [];
-
 /**
  * Removes the entries from `from` on from `segments`. Complete segments are removed first, the newest one first, with a
  * sync of the directory after each. So a crash never leaves a gap. Then the last file is truncated. If a crash
  * interrupts that, the next start completes it.
  */
-export function truncation(
+export function planTruncation(
   owner: Owner,
   segments: Segment[],
   from: number,
@@ -36,7 +38,7 @@ export function truncation(
   const operations: DiskOperation[] = [];
   for (let last = segments.at(-1); last !== undefined; last = segments.at(-1)) {
     if (last.first < from || segments.length === 1) {
-      operations.push(...cut(owner, last, from, rules));
+      operations.push(...truncateSegment(owner, last, from, rules));
       break;
     }
     segments.pop();
@@ -45,7 +47,12 @@ export function truncation(
   return operations;
 }
 
-function cut(owner: Owner, segment: Segment, from: number, rules: StorageRules): DiskOperation[] {
+function truncateSegment(
+  owner: Owner,
+  segment: Segment,
+  from: number,
+  rules: StorageRules,
+): DiskOperation[] {
   const position = segment.positions[from - segment.first];
   if (position === undefined) return [];
   segment.positions.length = from - segment.first;
@@ -55,13 +62,11 @@ function cut(owner: Owner, segment: Segment, from: number, rules: StorageRules):
   if (rules.syncsTruncation()) operations.push({ op: 'sync', path });
   if (!rules.announcesCut()) return operations;
   const announcement = replaceFile(CUT, cutFile({ owner, from }), LOG, rules);
-  return [...announcement, ...operations, ...endOfCut(rules)];
+  return [...announcement, ...operations, ...finishTruncation(rules)];
 }
 
-/**
- * The cut file must be removed durably before the next write. Otherwise a restart would also remove the new entries.
- */
-export const endOfCut = (rules: StorageRules): DiskOperation[] => [
+/** Removes log/cut.json. That must be durable before the next write, or a restart would also remove the new entries. */
+export const finishTruncation = (rules: StorageRules): DiskOperation[] => [
   { op: 'remove', path: CUT },
   ...syncDirectory(LOG, rules),
 ];
@@ -70,7 +75,7 @@ export const endOfCut = (rules: StorageRules): DiskOperation[] => [
  * Starts the log again after a snapshot. The segments after the snapshot are removed first, the newest one first. The
  * new segment is created before the old ones are removed. So a log without any segment is always a sign of damage.
  */
-export function replacement(
+export function planReplacement(
   owner: Owner,
   segments: readonly Segment[],
   after: ChainPosition,
@@ -86,39 +91,4 @@ export function replacement(
   for (const { first } of before) operations.push({ op: 'remove', path: segmentPath(first) });
   if (before.length > 0) operations.push(...syncDirectory(LOG, rules));
   return { segment, operations };
-}
-
-export const newFile = (path: string, data: Uint8Array): DiskOperation[] => [
-  { op: 'write-file', path, data },
-  { op: 'sync', path },
-];
-
-/** Writes the next part of a file, at `offset`. The first part creates the file. */
-export const writePart = (path: string, offset: number, data: Uint8Array): DiskOperation =>
-  offset === 0 ? { op: 'write-file', path, data } : { op: 'append', path, size: offset, data };
-
-/** Gives a complete file its final name in `directory` (rule 32). */
-export const finishFile = (
-  unfinished: string,
-  path: string,
-  directory: string,
-  rules: StorageRules,
-): DiskOperation[] => [
-  ...(rules.syncsBeforeRename() ? [{ op: 'sync', path: unfinished } as const] : []),
-  { op: 'rename', from: unfinished, to: path },
-  ...syncDirectory(directory, rules),
-];
-
-/** Replaces a file atomically (rule 32): write, sync, rename, sync the directory. */
-export function replaceFile(
-  path: string,
-  data: Uint8Array,
-  directory: string,
-  rules: StorageRules,
-): DiskOperation[] {
-  const unfinished = path + UNFINISHED;
-  return [
-    { op: 'write-file', path: unfinished, data },
-    ...finishFile(unfinished, path, directory, rules),
-  ];
 }

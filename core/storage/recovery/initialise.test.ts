@@ -4,11 +4,11 @@ import { BENCH_EXPECTATION, StorageHarness } from '../../../simulator/cluster/in
 import { snapshotHeader } from '../snapshot/snapshot-file.js';
 import { footerOf } from '../snapshot/line-file.js';
 import { crc32 } from '../crc32.js';
-import { concatenate } from '../log/log-cache.js';
 import { snapshotPath, segmentPath } from '../paths.js';
 import { Storage } from '../storage.js';
 import { withSnapshot, LOG, MEMBERSHIP, withFile, written } from '../testing/damaged.js';
 import type { Owner } from '../types.js';
+import { concatenate } from '../../collections/concatenate.js';
 
 const encoder = new TextEncoder();
 

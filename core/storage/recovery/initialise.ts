@@ -1,15 +1,20 @@
-/** Creates a new data directory. identity.json is written last, because a directory without it counts as blank. */
+/**
+ * Creates the data directory of a node, at its first start or from a backup. identity.json is written last. A directory
+ * without it counts as blank, so a first start that crashes can simply be repeated.
+ */
 import { term, type Vote } from '../../raft/index.js';
 import { identityFile, voteFile } from '../metadata-files.js';
 import { BEGINNING } from '../log/notes-and-headers.js';
 import { DATA, IDENTITY, LOG, QUARANTINE, README, segmentPath, VOTE } from '../paths.js';
 import { RULES } from '../rules.js';
-import { newFile, newSegment, replaceFile } from '../log/segments.js';
+import { newSegment } from '../log/segments.js';
 import { performAll, type Steps } from '../disk/steps.js';
 import type { ChainPosition } from '../log/log-state.js';
 import type { DiskOperation, Identity } from '../types.js';
+import { newFile, replaceFile } from '../disk/file-operations.js';
 
-const EXPLANATION = `This is the data directory of one Relevo node. Everything in it is text.
+/** The content of README.txt, for people who look into the directory. */
+const README_TEXT = `This is the data directory of one Relevo node. Everything in it is text.
 
   cat keys.txt       the current keys and values
   relevo inspect     the log in words; --follow shows new entries, --cluster compares the nodes
@@ -48,14 +53,15 @@ if one is wrong. Do not copy this directory to make a second node.
 `;
 
 /**
- * `contents` writes the first files of the log and, for a restored backup, of the data. Default: a log without entries.
+ * Yields the operations that create the directory. `contents` writes the log, and the snapshot of a restored backup. By
+ * default the log is empty.
  */
 export function* initialise(
   identity: Identity,
   vote: Vote,
   contents: () => Steps<void> = () => performAll(emptyLog(identity, BEGINNING)),
 ): Steps<void> {
-  const readme = new TextEncoder().encode(EXPLANATION);
+  const readme = new TextEncoder().encode(README_TEXT);
   yield* performAll([
     { op: 'make-directory', path: '.' },
     { op: 'make-directory', path: LOG },

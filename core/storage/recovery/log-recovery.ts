@@ -1,22 +1,25 @@
 /**
- * Recovery of the log: check it, truncate entries that were never synced, and replace it by a snapshot if necessary.
+ * The steps of `recovery.ts` that concern the log, in their order: read the segments, refuse damage, truncate an end
+ * that was never synced, and replace the log if a snapshot has overtaken it.
  */
-import type { ChainPosition, LogState, LogLines, Segment } from '../log/log-state.js';
+import type { ChainPosition, LogState, LogProgress } from '../log/log-state.js';
 import { LogCache } from '../log/log-cache.js';
-import type { SegmentHeader } from '../log/notes-and-headers.js';
-import { LOG, numberInName, QUARANTINE, segmentPath } from '../paths.js';
-import { setAside } from './quarantine.js';
+import { LOG, QUARANTINE, segmentPath, parseFileNumbers } from '../paths.js';
+import { copyToQuarantine } from './quarantine.js';
 import type { StorageRules } from '../rules.js';
 import {
-  headerOf,
+  readFirstLine,
   type BadLine,
   type LogScanner,
   type Scan,
   type SegmentFile,
+  isDamaged,
 } from '../log/log-scanner.js';
-import { replacement, syncDirectory } from '../log/segments.js';
+import { planReplacement } from '../log/segments.js';
 import { damaged, perform, performAll, readFile, type Steps } from '../disk/steps.js';
-import type { Owner } from '../types.js';
+import type { Owner, Identity } from '../types.js';
+import { checkOwner } from './owner-checks.js';
+import { syncDirectory } from '../disk/file-operations.js';
 
 const NOTHING = new Uint8Array(0);
 
@@ -27,29 +30,32 @@ const NOTHING = new Uint8Array(0);
 export function* readSegments(
   names: readonly string[],
   scanner: LogScanner,
-  look: (first: number, header: SegmentHeader | null) => void,
+  identity: Identity,
 ): Steps<SegmentFile[]> {
-  const found = names.map(numberInName).filter((first) => first !== null);
+  const found = parseFileNumbers(names);
   if (found.length === 0) throw damaged(`${LOG}/ holds no segment, and a node always has one`);
   const files: SegmentFile[] = [];
-  for (const first of found.sort((one, other) => one - other)) {
+  for (const first of found) {
     const bytes = (yield* readFile(segmentPath(first))) ?? NOTHING;
-    look(first, headerOf(bytes));
-    scanner.take({ first, bytes });
+    // A file that another directory wrote is not damage, and must not be truncated. The operator must replace it.
+    const header = readFirstLine(bytes);
+    if (header !== null) checkOwner(segmentPath(first), header.owner, identity);
+    scanner.add({ first, bytes });
     files.push({ first, bytes: scanner.scan.bad === null ? NOTHING : bytes });
   }
   return files;
 }
 
+/** Throws `Refused` if the log is damaged. */
 export function validateLog(scan: Scan, rules: StorageRules): void {
   const { bad, confirmed } = scan;
-  if (bad === null || !(bad.isImpossible || rules.isDamage(bad.expected, confirmed))) return;
-  const place = `${bad.path}, line ${bad.line}: ${bad.why}`;
-  const because =
+  if (bad === null || !isDamaged(scan, rules)) return;
+  const location = `${bad.path}, line ${bad.line}: ${bad.why}`;
+  const explanation =
     confirmed >= bad.expected
       ? `Entry ${bad.expected} belongs there or behind, and entries up to ${confirmed} were synced: this is damage, not a write that a crash cut short`
       : 'This is damage: no crash leaves it so';
-  throw damaged(`${place}. ${because}`);
+  throw damaged(`${location}. ${explanation}`);
 }
 
 /** Truncates the end that was never synced, and removes segments that a snapshot has replaced. */
@@ -68,25 +74,26 @@ export function* repairLog(
   if (bad === null) return;
   for (let number = files.length - 1; number >= bad.file; number--) {
     const file = files[number];
-    if (file !== undefined) yield* cutFile(file, number === bad.file ? bad.offset : 0, bad, rules);
+    if (file !== undefined)
+      yield* truncateFile(file, number === bad.file ? bad.offset : 0, bad, rules);
   }
   remarks.push(
     `cut ${bad.path} from line ${bad.line} on (${bad.why})${bad.isCut ? '' : ': it was never synced'}; it is kept in ${QUARANTINE}/`,
   );
 }
 
-function* cutFile(
+function* truncateFile(
   { first, bytes }: SegmentFile,
   offset: number,
   bad: BadLine,
   rules: StorageRules,
 ): Steps<void> {
   const path = segmentPath(first);
-  const because = bad.isCut
+  const explanation = bad.isCut
     ? 'They contradicted their leader, and had to go.'
     : `No note confirms entry ${bad.expected}: this was never synced, so nothing was acknowledged from it.`;
-  const reason = `Cut from ${path} at byte ${offset} when the node started. ${bad.path}, line ${bad.line}: ${bad.why}. ${because}`;
-  yield* setAside(path, bytes.subarray(offset), reason, rules);
+  const reason = `Cut from ${path} at byte ${offset} when the node started. ${bad.path}, line ${bad.line}: ${bad.why}. ${explanation}`;
+  yield* copyToQuarantine(path, bytes.subarray(offset), reason, rules);
   if (offset === 0) {
     yield* performAll([{ op: 'remove', path }, ...syncDirectory(LOG, rules)]);
     return;
@@ -98,9 +105,10 @@ function* cutFile(
 }
 
 /**
- * The state of the recovered log. If the log does not contain the last entry of the snapshot, the snapshot replaces it.
+ * Returns the state of the recovered log. If the log does not contain the last entry of the snapshot, it starts again
+ * after the snapshot.
  */
-export function* settleLog(
+export function* reconcileWithSnapshot(
   owner: Owner,
   scan: Scan,
   snapshot: ChainPosition | null,
@@ -108,43 +116,35 @@ export function* settleLog(
   remarks: string[],
 ): Steps<LogState> {
   const { base, last, pieces, entries, segments } = scan;
-  if (snapshot !== null && !holds(scan, snapshot, rules)) {
-    const replaced = replacement(owner, segments, snapshot, rules);
+  if (snapshot !== null && !containsPosition(scan, snapshot, rules)) {
+    const replaced = planReplacement(owner, segments, snapshot, rules);
     yield* performAll(replaced.operations);
     remarks.push(`the log ended at ${last.index}: the snapshot of ${snapshot.index} replaces it`);
-    return logState(
-      { base: snapshot, pieces: [] },
-      [replaced.segment],
-      snapshot.index,
-      snapshot.index,
-      snapshot.index,
-      [],
-    );
+    const { index } = snapshot;
+    const progress = initialProgress(index, index, index);
+    return {
+      lines: { base: snapshot, pieces: [] },
+      segments: [replaced.segment],
+      markers: [],
+      ...progress,
+    };
   }
   const committed = Math.min(last.index, Math.max(scan.committed, snapshot?.index ?? 0));
   const markers = entries.at(-1)?.body.kind === 'snapshot' ? [last.index] : [];
-  return logState({ base, pieces }, segments, last.index, committed, scan.confirmed, markers);
+  const progress = initialProgress(last.index, committed, scan.confirmed);
+  return { lines: { base, pieces }, segments, markers, ...progress };
 }
 
-function holds({ base, pieces }: Scan, at: ChainPosition, rules: StorageRules): boolean {
+function containsPosition({ base, pieces }: Scan, at: ChainPosition, rules: StorageRules): boolean {
   const cache = new LogCache({ base, pieces });
   const isThere = base.index <= at.index && at.index <= cache.last.index;
   const own = isThere ? cache.position(at.index) : null;
   return !rules.snapshotReplacesLog(own?.term ?? null, at.term) && own?.chain === at.chain;
 }
 
-function logState(
-  lines: LogLines,
-  segments: readonly Segment[],
-  last: number,
-  committed: number,
-  noted: number,
-  markers: readonly number[],
-): LogState {
+/** `noted` is the last entry that a note in the files confirms. */
+function initialProgress(last: number, committed: number, noted: number): LogProgress {
   return {
-    lines,
-    segments,
-    markers,
     durable: last,
     submitted: last,
     committed,

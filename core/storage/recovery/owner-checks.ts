@@ -1,4 +1,8 @@
-/** Checks which cluster and node the files in a directory belong to. The files of another owner are refused. */
+/**
+ * Checks during recovery that each file belongs to this cluster and to this data directory. A file that was copied from
+ * elsewhere has valid checksums. But with another node's vote or log, this node could vote twice or lose acknowledged
+ * entries.
+ */
 import { readSnapshotHeader, type SnapshotHeader } from '../snapshot/snapshot-file.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { perform, Refused, type Steps } from '../disk/steps.js';
@@ -12,29 +16,30 @@ export function checkCluster(path: string, clusterId: string, identity: Identity
   if (clusterId === identity.clusterId) return;
   throw new Refused({
     code: 'other-cluster',
-    message: `${path}, line 1: the file belongs to cluster ${shownId(clusterId)}, and this directory to cluster ${identity.clusterId}. ${REMEDY}`,
+    message: `${path}, line 1: the file belongs to cluster ${printableId(clusterId)}, and this directory to cluster ${identity.clusterId}. ${REMEDY}`,
   });
 }
 
+/** Throws `Refused` unless this directory has written the file. */
 export function checkOwner(path: string, { clusterId, storeId }: Owner, identity: Identity): void {
   checkCluster(path, clusterId, identity);
   if (storeId === identity.storeId) return;
   throw new Refused({
     code: 'other-node',
-    message: `${path}, line 1: the file was written in another directory of this cluster (store ${shownId(storeId)}), and this one is store ${identity.storeId}. ${REMEDY}`,
+    message: `${path}, line 1: the file was written in another directory of this cluster (store ${printableId(storeId)}), and this one is store ${identity.storeId}. ${REMEDY}`,
   });
 }
 
-/** More than the size of any header, in bytes. */
+/** No header is larger than this. */
 const HEADER_BYTES_MAX = 64 * 1024;
 
 /** The header of a snapshot, or null if it is not valid. */
-export function* readHeaderOf(path: string): Steps<SnapshotHeader | null> {
+export function* loadSnapshotHeader(path: string): Steps<SnapshotHeader | null> {
   const { data } = yield* perform({ op: 'read', path, offset: 0, length: HEADER_BYTES_MAX });
   const feed = data?.indexOf(LINE_FEED) ?? -1;
   return data === undefined || data === null || feed < 0 ? null : readSnapshotHeader(data, 0, feed);
 }
 
-/** An id from a foreign file may be any text. It is shown only if it is valid, to keep control characters out. */
-export const shownId = (id: string): string =>
+/** Returns the id for a message. A foreign file may contain control characters, so an invalid id is not printed. */
+export const printableId = (id: string): string =>
   /^[\p{L}\p{N}._-]{1,64}$/u.test(id) ? id : 'whose id is no id';

@@ -1,31 +1,35 @@
-/** The quarantine for invalid data that recovery removes, with the reason for each. Only the newest items are kept. */
+/**
+ * Recovery does not destroy invalid data. It moves a torn end of the log or a damaged snapshot into quarantine/, with a
+ * file that gives the reason, so that an operator can examine it. Only the newest items are kept.
+ */
 import { QUARANTINE } from '../paths.js';
 import type { StorageRules } from '../rules.js';
-import { newFile, syncDirectory } from '../log/segments.js';
 import { listDirectory, perform, performAll, type Steps } from '../disk/steps.js';
+import { newFile, syncDirectory } from '../disk/file-operations.js';
 
 const KEPT_MAX = 16;
+const NUMBER_DIGITS = 4;
 const encoder = new TextEncoder();
 
 /** Writes `bytes` to quarantine/NNNN-<name>, and the reason to NNNN-<name>.reason.txt. */
-export function* setAside(
+export function* copyToQuarantine(
   path: string,
   bytes: Uint8Array,
   reason: string,
   rules: StorageRules,
 ): Steps<void> {
-  const target = yield* placeFor(path, reason);
+  const target = yield* prepareQuarantine(path, reason);
   yield* performAll([...newFile(target, bytes), ...syncDirectory(QUARANTINE, rules)]);
 }
 
 /** Moves a whole file out of `directory` to the quarantine. The file may have any size, because it is not copied. */
-export function* moveAside(
+export function* moveToQuarantine(
   path: string,
   directory: string,
   reason: string,
   rules: StorageRules,
 ): Steps<void> {
-  const target = yield* placeFor(path, reason);
+  const target = yield* prepareQuarantine(path, reason);
   yield* performAll([
     { op: 'rename', from: path, to: target },
     ...syncDirectory(QUARANTINE, rules),
@@ -34,17 +38,17 @@ export function* moveAside(
 }
 
 /** Removes old items, writes the reason, and returns the path for the new item. */
-export function* placeFor(path: string, reason: string): Steps<string> {
+export function* prepareQuarantine(path: string, reason: string): Steps<string> {
   yield* performAll([{ op: 'make-directory', path: QUARANTINE }]);
   const names = (yield* listDirectory(QUARANTINE)).filter((name) => /^[0-9]{4,}-/.test(name));
   const numbers = [...new Set(names.map((name) => Number.parseInt(name, 10)))];
   numbers.sort((one, other) => one - other);
-  const spare = new Set(numbers.slice(0, Math.max(0, numbers.length - KEPT_MAX + 1)));
+  const expired = new Set(numbers.slice(0, Math.max(0, numbers.length - KEPT_MAX + 1)));
   for (const name of names) {
-    if (!spare.has(Number.parseInt(name, 10))) continue;
+    if (!expired.has(Number.parseInt(name, 10))) continue;
     yield* perform({ op: 'remove', path: `${QUARANTINE}/${name}` });
   }
-  const number = String((numbers.at(-1) ?? 0) + 1).padStart(4, '0');
+  const number = String((numbers.at(-1) ?? 0) + 1).padStart(NUMBER_DIGITS, '0');
   const target = `${QUARANTINE}/${number}-${path.replace('/', '-')}`;
   yield* performAll(newFile(`${target}.reason.txt`, encoder.encode(`${reason}\n`)));
   return target;

@@ -7,7 +7,7 @@ import { logIndex, term, type SnapshotMeta } from '../../raft/index.js';
 import { checkCommitted } from '../committed.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from '../snapshot/snapshot-file.js';
 import { readCut, readIdentity, readVote, type Cut } from '../metadata-files.js';
-import { checkCluster, checkOwner, readHeaderOf, shownId } from './owner-checks.js';
+import { checkCluster, checkOwner, loadSnapshotHeader, printableId } from './owner-checks.js';
 import {
   snapshotPath,
   COMMITTED,
@@ -21,14 +21,15 @@ import {
   segmentPath,
   UNFINISHED,
   VOTE,
+  parseFileNumbers,
 } from '../paths.js';
-import { moveAside } from './quarantine.js';
+import { moveToQuarantine } from './quarantine.js';
 import { RULES, type StorageRules } from '../rules.js';
 import { PieceReader, type LineReader } from '../log/evicted-lines.js';
-import { validateLog, repairLog, readSegments, settleLog } from './log-recovery.js';
+import { validateLog, repairLog, readSegments, reconcileWithSnapshot } from './log-recovery.js';
 import { LogScanner, type Scan } from '../log/log-scanner.js';
 import { LINE_FEED } from '../sealed-line.js';
-import { endOfCut } from '../log/segments.js';
+import { finishTruncation } from '../log/segments.js';
 import {
   damaged,
   listDirectory,
@@ -37,7 +38,7 @@ import {
   readFile,
   readParts,
   Refused,
-  RESTORE,
+  RESTORE_ADVICE,
   type Steps,
 } from '../disk/steps.js';
 import type {
@@ -53,15 +54,18 @@ import type {
 const OPENING_BRACE = 0x7b;
 const QUOTE = 0x22;
 
-/** With `disk`, the older lines of the log are read from it when they are needed, instead of staying in memory. */
+/**
+ * Recovers the directory, or returns why it cannot be used. `reader` receives the lines of the snapshot. With `disk`,
+ * older lines of the log are read again when they are needed, instead of staying in memory.
+ */
 export function* recover(
-  expect: ExpectedIdentity,
+  expected: ExpectedIdentity,
   rules: StorageRules = RULES,
   reader: StateReader = NO_READER,
   disk?: LineReader,
 ): Steps<Recovered | Refusal | Blank> {
   try {
-    return yield* recoverOrThrow(expect, rules, reader, disk);
+    return yield* recoverOrThrow(expected, rules, reader, disk);
   } catch (error) {
     if (error instanceof Refused) return error.refusal;
     throw error;
@@ -69,13 +73,13 @@ export function* recover(
 }
 
 function* recoverOrThrow(
-  expect: ExpectedIdentity,
+  expected: ExpectedIdentity,
   rules: StorageRules,
   reader: StateReader,
   disk: LineReader | undefined,
 ): Steps<Recovered | Blank> {
   const root = yield* listDirectory('.');
-  // Before the log, because both grow while `inspect` reads the directory of a running node.
+  // This file is read before the log, because both advance while `inspect` reads the directory of a running node.
   const committed = root.includes(COMMITTED) ? yield* readFile(COMMITTED) : null;
   const names = {
     root,
@@ -84,8 +88,8 @@ function* recoverOrThrow(
   };
   const remarks: string[] = [];
   const identityBytes = yield* readFile(IDENTITY);
-  if (identityBytes === null) return yield* blank(names.log, names.data);
-  const identity = checkIdentity(identityBytes, expect, remarks);
+  if (identityBytes === null) return yield* checkBlank(names.log, names.data);
+  const identity = checkIdentity(identityBytes, expected, remarks);
   const vote = yield* recoverVote(identity, names.log, names.data);
   const found = yield* findSnapshot(names.data, reader);
   const cutBytes = yield* readFile(CUT);
@@ -94,24 +98,27 @@ function* recoverOrThrow(
     (cutBytes === null ? null : readCut(cutBytes))?.from ?? null,
     disk === undefined ? null : new PieceReader(disk),
   );
-  // A file that another directory wrote is not damage, and must not be truncated. The operator must replace it.
-  const files = yield* readSegments(names.log, scanner, (first, header) => {
-    if (header !== null) checkOwner(segmentPath(first), header.owner, identity);
-  });
-  yield* judgeSnapshotOwners(identity, found);
+  const files = yield* readSegments(names.log, scanner, identity);
+  yield* checkSnapshotOwners(identity, found);
   const cut = cutBytes === null ? null : checkCut(cutBytes, identity);
   const { scan } = scanner;
   validateLog(scan, rules);
-  judgeSnapshots(found, scan);
+  checkSnapshotFitsLog(found, scan);
   const last = Math.max(scan.last.index, found.newest?.meta.index ?? 0);
   if (committed !== null) checkCommitted(committed, identity, last);
   // If the process was killed, the files may exist only in the page cache, and all later changes depend on them.
   yield* syncAll([], files, found.newest?.meta ?? null);
   yield* removeUnfinished(names);
   yield* repairLog(files, scan, rules, remarks);
-  if (cut !== null) yield* performAll(endOfCut(rules));
+  if (cut !== null) yield* performAll(finishTruncation(rules));
   const snapshot = found.newest;
-  const log = yield* settleLog(identity, scan, snapshot?.header.at ?? null, rules, remarks);
+  const log = yield* reconcileWithSnapshot(
+    identity,
+    scan,
+    snapshot?.header.at ?? null,
+    rules,
+    remarks,
+  );
   yield* clearSnapshots(found, rules, remarks);
   yield* syncAll([IDENTITY, VOTE], log.segments, snapshot?.meta ?? null);
   const { base } = log.lines;
@@ -129,17 +136,17 @@ function* recoverOrThrow(
 }
 
 /** Without identity.json the directory counts as blank, unless it has files that only a complete directory can have. */
-function* blank(log: readonly string[], data: readonly string[]): Steps<Blank> {
+function* checkBlank(log: readonly string[], data: readonly string[]): Steps<Blank> {
   const used = data.find((name) => numberInName(name) !== null);
   const segments = log.filter((name) => numberInName(name) !== null);
-  let trace = used === undefined ? null : `${DATA}/${used}`;
+  let usedFile = used === undefined ? null : `${DATA}/${used}`;
   for (const name of segments) {
     const bytes = yield* readFile(`${LOG}/${name}`);
-    if (bytes !== null && holdsMoreThanHeader(bytes)) trace ??= `${LOG}/${name}`;
+    if (bytes !== null && holdsMoreThanHeader(bytes)) usedFile ??= `${LOG}/${name}`;
   }
   const vote = yield* readFile(VOTE);
-  if (vote !== null && readVote(vote)?.vote.term !== 0) trace ??= VOTE;
-  if (trace !== null) throw damaged(`${IDENTITY} is missing beside ${trace}`);
+  if (vote !== null && readVote(vote)?.vote.term !== 0) usedFile ??= VOTE;
+  if (usedFile !== null) throw damaged(`${IDENTITY} is missing beside ${usedFile}`);
   return { code: 'blank', message: 'the directory holds no node yet' };
 }
 
@@ -154,7 +161,7 @@ function holdsMoreThanHeader(bytes: Uint8Array): boolean {
   return false;
 }
 
-function checkIdentity(bytes: Uint8Array, expect: ExpectedIdentity, remarks: string[]): Identity {
+function checkIdentity(bytes: Uint8Array, expected: ExpectedIdentity, remarks: string[]): Identity {
   const identity = readIdentity(bytes);
   if (identity === null) {
     throw damaged(`${IDENTITY}, line 1: it is no identity whose checksum holds`);
@@ -165,21 +172,21 @@ function checkIdentity(bytes: Uint8Array, expect: ExpectedIdentity, remarks: str
       message: `${IDENTITY}: the directory has format ${identity}, and this program reads format 1. Use the version of Relevo that wrote it.`,
     });
   }
-  if (!isOfCluster(identity.clusterId, expect.clusterId)) {
+  if (!isOfCluster(identity.clusterId, expected.clusterId)) {
     throw new Refused({
       code: 'other-cluster',
-      message: `${IDENTITY}: the directory belongs to cluster ${shownId(identity.clusterId)}, and this node is configured for cluster ${expect.clusterId}. Correct CLUSTER_NAME, or point the node at its own directory.`,
+      message: `${IDENTITY}: the directory belongs to cluster ${printableId(identity.clusterId)}, and this node is configured for cluster ${expected.clusterId}. Correct CLUSTER_NAME, or point the node at its own directory.`,
     });
   }
-  if (identity.nodeId !== expect.nodeId) {
+  if (identity.nodeId !== expected.nodeId) {
     throw new Refused({
       code: 'other-node',
-      message: `${IDENTITY}: the directory belongs to node ${identity.nodeId} (${identity.name}), and this is node ${expect.nodeId} (${expect.name}). Point each node at its own directory.`,
+      message: `${IDENTITY}: the directory belongs to node ${identity.nodeId} (${identity.name}), and this is node ${expected.nodeId} (${expected.name}). Point each node at its own directory.`,
     });
   }
-  if (identity.name !== expect.name) {
+  if (identity.name !== expected.name) {
     remarks.push(
-      `the node is called ${expect.name} now; its directory was made for ${identity.name}`,
+      `the node is called ${expected.name} now; its directory was made for ${identity.name}`,
     );
   }
   return identity;
@@ -192,10 +199,11 @@ function* recoverVote(
 ): Steps<Recovered['vote']> {
   const bytes = yield* readFile(VOTE);
   if (bytes === null) {
-    const beside = log.length > 0 ? LOG : data.length > 0 ? DATA : IDENTITY;
+    const withoutLog = data.length > 0 ? DATA : IDENTITY;
+    const beside = log.length > 0 ? LOG : withoutLog;
     throw new Refused({
       code: 'vote-missing',
-      message: `${VOTE} is missing beside ${beside}: the node may have voted, and must not vote twice. ${RESTORE}`,
+      message: `${VOTE} is missing beside ${beside}: the node may have voted, and must not vote twice. ${RESTORE_ADVICE}`,
     });
   }
   const found = readVote(bytes);
@@ -214,8 +222,7 @@ interface FoundSnapshots {
 
 /** Finds the newest valid snapshot. If the newest file is damaged, it tries only the one before it. */
 function* findSnapshot(names: readonly string[], reader: StateReader): Steps<FoundSnapshots> {
-  const indexes = names.map(numberInName).filter((index) => index !== null);
-  indexes.sort((one, other) => other - one);
+  const indexes = parseFileNumbers(names).reverse();
   let bad: FoundSnapshots['bad'] = null;
   for (const [at, index] of indexes.entries()) {
     const contents: SnapshotContents | string = yield* readSnapshot(index, reader);
@@ -230,9 +237,7 @@ function* findSnapshot(names: readonly string[], reader: StateReader): Steps<Fou
 
 function* readSnapshot(index: number, state: StateReader): Steps<SnapshotContents | string> {
   const reader = new SnapshotReader(state);
-  yield* readParts(snapshotPath(index), (part) => {
-    reader.feed(part);
-  });
+  yield* readParts(snapshotPath(index), (part) => reader.feed(part));
   const contents = reader.finish();
   if (typeof contents === 'string' || contents.header.at.index === index) return contents;
   return `line 1 says that it is of index ${contents.header.at.index}`;
@@ -245,18 +250,18 @@ function checkCut(bytes: Uint8Array, identity: Identity): Cut {
   return cut;
 }
 
-function* judgeSnapshotOwners(identity: Identity, { newest, older }: FoundSnapshots): Steps<void> {
+function* checkSnapshotOwners(identity: Identity, { newest, older }: FoundSnapshots): Steps<void> {
   if (newest !== null) {
     checkCluster(snapshotPath(newest.header.at.index), newest.header.clusterId, identity);
   }
   for (const index of older) {
-    const header = yield* readHeaderOf(snapshotPath(index));
+    const header = yield* loadSnapshotHeader(snapshotPath(index));
     if (header !== null) checkCluster(snapshotPath(index), header.clusterId, identity);
   }
 }
 
 /** Checks that snapshot and log fit together, so that no entry is missing between them. */
-function judgeSnapshots({ newest, bad }: FoundSnapshots, scan: Scan): void {
+function checkSnapshotFitsLog({ newest, bad }: FoundSnapshots, scan: Scan): void {
   const { base, last } = scan;
   if (bad !== null && (newest === null || last.index < bad.index)) {
     throw damaged(`${snapshotPath(bad.index)}: ${bad.why}`);
@@ -271,16 +276,13 @@ function judgeSnapshots({ newest, bad }: FoundSnapshots, scan: Scan): void {
 }
 
 function* removeUnfinished(names: Record<'root' | 'log' | 'data', readonly string[]>): Steps<void> {
-  const isUnfinished = (name: string): boolean =>
-    name.endsWith(UNFINISHED) || name.endsWith(PARTIAL);
-  for (const [folder, prefix] of [
-    [names.root, ''],
-    [names.log, `${LOG}/`],
-    [names.data, `${DATA}/`],
-  ] as const) {
-    for (const name of folder.filter(isUnfinished)) {
-      yield* perform({ op: 'remove', path: prefix + name });
-    }
+  const paths = [
+    ...names.root,
+    ...names.log.map((name) => `${LOG}/${name}`),
+    ...names.data.map((name) => `${DATA}/${name}`),
+  ];
+  for (const path of paths) {
+    if (path.endsWith(UNFINISHED) || path.endsWith(PARTIAL)) yield* perform({ op: 'remove', path });
   }
 }
 
@@ -293,7 +295,7 @@ function* clearSnapshots(
   if (bad !== null) {
     const path = snapshotPath(bad.index);
     const reason = `${path}: ${bad.why}. An older snapshot and the whole log behind it were there, so it was not needed.`;
-    yield* moveAside(path, DATA, reason, rules);
+    yield* moveToQuarantine(path, DATA, reason, rules);
     remarks.push(`set ${path} aside in ${QUARANTINE}/: ${bad.why}`);
   }
   for (const index of older) yield* perform({ op: 'remove', path: snapshotPath(index) });

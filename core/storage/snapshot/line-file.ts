@@ -1,14 +1,17 @@
 /**
- * The file format of snapshots and backups: a sealed header, lines, and a footer with the number of lines and the
- * checksum of everything before it. Files are written and read in parts, so they may have any size.
+ * Writes and reads the file format that snapshots and backups share: a header line, the lines of the state, and a
+ * footer with their number and the checksum of everything before it. The footer reveals a truncated or changed file.
+ * Files are processed in parts, so they may be larger than the memory.
  */
 import { crc32, fromHex, hex } from '../crc32.js';
-import { concatenate } from '../log/log-cache.js';
-import { LINE_FEED, textOf, bytesOfLines } from '../sealed-line.js';
+import { LINE_FEED, decodeUtf8, encodeUtf8 } from '../sealed-line.js';
 import type { StateReader } from '../types.js';
+import { concatenate } from '../../collections/concatenate.js';
 
 const encoder = new TextEncoder();
 
+/** Line numbers in messages start at 1, which is the header. */
+const FIRST_STATE_LINE = 2;
 /** Lines are collected up to about this number of characters before they are encoded. */
 const PART_CHARS = 64 * 1024;
 /** Limit for one line with its line feed, in bytes. The largest key and value take 64 MiB. V8 does not support strings of 512 MiB. */
@@ -27,7 +30,7 @@ export const footerOf = (lines: number, crc: number): Uint8Array =>
 /** Writes such a file line by line, and returns its parts as they become full. */
 export class LineFileWriter {
   #text = '';
-  /** Null after the header was returned. */
+  /** The header, until it is returned with the first part. */
   #header: Uint8Array | null;
   #crc: number;
   #lines = 0;
@@ -43,28 +46,28 @@ export class LineFileWriter {
     if (3 * line.length >= LINE_BYTES_MAX) this.#checkLength(line);
     this.#lines += 1;
     this.#text += `${line}\n`;
-    return this.#text.length < PART_CHARS ? null : this.#part();
+    return this.#text.length < PART_CHARS ? null : this.#takePart();
   }
 
   #checkLength(line: string): void {
-    const bytes = bytesOfLines(line).length;
+    const bytes = encodeUtf8(line).length;
     if (bytes < LINE_BYTES_MAX) return;
     const limit = `the limit is ${LINE_BYTES_MAX - 1}`;
-    throw new LineTooLong(`line ${this.#lines + 2} has ${bytes} bytes, ${limit}`);
+    throw new LineTooLong(`line ${this.#lines + FIRST_STATE_LINE} has ${bytes} bytes, ${limit}`);
   }
 
-  /** After `end`: the checksum in the footer. */
+  /** After `end`, this is the checksum in the footer. */
   get crc(): number {
     return this.#crc;
   }
 
   /** Returns the rest of the file. */
   end(): Uint8Array {
-    return concatenate([this.#part(), footerOf(this.#lines, this.#crc)]);
+    return concatenate([this.#takePart(), footerOf(this.#lines, this.#crc)]);
   }
 
-  #part(): Uint8Array {
-    const lines = bytesOfLines(this.#text);
+  #takePart(): Uint8Array {
+    const lines = encodeUtf8(this.#text);
     const header = this.#header;
     this.#crc = crc32(lines, 0, lines.length, this.#crc);
     this.#header = null;
@@ -87,7 +90,7 @@ export function* lineFile(
 }
 
 /** How the header of a file is parsed. */
-export interface HeaderForm<Header> {
+export interface HeaderParser<Header> {
   /** Returns null if the bytes [start, end) are not a valid header. */
   read(bytes: Uint8Array, start: number, end: number): Header | null;
   /** The kind of file, for messages: `snapshot`. */
@@ -118,14 +121,14 @@ export interface LineFile<Header> {
 }
 
 export class LineFileReader<Header> {
-  readonly #form: HeaderForm<Header>;
+  readonly #headerParser: HeaderParser<Header>;
   readonly #lines: StateReader;
   readonly #state = new ReadProgress();
-  /** Null until it is complete. */
+  /** The header, or null until it is read. */
   #header: Header | null = null;
 
-  constructor(form: HeaderForm<Header>, lines: StateReader) {
-    this.#form = form;
+  constructor(headerParser: HeaderParser<Header>, lines: StateReader) {
+    this.#headerParser = headerParser;
     this.#lines = lines;
     lines.begin?.();
   }
@@ -141,18 +144,18 @@ export class LineFileReader<Header> {
       const start = end <= 0 ? 0 : joined.lastIndexOf(LINE_FEED, end - 1) + 1;
       state.rest = [joined.slice(start)];
       state.restBytes = joined.length - start;
-      this.#take(joined.subarray(0, start));
+      this.#readLines(joined.subarray(0, start));
     } else {
-      // Constant work for each part: a long line may come in very many.
+      // The parts of a long line are not joined yet, because that would take quadratic time.
       state.rest.push(bytes.slice());
       state.restBytes += bytes.length;
     }
-    if (state.restBytes > REST_BYTES_MAX) this.#fail(`line ${this.#next} has no end`);
+    if (state.restBytes > REST_BYTES_MAX) this.#fail(`line ${this.#nextLineNumber} has no end`);
   }
 
   /** The number of the next line in the file, from 1. */
-  get #next(): number {
-    return this.#header === null ? 1 : this.#state.lines + 2;
+  get #nextLineNumber(): number {
+    return this.#header === null ? 1 : this.#state.lines + FIRST_STATE_LINE;
   }
 
   #fail(why: string): void {
@@ -162,23 +165,25 @@ export class LineFileReader<Header> {
   }
 
   /** Reads complete lines. The footer must not be among them. */
-  #take(bytes: Uint8Array): void {
+  #readLines(bytes: Uint8Array): void {
     const state = this.#state;
     if (bytes.length === 0) return;
     state.crc = crc32(bytes, 0, bytes.length, state.crc);
     let from = 0;
     if (this.#header === null) {
       from = bytes.indexOf(LINE_FEED) + 1;
-      this.#header = this.#form.read(bytes, 0, from - 1);
+      this.#header = this.#headerParser.read(bytes, 0, from - 1);
       if (this.#header === null) {
-        this.#fail(`line 1 is no ${this.#form.name} header of this format whose checksum holds`);
+        this.#fail(
+          `line 1 is no ${this.#headerParser.name} header of this format whose checksum holds`,
+        );
         return;
       }
     }
     const lines = bytes.subarray(from);
-    const text = textOf(lines);
+    const text = decodeUtf8(lines);
     if (text === null) {
-      this.#fail(`line ${this.#next + linesBeforeFault(lines)} is not UTF-8`);
+      this.#fail(`line ${this.#nextLineNumber + linesBeforeFault(lines)} is not UTF-8`);
       return;
     }
     let start = 0;
@@ -195,8 +200,8 @@ export class LineFileReader<Header> {
     const { fault, rest, lines, crc, size } = this.#state;
     if (fault !== null) return fault;
     if (header === null) return 'it has no footer: its end is missing';
-    const footer = textOf(concatenate(rest));
-    if (footer !== textOf(footerOf(lines, crc))) return faultOfFooter(footer, lines, crc);
+    const footer = decodeUtf8(concatenate(rest));
+    if (footer !== decodeUtf8(footerOf(lines, crc))) return describeBadFooter(footer, lines, crc);
     return { header, size, crc };
   }
 }
@@ -206,18 +211,19 @@ function linesBeforeFault(bytes: Uint8Array): number {
   let lines = 0;
   for (let start = 0; start < bytes.length; lines++) {
     const end = bytes.indexOf(LINE_FEED, start) + 1;
-    if (textOf(bytes.subarray(start, end)) === null) break;
+    if (decodeUtf8(bytes.subarray(start, end)) === null) break;
     start = end;
   }
   return lines;
 }
 
-function faultOfFooter(footer: string | null, lines: number, crc: number): string {
+function describeBadFooter(footer: string | null, lines: number, crc: number): string {
   const match = /^\{"end":\{"lines":([0-9]+),"crc":"([0-9a-f]{8})"\}\}\n$/.exec(footer ?? '');
-  if (match === null) return `line ${lines + 2} is no footer: the end of the file is missing`;
+  if (match === null)
+    return `line ${lines + FIRST_STATE_LINE} is no footer: the end of the file is missing`;
   if (Number(match[1]) !== lines) return `its footer counts ${match[1]} lines, and it has ${lines}`;
   const written = match[2] ?? '';
   if (fromHex(written) === crc)
-    return `its footer (line ${lines + 2}) is not written as it has to be`;
-  return `its checksum is ${hex(crc)}, and its footer (line ${lines + 2}) says ${written}`;
+    return `its footer (line ${lines + FIRST_STATE_LINE}) is not written as it has to be`;
+  return `its checksum is ${hex(crc)}, and its footer (line ${lines + FIRST_STATE_LINE}) says ${written}`;
 }

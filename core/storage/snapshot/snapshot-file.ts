@@ -1,11 +1,15 @@
-/** The header of a snapshot, and the reader of the whole file. */
+/**
+ * The header of a snapshot file, and the reader that verifies such a file. The header has what Raft needs to continue
+ * after the snapshot. `Snapshots` writes it. Recovery and `SnapshotReceiver` read it. `line-file.ts` defines the rest
+ * of the file.
+ */
 import { logIndex, term, type SnapshotMeta, type Membership } from '../../raft/index.js';
 import { hex } from '../crc32.js';
-import { LineFileReader, type HeaderForm } from './line-file.js';
+import { LineFileReader, type HeaderParser } from './line-file.js';
 import type { ChainPosition } from '../log/log-state.js';
-import { FORMAT, isCount, members, readPosition } from '../log/notes-and-headers.js';
-import { membershipOf } from '../log/entry-line.js';
-import { seal, unseal } from '../sealed-line.js';
+import { readPosition } from '../log/notes-and-headers.js';
+import { parseMembership } from '../log/entry-line.js';
+import { seal, unseal, FORMAT, asObject } from '../sealed-line.js';
 import type { SnapshotHash, StateReader } from '../types.js';
 
 /** The cluster that the snapshot belongs to, its position in the log, and the membership there. */
@@ -21,7 +25,7 @@ export interface SnapshotContents {
   readonly hash: SnapshotHash;
 }
 
-/** For callers that only check whether a snapshot is valid, and do not need its lines. */
+/** Ignores the lines, for callers that only check whether a snapshot is valid. */
 export const NO_READER: StateReader = Object.freeze({ add: () => undefined });
 
 export const snapshotHeader = (header: SnapshotHeader): Uint8Array => {
@@ -36,11 +40,11 @@ export const snapshotHeader = (header: SnapshotHeader): Uint8Array => {
   });
 };
 
-const FORM: HeaderForm<SnapshotHeader> = { name: 'snapshot', read: readSnapshotHeader };
+const HEADER_PARSER: HeaderParser<SnapshotHeader> = { name: 'snapshot', read: readSnapshotHeader };
 
 export class SnapshotReader extends LineFileReader<SnapshotHeader> {
   constructor(lines: StateReader) {
-    super(FORM, lines);
+    super(HEADER_PARSER, lines);
   }
 
   /** Call it at the end of the file. Returns the result, or what is wrong with the file. */
@@ -54,23 +58,25 @@ export class SnapshotReader extends LineFileReader<SnapshotHeader> {
   }
 }
 
-/** Null if the bytes [start, end) are not a valid header of this format. */
+/** Returns null if the bytes [start, end) are not a valid header of this format. */
 export function readSnapshotHeader(
   bytes: Uint8Array,
   start: number,
   end: number,
 ): SnapshotHeader | null {
-  const value = members(unseal('snapshot', bytes, start, end));
+  const value = asObject(unseal('snapshot', bytes, start, end));
   const at = readPosition(value);
   const { format, clusterId } = value;
   if (format !== FORMAT || at === null || typeof clusterId !== 'string') return null;
-  const membership = membershipOf(`"membership":${textOfJson(value['membership'])}`);
+  const membership = parseMembership(`"membership":${tryStringify(value['membership'])}`);
   if (membership === null) return null;
-  return isCount(at.index) && at.index > 0 ? { clusterId, at, membership } : null;
+  return at.index > 0 ? { clusterId, at, membership } : null;
 }
 
-/** Empty if the value is nested too deeply for the stack. Then it is not a valid membership anyway. */
-function textOfJson(value: unknown): string {
+/**
+ * Returns the empty string if the value is nested too deeply for the stack. Then it is not a valid membership anyway.
+ */
+function tryStringify(value: unknown): string {
   try {
     return JSON.stringify(value);
   } catch (error) {

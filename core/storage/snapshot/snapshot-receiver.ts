@@ -1,20 +1,21 @@
 /**
- * Receives a snapshot from another node. It stores the bytes in order, and verifies the complete file. Every node has
- * the same bytes, so a new leader can continue an interrupted transfer.
+ * Stores the snapshot that the leader sends to a follower that is far behind (InstallSnapshot in the Raft paper).
+ * `Storage` passes the chunks here. They go into a temporary file, which gets its final name only after it is verified.
+ * Every node has the same bytes, so a new leader can continue an interrupted transfer.
  */
 import { logIndex, type SnapshotMeta } from '../../raft/index.js';
 import { SnapshotReader, type SnapshotContents } from './snapshot-file.js';
 import { snapshotPath, DATA, PARTIAL } from '../paths.js';
 import { membershipText } from '../log/entry-line.js';
-import { submit, submitAll, type Requests } from '../disk/requests.js';
+import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
-import { finishFile, writePart } from '../log/segments.js';
 import type { Owner, StateReader, StorageEvent } from '../types.js';
+import { writePart, finishFile } from '../disk/file-operations.js';
 
 interface Incoming {
   readonly meta: SnapshotMeta;
   readonly reader: SnapshotReader;
-  /** stored <= submitted <= meta.size */
+  /** How many bytes the disk has written, and how many it was given. */
   stored: number;
   submitted: number;
   /** Set when the file is complete and verified. */
@@ -24,88 +25,90 @@ interface Incoming {
 }
 
 export class SnapshotReceiver {
-  readonly #requests: Requests;
+  readonly #requests: DiskRequests;
   readonly #rules: StorageRules;
   readonly #owner: Owner;
-  readonly #state: StateReader;
+  readonly #stateReader: StateReader;
   /** The snapshot that is being received, or null. */
-  incoming: Incoming | null = null;
+  #incoming: Incoming | null = null;
 
-  /** `reader` receives the lines of the state as they arrive.  */
-  constructor(requests: Requests, rules: StorageRules, owner: Owner, reader: StateReader) {
+  /** `reader` receives the lines of the state as they arrive. */
+  constructor(requests: DiskRequests, rules: StorageRules, owner: Owner, reader: StateReader) {
     this.#requests = requests;
     this.#rules = rules;
     this.#owner = owner;
-    this.#state = reader;
+    this.#stateReader = reader;
   }
 
   /** Stores the next bytes. If they do not continue the file, reports the offset that is needed. */
   store(meta: SnapshotMeta, offset: number, data: Uint8Array): StorageEvent[] {
-    const incoming = this.#incomingOf(meta);
+    const incoming = this.#continueOrStart(meta);
     const end = offset + data.length;
     if (offset !== incoming.submitted || end > meta.size) {
-      const waits = incoming.submitted !== incoming.stored || incoming.contents !== null;
-      return waits ? [] : [storedEvent(meta, incoming.stored)];
+      // If a write is in progress or the file is complete, a later event answers the leader.
+      const isBusy = incoming.submitted !== incoming.stored || incoming.contents !== null;
+      return isBusy ? [] : [storedEvent(meta, incoming.stored)];
     }
     if (data.length === 0 && end < meta.size) return [storedEvent(meta, incoming.stored)];
-    const path = partial(meta);
+    const path = partialPath(meta);
     incoming.reader.feed(data);
     incoming.submitted = end;
-    const done = { for: 'incoming-write', index: meta.index, offset: end } as const;
-    submit(this.#requests, 'snapshot', writePart(path, offset, data), done);
+    const purpose = { for: 'incoming-write', index: meta.index, offset: end } as const;
+    this.#requests.submit('snapshot', writePart(path, offset, data), purpose);
     return [];
   }
 
-  #incomingOf(meta: SnapshotMeta): Incoming {
-    const known = this.incoming;
+  #continueOrStart(meta: SnapshotMeta): Incoming {
+    const known = this.#incoming;
     if (known !== null && isSame(known.meta, meta)) return known;
     this.#drop();
     const counts = { stored: 0, submitted: 0, contents: null, finished: false };
-    this.incoming = { meta, reader: new SnapshotReader(this.#state), ...counts };
-    return this.incoming;
+    this.#incoming = { meta, reader: new SnapshotReader(this.#stateReader), ...counts };
+    return this.#incoming;
   }
 
-  /** The bytes up to `offset` are written. After the last ones, the file is verified. */
-  written(index: number, offset: number): StorageEvent[] {
-    const incoming = this.incoming;
+  /** Handles the completion of the write up to `offset`. After the last write, it verifies the file. */
+  onWritten(index: number, offset: number): StorageEvent[] {
+    const incoming = this.#incoming;
     if (incoming?.meta.index !== index || offset > incoming.submitted) return [];
     const { meta } = incoming;
     incoming.stored = offset;
     if (offset < meta.size) return [storedEvent(meta, offset)];
     const contents = incoming.reader.finish();
-    const fault = typeof contents === 'string' ? contents : faultOf(contents, meta, this.#owner);
-    if (typeof contents === 'string' || fault !== null) return this.reject(meta, fault ?? '');
+    if (typeof contents === 'string') return this.reject(meta, contents);
+    const fault = findMismatch(contents, meta, this.#owner);
+    if (fault !== null) return this.reject(meta, fault);
     incoming.contents = contents;
     return [];
   }
 
   /** True if the file is complete, and the `StateReader` still has work to do. */
   get isFinishing(): boolean {
-    const incoming = this.incoming;
+    const incoming = this.#incoming;
     return incoming !== null && incoming.contents !== null && !incoming.finished;
   }
 
   /** Does a part of the reader's remaining work on a complete file. When it is finished, the file is renamed. */
   finish(): StorageEvent[] {
-    const incoming = this.incoming;
-    if (incoming === null || !this.isFinishing || this.#state.finish?.() === false) return [];
+    const incoming = this.#incoming;
+    if (incoming === null || !this.isFinishing || this.#stateReader.finish?.() === false) return [];
     const { meta } = incoming;
-    const { fault = null } = this.#state;
+    const { fault = null } = this.#stateReader;
     if (fault !== null) return this.reject(meta, fault);
     incoming.finished = true;
-    const operations = finishFile(partial(meta), snapshotPath(meta.index), DATA, this.#rules);
-    submitAll(this.#requests, 'snapshot', operations, {
+    const operations = finishFile(partialPath(meta), snapshotPath(meta.index), DATA, this.#rules);
+    this.#requests.submitAll('snapshot', operations, {
       for: 'incoming-rename',
       index: meta.index,
     });
     return [];
   }
 
-  /** The file has its final name. Returns its contents. */
-  renamed(index: number): SnapshotContents | null {
-    const incoming = this.incoming;
+  /** Handles the completion of the rename. Returns the snapshot, or null if another transfer has replaced it. */
+  onRenamed(index: number): SnapshotContents | null {
+    const incoming = this.#incoming;
     if (incoming?.meta.index !== index) return null;
-    this.incoming = null;
+    this.#incoming = null;
     return incoming.contents;
   }
 
@@ -117,16 +120,16 @@ export class SnapshotReceiver {
   }
 
   #drop(): void {
-    const incoming = this.incoming;
-    this.incoming = null;
+    const incoming = this.#incoming;
+    this.#incoming = null;
     // Removes the lines that the reader has received, because they are no longer valid and use memory.
-    this.#state.begin?.();
+    this.#stateReader.begin?.();
     if (incoming === null || incoming.submitted === 0) return;
-    submit(this.#requests, 'snapshot', { op: 'remove', path: partial(incoming.meta) });
+    this.#requests.submit('snapshot', { op: 'remove', path: partialPath(incoming.meta) });
   }
 }
 
-const partial = ({ index }: SnapshotMeta): string => snapshotPath(index) + PARTIAL;
+const partialPath = ({ index }: SnapshotMeta): string => snapshotPath(index) + PARTIAL;
 
 const storedEvent = ({ index }: SnapshotMeta, offset: number): StorageEvent => ({
   type: 'snapshot-stored',
@@ -137,7 +140,7 @@ const storedEvent = ({ index }: SnapshotMeta, offset: number): StorageEvent => (
 const isSame = (one: SnapshotMeta, other: SnapshotMeta): boolean =>
   one.index === other.index && one.term === other.term && one.size === other.size;
 
-function faultOf(
+function findMismatch(
   { header, meta }: SnapshotContents,
   announced: SnapshotMeta,
   owner: Owner,

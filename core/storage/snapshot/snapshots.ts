@@ -1,37 +1,39 @@
 /**
- * The snapshots of this node. They are written in slices while other work continues, read for other nodes, and removed
- * when a newer one is complete. At most one snapshot is being written, with at most one write in progress.
+ * Manages the snapshot files of a node, for `Storage`. It writes a new snapshot in slices while other work continues,
+ * reads snapshots for followers, and removes those that a newer one replaces. At most one snapshot is being written,
+ * with one write at a time.
  */
 import type { SnapshotMeta, LogIndex } from '../../raft/index.js';
 import { snapshotHeader, type SnapshotContents } from './snapshot-file.js';
 import { LineFileWriter } from './line-file.js';
-import { concatenate } from '../log/log-cache.js';
 import type { ChainPosition } from '../log/log-state.js';
 import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
-import { submit, submitAll, type Requests } from '../disk/requests.js';
+import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
-import { finishFile, syncDirectory, writePart } from '../log/segments.js';
 import type { DiskOperation, Owner, Recovered, SnapshotHash } from '../types.js';
+import { writePart, finishFile, syncDirectory } from '../disk/file-operations.js';
+import { concatenate } from '../../collections/concatenate.js';
 
-/** A snapshot marker in the log, and the membership at that entry. */
+/** A marker is the log entry at which every node takes a snapshot. This is its position, and the membership there. */
 export type Marker = Omit<SnapshotMeta, 'size'>;
 
 /** Provides the state at the marker, as lines without line feeds. */
 export interface SnapshotSource {
   /**
-   * The next lines, or null at the end. At most `linesMax`, and none after the line that reaches `charsMax` characters.
+   * Returns at most `linesMax` lines, and none after the line that reaches `charsMax` characters. Returns null at the
+   * end.
    */
   next(linesMax: number, charsMax: number): readonly string[] | null;
   /** Called when no more lines are needed. */
   close(): void;
 }
 
-interface Writing {
+interface SnapshotInProgress {
   readonly marker: Marker;
   readonly file: LineFileWriter;
   /** Parts of the file that are not submitted yet, and their size in bytes. */
   parts: Uint8Array[];
-  waiting: number;
+  pendingBytes: number;
   /** Size of the submitted part of the file, in bytes. */
   size: number;
   /** True while a write is in progress. */
@@ -54,21 +56,21 @@ const WRITE_BYTES = 256 * 1024;
  */
 const SYNC_BYTES = 8 * 1024 * 1024;
 /** Limits for the lines that are encoded at once. */
-const LINES = 128;
-const CHARS = 64 * 1024;
+const BATCH_LINES_MAX = 128;
+const BATCH_CHARS_MAX = 64 * 1024;
 /** A replaced snapshot is kept for this time after it was last read, so that a transfer can finish. */
 const HOLD_MS = 10_000;
 
 export class Snapshots {
-  readonly #requests: Requests;
+  readonly #requests: DiskRequests;
   readonly #rules: StorageRules;
   readonly #owner: Owner;
   #newest: SnapshotMeta | null;
-  /** That of the newest snapshot. */
+  /** The hash of the newest snapshot. */
   hash: SnapshotHash | null;
   /** All complete snapshots on disk. */
   #files: readonly SnapshotFile[] = [];
-  #writing: Writing | null = null;
+  #writing: SnapshotInProgress | null = null;
   /** The lines for `#writing`. */
   #source: SnapshotSource | null = null;
   /** Snapshots that are being sent to other nodes. */
@@ -79,7 +81,7 @@ export class Snapshots {
   deadline = Infinity;
 
   constructor(
-    requests: Requests,
+    requests: DiskRequests,
     rules: StorageRules,
     owner: Owner,
     { snapshot: newest, snapshotHash }: Pick<Recovered, 'snapshot' | 'snapshotHash'>,
@@ -109,7 +111,15 @@ export class Snapshots {
     const file = new LineFileWriter(
       snapshotHeader({ clusterId, at, membership: marker.membership }),
     );
-    this.#writing = { marker, file, parts: [], waiting: 0, size: 0, busy: false, ended: false };
+    this.#writing = {
+      marker,
+      file,
+      parts: [],
+      pendingBytes: 0,
+      size: 0,
+      busy: false,
+      ended: false,
+    };
     this.#source = source;
   }
 
@@ -121,54 +131,54 @@ export class Snapshots {
     const writing = this.#writing;
     if (writing === null || this.#source === null) return false;
     let budget = budgetLines;
-    while (budget > 0 && !writing.ended && writing.waiting < WRITE_BYTES) {
-      const asked = Math.min(budget, LINES);
-      const lines = this.#source.next(asked, CHARS);
+    while (budget > 0 && !writing.ended && writing.pendingBytes < WRITE_BYTES) {
+      const linesMax = Math.min(budget, BATCH_LINES_MAX);
+      const lines = this.#source.next(linesMax, BATCH_CHARS_MAX);
       // Count the requested lines: a few lines may take as long, if they are long or if keys were skipped.
-      budget -= asked;
+      budget -= linesMax;
       if (lines === null) {
         writing.ended = true;
         this.#closeSource();
         collect(writing, writing.file.end());
       } else for (const line of lines) collect(writing, writing.file.add(line));
     }
-    this.#advance(writing);
-    return !writing.ended && writing.waiting < WRITE_BYTES;
+    this.#submitParts(writing);
+    return !writing.ended && writing.pendingBytes < WRITE_BYTES;
   }
 
-  /** Called when a write is done. */
-  written(index: number): void {
+  /** Handles the completion of a write, and submits the next one. */
+  onWritten(index: number): void {
     const writing = this.#writing;
     if (writing?.marker.index !== index) return;
     writing.busy = false;
-    this.#advance(writing);
+    this.#submitParts(writing);
   }
 
   /** Submits the collected parts if there are enough of them. The last ones also give the file its name. */
-  #advance(writing: Writing): void {
-    const { marker, parts, size, waiting, ended } = writing;
-    if (writing.busy || (waiting < WRITE_BYTES && !ended)) return;
+  #submitParts(writing: SnapshotInProgress): void {
+    const { marker, parts, size, pendingBytes, ended } = writing;
+    if (writing.busy || (pendingBytes < WRITE_BYTES && !ended)) return;
     const { index } = marker;
     const path = snapshotPath(index);
     const unfinished = path + UNFINISHED;
     const write = writePart(unfinished, size, concatenate(parts));
     writing.parts = [];
-    writing.waiting = 0;
-    writing.size += waiting;
+    writing.pendingBytes = 0;
+    writing.size += pendingBytes;
     writing.busy = true;
     if (ended) {
       const operations = [write, ...finishFile(unfinished, path, DATA, this.#rules)];
-      submitAll(this.#requests, 'snapshot', operations, { for: 'snapshot-rename', index });
+      this.#requests.submitAll('snapshot', operations, { for: 'snapshot-rename', index });
       return;
     }
-    submit(this.#requests, 'snapshot', write, { for: 'snapshot-write', index });
+    this.#requests.submit('snapshot', write, { for: 'snapshot-write', index });
     if (Math.floor(size / SYNC_BYTES) !== Math.floor(writing.size / SYNC_BYTES)) {
-      submit(this.#requests, 'snapshot', { op: 'sync', path: unfinished });
+      this.#requests.submit('snapshot', { op: 'sync', path: unfinished });
     }
   }
 
-  /** The file has its final name. Returns the snapshot if it can be reported now, or null. */
-  renamed(index: number, now: number): SnapshotMeta | null {
+  /** Handles the completion of the rename. Returns the saved snapshot, or null if older ones must be removed first. */
+  onRenamed(index: number, now: number): SnapshotMeta | null {
     const writing = this.#writing;
     if (writing?.marker.index === index) {
       const { marker, size } = writing;
@@ -179,17 +189,17 @@ export class Snapshots {
       this.hash = { index, hash: writing.file.crc };
     }
     this.#addFile(index);
-    return this.sweep(now) ? null : this.cleaned();
+    return this.sweep(now) ? null : this.onCleaned();
   }
 
-  /** The replaced snapshots are removed. Returns the snapshot that can be reported now, or null. */
-  cleaned(): SnapshotMeta | null {
+  /** Handles the removal of replaced snapshots. Returns the saved snapshot that waited for it, or null. */
+  onCleaned(): SnapshotMeta | null {
     const saving = this.#saving;
     this.#saving = null;
     return saving;
   }
 
-  /** Another node's snapshot is installed. A snapshot of this node that is in progress is no longer needed. */
+  /** Makes a received snapshot the newest one, and abandons any snapshot in progress. */
   adopt({ meta, hash }: SnapshotContents): void {
     this.abandon();
     this.#saving = null;
@@ -213,7 +223,7 @@ export class Snapshots {
     const index = this.#writing?.marker.index;
     this.#writing = null;
     if (index === undefined) return;
-    submit(this.#requests, 'snapshot', { op: 'remove', path: snapshotPath(index) + UNFINISHED });
+    this.#requests.submit('snapshot', { op: 'remove', path: snapshotPath(index) + UNFINISHED });
   }
 
   #closeSource(): void {
@@ -237,7 +247,7 @@ export class Snapshots {
       path: snapshotPath(index),
     }));
     operations.push(...syncDirectory(DATA, this.#rules));
-    submitAll(this.#requests, 'snapshot', operations, { for: 'snapshot-clean', index: this.index });
+    this.#requests.submitAll('snapshot', operations, { for: 'snapshot-clean', index: this.index });
     return true;
   }
 
@@ -250,15 +260,15 @@ export class Snapshots {
       this.#files.map((file) => (file.index === index ? { index, readAt: now } : file)),
     );
     const operation = { op: 'read', path: snapshotPath(index), offset, length } as const;
-    submit(this.#requests, 'snapshot', operation, { for: 'read', index, offset, token });
+    this.#requests.submit('snapshot', operation, { for: 'read', index, offset, token });
   }
 }
 
 const removableAt = ({ readAt }: SnapshotFile): number =>
   readAt === null ? -Infinity : readAt + HOLD_MS;
 
-function collect(writing: Writing, part: Uint8Array | null): void {
+function collect(writing: SnapshotInProgress, part: Uint8Array | null): void {
   if (part === null) return;
   writing.parts.push(part);
-  writing.waiting += part.length;
+  writing.pendingBytes += part.length;
 }

@@ -15,9 +15,10 @@ function leader(limits: Partial<HistoryLimits>, quota = Infinity) {
   const schedule = new CompactionSchedule({ ...NO_LIMITS, ...limits });
   let now = 0;
   const look = (): void => {
-    const { revision, compactedRevision, historyBytes: bytes, compactedBytes } = store;
+    const { revision, compactedRevision } = store;
+    const { historyBytes: bytes, compactedBytes } = store.sizes;
     const room = quota - store.memory + bytes;
-    const revisionLeaving = (left: number): number => store.revisionLeaving(left);
+    const revisionLeaving = (left: number): number => store.sizes.revisionLeaving(left);
     const view = { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving };
     const due = schedule.due(view, (now += 1_000));
     if (due !== null) driver.compact(due);
@@ -50,7 +51,7 @@ test('a large deletion at the compacted revision leaves the memory after the nex
   driver.do(put('large', 'x'.repeat(90_000)));
   driver.do(remove('large'));
   look();
-  expect([store.compactedRevision, store.historyBytes]).toEqual([3, 0]);
+  expect([store.compactedRevision, store.sizes.historyBytes]).toEqual([3, 0]);
   driver.do(put('a', ''));
   look();
   expect(store.compactedRevision).toBe(4);

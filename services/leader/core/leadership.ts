@@ -152,7 +152,8 @@ export class Leadership {
   #gatherFacts(): LeaderView {
     const { raft, applier } = this.#dependencies;
     const { store } = applier;
-    const { revision, compactedRevision, historyBytes: bytes, memory, quota } = store;
+    const { revision, compactedRevision, memory, quota } = store;
+    const bytes = store.sizes.historyBytes;
     return {
       lastIndex: raft.lastIndex,
       growth: applier.growth(raft.snapshot?.size ?? 0),
@@ -160,8 +161,8 @@ export class Leadership {
         revision,
         compactedRevision,
         bytes,
-        compactedBytes: store.compactedBytes,
-        revisionLeaving: (left) => store.revisionLeaving(left),
+        compactedBytes: store.sizes.compactedBytes,
+        revisionLeaving: (left) => store.sizes.revisionLeaving(left),
         room: quota - memory + bytes,
         user: store.auth.enabled ? ROOT : undefined,
       },

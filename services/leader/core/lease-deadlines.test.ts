@@ -1,11 +1,5 @@
 import { METHODS, type NewRequest, type ResponseOf } from '../../../core/api/methods.js';
-import {
-  answerQuery,
-  encodeCommand,
-  isQuery,
-  parseRequest,
-  Store,
-} from '../../../core/kv/index.js';
+import { encodeCommand, isQuery, parseRequest, Store } from '../../../core/kv/index.js';
 import { decode, encode, type MessageType } from '../../../core/protobuf/index.js';
 import { Expiry, leaseExpiry } from './expiry.js';
 import { leaseDeadlines } from './lease-deadlines.js';
@@ -35,8 +29,7 @@ function leaderWithLease() {
     const query = parseRequest(method, encode(method.request as MessageType, request), LIMITS);
     if (query.kind === 'refused' || !isQuery(query)) throw new Error('it is no query');
     const deadlines = leaseDeadlines(leases, (isEnding) => !isEnding, now);
-    const answer = answerQuery(query, {
-      store,
+    const answer = store.answer(query, {
       user: undefined,
       deadlines,
       audit: () => undefined,

@@ -55,7 +55,7 @@ export function restoreStore(
   { snapshot, state }: RecoveredReplica,
 ): Store {
   return snapshot === null
-    ? new Store(rules?.state, undefined, 0, state.work)
+    ? new Store(rules?.state, state.work)
     : Store.restored(state, snapshot.index, rules?.state);
 }
 

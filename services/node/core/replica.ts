@@ -552,8 +552,8 @@ export class Replica {
       this.#requests.resumePostponed(this.#requestContext(), this.#now);
     const { store } = this;
     this.#requests.reads.watches.hold(store, this.#now);
-    if (this.#snapshotInstall.hasSecondState) store.makeRoomForState();
-    const isCompacting = store.hasWork && store.work(unitsPerSlice(this.#config));
+    if (this.#snapshotInstall.hasSecondState) store.history.makeRoomForState();
+    const isCompacting = store.history.hasWork && store.work(unitsPerSlice(this.#config));
     this.#work.countAs('applied');
     if (this.#requests.reads.shares.reads > 0 || !this.#health.contact.isSettled)
       this.#requestReadIndex();

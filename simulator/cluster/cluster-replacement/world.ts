@@ -202,7 +202,7 @@ export class ReplacementWorld extends Simulation<never> {
 
   /** Returns null if they are compacted. */
   private valuesAfter(revision: number): string | null {
-    const read = this.newestStore().changesFrom(startOf(revision + 1), Infinity);
+    const read = this.newestStore().history.changesFrom(startOf(revision + 1), Infinity);
     if ('kind' in read) return null;
     return read.changes.flatMap(({ pair }) => (pair.key === WATCHED_KEY ? pair.value : [])).join();
   }

@@ -148,7 +148,7 @@ function sizesOf({ replica, disk }: SimulatedNode): readonly (readonly [string, 
     ...onDisk,
     ['state, bytes of memory', store.memory],
     ['sessions', store.sessionCount],
-    ['history, bytes of memory', store.historyBytes],
+    ['history, bytes of memory', store.sizes.historyBytes],
     ['entries in memory', raft.lastIndex - raft.firstIndex + 1],
   ];
 }

@@ -348,7 +348,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   private afterStep(): void {
     const { replica } = this;
     if (replica === null) return;
-    if (replica.store.isUnderway) this.world.count('entry applied in several events');
+    if (replica.store.isApplying) this.world.count('entry applied in several events');
     this.watch.stepped(this);
     if (replica.failure !== null) {
       if (this.leaving) return;

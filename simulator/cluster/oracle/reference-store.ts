@@ -49,7 +49,7 @@ export class ReferenceStore {
   changes(from: HistoryPosition, revision: number): readonly HistoryChange[] {
     const changes: HistoryChange[] = [];
     for (let next = from; next.revision <= Math.min(revision, this.revision);) {
-      const read = this.store.changesFrom(next, UNITS_AT_ONCE);
+      const read = this.store.history.changesFrom(next, UNITS_AT_ONCE);
       if ('kind' in read) throw new Error(read.message);
       changes.push(...read.changes);
       next = read.next;

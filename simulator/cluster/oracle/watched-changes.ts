@@ -3,7 +3,7 @@
  * changes of a revision come in one message, unless the message says that more follow.
  */
 import { isBefore, startOf } from '../../../core/kv/data/history-position.js';
-import { inRange } from '../../../core/kv/data/keyspace.js';
+import { inRange } from '../../../core/kv/data/key-range.js';
 import type {
   Change,
   HistoryChange,

@@ -1,7 +1,6 @@
 /** The requests of all methods, through admission to the log's text, the state and the response. */
 import { methodWithNumber } from '../../../core/api/methods.js';
 import {
-  answerQuery,
   decodeCommand,
   encodeCommand,
   encodeResponse,
@@ -50,12 +49,11 @@ export const payload: Target = {
     if (isWrite(operation)) checkResponse(type, written(operation));
     else if (isQuery(operation)) {
       const context = {
-        store: new Store(),
         user: undefined,
         deadlines: null,
         audit: () => undefined,
       };
-      checkResponse(type, answerQuery(operation, context));
+      checkResponse(type, new Store().answer(operation, context));
     }
     return 'accepted';
   },

@@ -3,7 +3,7 @@
  * nodes start whether the data fits, and which parts of an etcd snapshot are left out.
  */
 import { REQUEST_BYTES_CEILING } from '../../../../core/api/sizes.js';
-import { BCRYPT_COST_MAX, costOf, shownText, type EtcdImport } from '../../../../core/kv/index.js';
+import { BCRYPT_COST_MAX, costOf, quoteText, type EtcdImport } from '../../../../core/kv/index.js';
 import { capacityOfHost, memoryFor, type NodeConfig } from '../../../../runtime/config/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Printer } from '../output/printer.js';
@@ -83,6 +83,6 @@ function passwordNotes({ auth }: EtcdImport): string[] {
     .filter(([, { verifier }]) => verifier !== '' && costOf(verifier) === null)
     .map(
       ([name]) =>
-        `user ${shownText(name)} can't log in until root sets a new password: the old one is not a bcrypt hash with a cost of at most ${BCRYPT_COST_MAX}`,
+        `user ${quoteText(name)} can't log in until root sets a new password: the old one is not a bcrypt hash with a cost of at most ${BCRYPT_COST_MAX}`,
     );
 }

@@ -10,8 +10,12 @@ import {
   type Versions,
 } from '../../../../core/session/versions.js';
 
+/** A member of etcd has no versions of our protocol, nor has a node that has not reported its state. */
+const hasVersions = (state: NodeState): boolean => state.protocolMax > 0;
+
 /** Describes the first two nodes that are not compatible, with the remedy. Returns null if all are compatible. */
-export function findVersionConflict(states: readonly NodeState[]): string | null {
+export function findVersionConflict(all: readonly NodeState[]): string | null {
+  const states = all.filter(hasVersions);
   for (const [at, node] of states.entries()) {
     for (const other of states.slice(at + 1)) {
       const problem = nodesProblem(namedVersions(node), namedVersions(other));
@@ -30,9 +34,7 @@ export function findUpgradeConflict(
   who: string,
   states: readonly NodeState[],
 ): string | null {
-  for (const state of states) {
-    // A member of etcd has no versions of our protocol.
-    if (state.protocolMax === 0) continue;
+  for (const state of states.filter(hasVersions)) {
     const joining = { who, versions: newcomer };
     const problem =
       protocolProblem(joining, namedVersions(state)) ?? formatProblem(joining, state.formatLevel);

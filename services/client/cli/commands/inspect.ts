@@ -13,7 +13,7 @@ import {
   type Comparison,
   type Inspection,
   type NamedInspection,
-  type Standing,
+  type EntryStatus,
 } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
 import { readDirectory } from '../files/disk-operations.js';
@@ -33,7 +33,7 @@ import { variadicArgument, numberOption, type Options, type Command } from '../c
 const DEFAULT_ENTRY_COUNT = 10;
 
 /** The legend for entries that are not committed yet. */
-const STATE_LEGEND: Readonly<Record<Exclude<Standing, 'committed'>, string>> = {
+const STATE_LEGEND: Readonly<Record<Exclude<EntryStatus, 'committed'>, string>> = {
   confirmed: 'the entry is on disk, but the log does not say yet that it is committed',
   unconfirmed: 'the entry may not be synced to disk, so a crash could lose it',
 };

@@ -3,7 +3,7 @@
  * it needs no connection to the node.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { LogFollower, type LogEvent } from '../../../../core/storage/index.js';
+import { LogTail, type LogEvent } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { checkReadable, readOrRefuse } from '../files/data-directory.js';
@@ -19,7 +19,7 @@ export async function followLog(
   isJson: boolean,
 ): Promise<ExitCode> {
   checkReadable(directory);
-  const follower = new LogFollower();
+  const follower = new LogTail();
   const show = (event: LogEvent): void =>
     print.line(isJson ? formatJson(event) : formatText(event));
   const earlier: LogEvent[] = [];

@@ -102,7 +102,7 @@ export class Applier {
    */
   apply(entry: Entry, decoded: Command | null): Applied | null {
     const { body, index } = entry;
-    if (this.#store.isUnderway) return this.#store.continueApply();
+    if (this.#store.isApplying) return this.#store.continueApply();
     switch (body.kind) {
       case 'command':
         this.#sinceMarker.commandsSinceMarker += 1;

@@ -79,7 +79,7 @@ export class ApplyLoop {
       const failure = checkFormatLevel(config, store.formatLevel);
       if (failure !== null) return failure;
       unitsLeft -= store.workDone - workBefore + unitsOf(entryBytes(entry));
-      if (unitsLeft <= 0 || store.isUnderway) break;
+      if (unitsLeft <= 0 || store.isApplying) break;
     }
     return null;
   }

@@ -9,7 +9,6 @@
 import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
 import { TOO_MANY_LONG_WATCHES } from '../../../../core/api/sizes.js';
 import {
-  answerQuery,
   isQuery,
   LOGIN_ENDED,
   needsLeader,
@@ -349,7 +348,7 @@ export class ReadHandler {
     const audit = (): void => this.#audit(read, null, store);
     // An entry of an earlier term that a new leader has not applied yet may end a lease.
     const answer =
-      duties && !caughtUp ? null : answerQuery(query, { store, user, deadlines, members, audit });
+      duties && !caughtUp ? null : store.answer(query, { user, deadlines, members, audit });
     if (answer === null) {
       this.#postponed.push(read);
       this.shares.enter(read);

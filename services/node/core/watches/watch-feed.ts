@@ -188,7 +188,7 @@ export class WatchFeed {
       return;
     }
     const from = earlier?.next ?? this.#at;
-    const read = store.heldChangesFrom(from, units);
+    const read = store.history.heldChangesFrom(from, units);
     if ('kind' in read) {
       if (earlier === null) this.#endCompacted(store);
       else this.#distribute(earlier);
@@ -225,8 +225,8 @@ export class WatchFeed {
   }
 
   /** Ends the watches whose next changes are gone. */
-  #endCompacted({ oldestHeldChange, compactedRevision }: Store): void {
-    const oldest = startOf(oldestHeldChange);
+  #endCompacted({ history, compactedRevision }: Store): void {
+    const oldest = startOf(history.oldestHeldChange);
     this.#compacted = compactedRevision;
     this.#at = oldest;
     const compacted = [...this.#reached.values(), ...this.#ahead].filter(({ from }) =>

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { inRange } from '../../../../core/kv/data/keyspace.js';
+import { inRange } from '../../../../core/kv/data/key-range.js';
 import type { Change, HistoryPosition, Store, Watch } from '../../../../core/kv/index.js';
 import { Driver, put, remove, txn } from '../../../../core/kv/testing/driver.js';
 import { NODE_RULES } from '../rules.js';
@@ -32,7 +32,7 @@ const shown = ({ pair: { key, modRevision, version } }: Change): string =>
 /** As a node does it in each event. */
 function removeCompacted(watches: Watches, store: Store, now: number): void {
   watches.hold(store, now);
-  while (store.hasWork) store.work(100);
+  while (store.history.hasWork) store.work(100);
 }
 
 /** What the client of one watch sees, over several nodes. */
@@ -71,7 +71,7 @@ class Client {
 
 /** The changes that a watch must get, from its first place on. */
 function expected(store: Store, wants: Watch, from: HistoryPosition): string[] {
-  const history = store.changesFrom(from, Infinity);
+  const history = store.history.changesFrom(from, Infinity);
   if ('kind' in history) throw new Error(history.message);
   return history.changes
     .filter(({ pair }) => inRange(pair.key, wants))
@@ -287,7 +287,7 @@ describe('watches', () => {
       { reads: [{ id: 2 }], result: { changes: [], oldest: store.revision } },
     ]);
     removeCompacted(watches, store, 1);
-    expect(store.heldChangesFrom(from, 9)).toMatchObject({ code: 'revision-compacted' });
+    expect(store.history.heldChangesFrom(from, 9)).toMatchObject({ code: 'revision-compacted' });
   });
 
   test('nothing is left of the watches of a closed connection', () => {

@@ -136,7 +136,7 @@ export class Watches {
     this.#open.set(connection, open.set(id, watch));
     this.#size += 1;
     this.#longBytes += countLongKeyBytes(read);
-    const oldest = isResumed ? store.oldestHeldChange : compactedRevision;
+    const oldest = isResumed ? store.history.oldestHeldChange : compactedRevision;
     if (next.revision < oldest) this.#compacted.add(watch);
     else this.#serve(watch);
     this.#workAt = -Infinity;
@@ -228,7 +228,7 @@ export class Watches {
    */
   hold(store: Store, now: number): void {
     const recent = this.#recent.before(store.revision, now) + 1;
-    store.holdChanges(this.#size === 0 ? recent : Math.min(recent, this.#live.at.revision));
+    store.history.holdChanges(this.#size === 0 ? recent : Math.min(recent, this.#live.at.revision));
   }
 
   #nextWorkAt({ revision }: Store): number {

@@ -20,7 +20,7 @@ import {
   DATA,
   LOG,
   numberInName,
-  placeFor,
+  prepareQuarantine,
   QUARANTINE,
   README,
   useNativeCrc32,
@@ -323,7 +323,7 @@ export class FileDisk implements Disk {
   async #keepForeign(name: string, change: Change): Promise<string | null> {
     const foreign = this.#at(name);
     if (statusOf(foreign) === undefined) return null;
-    const steps = placeFor(
+    const steps = prepareQuarantine(
       name,
       `${name} was ${change} by another program while the node ran. The node wrote its own file again.`,
     );

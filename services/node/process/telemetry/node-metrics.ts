@@ -212,7 +212,7 @@ function addSizeMetrics(metrics: Metrics, { replica }: RunningNode): void {
     'relevo_history_bytes',
     'Older versions of keys, which a compaction removes.',
     () => {
-      return replica.store.historyBytes;
+      return replica.store.sizes.historyBytes;
     },
   );
   metrics.gauge('relevo_snapshot_bytes', 'Size of the newest snapshot.', () => {

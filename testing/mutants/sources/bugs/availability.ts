@@ -137,7 +137,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
     name: 'snapshot-slices-in-lines',
     what: 'A slice of a snapshot has a limit in lines, but none in bytes.',
     file: 'core/storage/snapshot/snapshots.ts',
-    edits: [{ text: 'next(asked, CHARS)', replacement: 'next(asked, Infinity)' }],
+    edits: [{ text: 'next(linesMax, BATCH_CHARS_MAX)', replacement: 'next(linesMax, Infinity)' }],
     test: {
       file: 'core/storage/log/log-memory.test.ts',
       name: 'a slice of a snapshot is bounded in bytes, however long its lines are',

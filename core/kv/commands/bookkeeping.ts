@@ -1,0 +1,81 @@
+/**
+ * Applies the commands that are not writes of clients. The leader proposes them to keep track of sessions, logins,
+ * expired leases, members, epochs and the format level. `Store` calls these functions for committed entries.
+ */
+import type { Command, Write, Applied } from './command.js';
+import { type State, measureSpace } from '../state.js';
+import { noSpace, storeIdChanged } from '../refusal.js';
+import { deriveId, revisionAfterRestore, withEpoch } from '../epoch.js';
+import type { Steps } from '../work.js';
+import { endLease } from '../execution.js';
+import { type Member, mergeMember, computeQuota } from '../members.js';
+
+type LeaseExpiry = Extract<Command, { kind: 'expire-lease' }>;
+
+const DONE = { kind: 'done' } as const;
+
+/** Applies the command of the log entry `index`. None of these commands needs more than one slice of work. */
+export function applyBookkeeping(
+  state: State,
+  command: Exclude<Command, Write | LeaseExpiry>,
+  index: number,
+): Applied {
+  const { keyspace, sessions, auth, epochs, rules } = state;
+  switch (command.kind) {
+    case 'open-session': {
+      if (!sessions.mayOpen(measureSpace(state))) return noSpace(state.quota);
+      const session = sessions.open(
+        index,
+        command.session ?? deriveId(epochs, index),
+        command.owner,
+      );
+      return { kind: 'session-opened', session };
+    }
+    case 'close-session':
+      sessions.end(command.session);
+      return DONE;
+    case 'expire-session': {
+      const session = sessions.get(command.session);
+      if (session && rules.expiresOnlyIdleSessions(session.lastActivity, command.lastActivity)) {
+        sessions.end(command.session);
+      }
+      return DONE;
+    }
+    case 'login':
+      return auth.logIn(command, index) ?? { kind: 'logged-in', revision: keyspace.revision };
+    case 'expire-login':
+      auth.logins.end(command.login);
+      return DONE;
+    case 'member':
+      return recordMember(state, command.node, command);
+    case 'begin-epoch':
+      if (epochs.source === 'restored') {
+        keyspace.skipTo(revisionAfterRestore(keyspace.revision, command.clockUs));
+      }
+      state.epochs = withEpoch(epochs, command.id, keyspace.revision);
+      return DONE;
+    case 'raise-format':
+      state.formatLevel = Math.max(state.formatLevel, command.level);
+      return DONE;
+  }
+}
+
+/** Ends a lease and deletes its keys. This runs in slices, because a lease may have any number of keys. */
+export function* expireLease(state: State, { lease, granted }: LeaseExpiry): Steps<Applied> {
+  const found = state.leases.get(lease);
+  if (found !== undefined && state.rules.expiresOnlySameGrant(found.granted, granted)) {
+    yield* endLease(state, lease);
+  }
+  return DONE;
+}
+
+/** Refuses a member that has another data directory than before, because it has lost its votes and its log. */
+function recordMember(state: State, node: number, member: Member): Applied {
+  const known = state.members.get(node);
+  if (known?.storeId && member.storeId !== '' && known.storeId !== member.storeId) {
+    return storeIdChanged(node, known.storeId, member.storeId);
+  }
+  state.members.set(node, mergeMember(known, member));
+  state.quota = computeQuota(state.members);
+  return DONE;
+}

@@ -1,0 +1,35 @@
+/**
+ * Interprets etcd's ranges of keys (`KeyRange`). A range may be a single key, have no end, or stand for a prefix. Reads,
+ * deletes, watches and permissions use these functions, so that they all agree on these cases.
+ */
+import type { KeyRange, ByteString } from '../types.js';
+
+/** The first key after the range, or null if the range has no end. */
+export function exclusiveEnd(range: KeyRange): ByteString | null {
+  if (range.end === null) return `${range.key}\0`;
+  return range.end === '\0' ? null : range.end;
+}
+
+export function inRange(key: ByteString, range: KeyRange): boolean {
+  if (range.end === null) return key === range.key;
+  return key >= range.key && (range.end === '\0' || key < range.end);
+}
+
+/** The `end` of a range, from etcd's `range_end`. */
+export const parseRangeEnd = (rangeEnd: ByteString): KeyRange['end'] =>
+  rangeEnd === '' ? null : rangeEnd;
+
+/** Returns the prefix if the range consists of exactly the keys with one prefix, and otherwise null. */
+export function asPrefix({ key, end }: KeyRange): ByteString | null {
+  // No key is empty, so these are all keys.
+  if (end === '\0' && key <= '\0') return '';
+  return end !== null && key !== '' && end === afterPrefix(key) ? key : null;
+}
+
+/** Returns the first key after all keys with this prefix. */
+function afterPrefix(prefix: ByteString): ByteString {
+  let last = prefix.length - 1;
+  while (last >= 0 && prefix[last] === '\xff') last -= 1;
+  if (last < 0) return '\0';
+  return prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
+}

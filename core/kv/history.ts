@@ -1,0 +1,109 @@
+/**
+ * The history of the keys as its readers use it: watches read changes here, and cursors read one revision in slices.
+ *
+ * A compaction in the log only moves the compacted revision. This class frees the memory later, when no reader of this
+ * node needs it. Changes that are compacted but still in memory are called held. They differ between replicas, so no
+ * write may depend on them.
+ */
+import { type State, estimateMemory } from './state.js';
+import type { HistoryPosition, ChangesRead, Refused } from './types.js';
+import { revisionCompacted } from './refusal.js';
+import { DatabaseCursor } from './etcd-snapshot/export.js';
+
+/** A snapshot or a long range that is being read. */
+interface OpenCursor {
+  /** The cursor needs all versions that are visible from this revision on. */
+  readonly oldestRevision: number;
+}
+
+/** Held changes may use the free part of the quota. At the quota they may still use this share of it, up to a size. */
+const HELD_SHARE_MAX = 1 / 8;
+const HELD_BYTES_MAX = 32 * 1024 * 1024;
+
+export class History {
+  readonly #state: State;
+  readonly #cursors = new Set<OpenCursor>();
+  #heldFrom = Infinity;
+  /** While this is false, `work` has nothing to free. A compaction or a closed cursor sets it. */
+  hasWork = true;
+
+  constructor(state: State) {
+    this.#state = state;
+  }
+
+  /**
+   * Reads the changes from `position` on: at least one if there is one, and then as many as fit into `units` of work.
+   * Refuses a position before the compacted revision. The changes of that revision have no previous pairs, as in etcd.
+   */
+  changesFrom(position: HistoryPosition, units: number): ChangesRead | Refused {
+    const { keyspace } = this.#state;
+    const { compacted } = keyspace;
+    if (position.revision < compacted) return revisionCompacted(position.revision, compacted);
+    const read = keyspace.changesFrom(position, units);
+    if (position.revision > compacted) return read;
+    const changes = read.changes.map((change) =>
+      change.pair.modRevision === compacted ? { ...change, previous: null } : change,
+    );
+    return { changes, next: read.next };
+  }
+
+  /** Works like `changesFrom`, but also reads held changes. An open watch uses it to survive a compaction. */
+  heldChangesFrom(position: HistoryPosition, units: number): ChangesRead | Refused {
+    if (position.revision < this.oldestHeldChange) return this.changesFrom(position, units);
+    return this.#state.keyspace.changesFrom(position, units);
+  }
+
+  /** The oldest revision that `heldChangesFrom` can read. It is at most the compacted revision. */
+  get oldestHeldChange(): number {
+    const { compacted, oldestHeld } = this.#state.keyspace;
+    return Math.min(compacted, oldestHeld + 1);
+  }
+
+  /**
+   * Holds the changes from `revision` on, and releases earlier ones. Infinity releases all. If the changes don't fit
+   * into memory beside the data, the oldest are freed anyway.
+   */
+  holdChanges(revision: number): void {
+    if (this.#heldFrom < this.#state.keyspace.compacted) this.hasWork = true;
+    this.#heldFrom = revision;
+  }
+
+  /** Keeps the versions that the cursor needs, until it calls `unpin`. Returns the cursor. */
+  pin<Cursor extends OpenCursor>(cursor: Cursor): Cursor {
+    this.#cursors.add(cursor);
+    return cursor;
+  }
+
+  readonly unpin = (cursor: OpenCursor): void => {
+    this.#cursors.delete(cursor);
+    this.hasWork = true;
+  };
+
+  /** The snapshots in etcd's format that clients are downloading. */
+  get downloads(): DatabaseCursor[] {
+    return [...this.#cursors].filter((cursor) => cursor instanceof DatabaseCursor);
+  }
+
+  /** Ends the downloads that use the memory for a second state. Call it while the node receives a snapshot. */
+  makeRoomForState(): void {
+    for (const cursor of this.downloads) cursor.checkMemory('besideSecondState');
+  }
+
+  /** Frees versions that no reader needs. Call it through `Store.work`, which waits for the end of an entry. */
+  work(steps: number): boolean {
+    const { keyspace, rules } = this.#state;
+    for (const cursor of this.downloads) cursor.checkMemory('alone');
+    let oldestNeeded = Math.max(this.#heldFrom, keyspace.revisionHolding(this.#heldBytesMax));
+    for (const cursor of this.#cursors)
+      oldestNeeded = Math.min(oldestNeeded, cursor.oldestRevision);
+    const floor = rules.compactionSparesMarkers(keyspace.compacted, oldestNeeded);
+    this.hasWork = keyspace.work(steps, floor);
+    return this.hasWork;
+  }
+
+  get #heldBytesMax(): number {
+    const { quota } = this.#state;
+    const free = quota === Infinity ? 0 : quota - estimateMemory(this.#state);
+    return Math.max(free, Math.min(HELD_BYTES_MAX, quota * HELD_SHARE_MAX));
+  }
+}

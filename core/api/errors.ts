@@ -1,4 +1,8 @@
-/** The table of errors. The codes do not change between releases. */
+/**
+ * The table of all errors that a client can get. Nodes, proxies and the library name an error by its code, which does
+ * not change between releases. Its row says whether a retry can help, and which gRPC status and text a client of etcd's
+ * API gets.
+ */
 
 /** The status codes of gRPC that errors have. */
 export const Status = {
@@ -22,12 +26,12 @@ export type Status = (typeof Status)[keyof typeof Status];
 
 export interface ErrorRule {
   /**
-   * `refused`: the request can't succeed as it is. `not-done`: nothing happened, and it can be sent again; but a write
-   * that was on its way has the outcome `unknown` with the same code.
+   * With `refused`, the request can't succeed as it is. With `not-done`, nothing happened, and the client can retry. A
+   * write that was already sent gets the same code with the outcome `unknown`.
    */
   readonly outcome: 'refused' | 'not-done';
   readonly status: Status;
-  /** etcd's clients compare the text, so they get exactly this one. Null: etcd has no such error, and they get ours. */
+  /** etcd's clients compare the text, so they get exactly this one. It is null if etcd has no such error. */
   readonly etcdText: string | null;
 }
 
@@ -42,11 +46,11 @@ const refused = rule('refused');
 const notDone = rule('not-done');
 
 export const ERRORS = {
-  // The way to the node.
+  // Routing and connections.
   'no-leader': notDone('unavailable', 'request timed out'),
-  /** For a call with the metadata `hasleader`, and for a keep-alive. */
+  /** There is no leader, and the call must not wait for one: it has the metadata `hasleader`, or is a keep-alive. */
   'leader-required': notDone('unavailable', 'no leader'),
-  /** For other streams and logins at a proxy that is cut off from the cluster. */
+  /** The proxy is cut off from the cluster, so it ends other streams and logins. */
   'cut-off': notDone('unavailable'),
   'not-leader': notDone('unavailable', 'request timed out'),
   'no-follower': notDone('unavailable', 'request timed out'),
@@ -75,9 +79,9 @@ export const ERRORS = {
   'snapshot-memory': refused('resourceExhausted'),
   'too-large': refused('invalidArgument', 'request is too large'),
   'too-many-operations': refused('invalidArgument', 'too many operations in txn request'),
-  /** The limit concerns the response to a read. */
+  /** The response to a read exceeds its limit. */
   'response-too-large': refused('resourceExhausted'),
-  /** The proxy has no memory for the response now. It asks again by itself, so no client gets this error. */
+  /** The proxy has no memory for the response now. It retries by itself, so no client gets this error. */
   'response-must-wait': refused('resourceExhausted', 'too many requests'),
 
   // The form of the request.
@@ -179,7 +183,7 @@ export type RefusalCode = {
   [Code in ErrorCode]: (typeof ERRORS)[Code]['outcome'] extends 'refused' ? Code : never;
 }[ErrorCode];
 
-/** Undefined if this release does not know the code. */
+/** Returns the row of an error, or undefined if this release does not know the code. */
 export function errorRule(code: string): ErrorRule | undefined {
   return Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : undefined;
 }
@@ -187,6 +191,9 @@ export function errorRule(code: string): ErrorRule | undefined {
 export const isRefusalCode = (code: string): code is RefusalCode =>
   errorRule(code)?.outcome === 'refused';
 
-/** This attempt was refused, and so will the next one. But an earlier one may have happened, so the caller gets the outcome `unknown`. */
+/**
+ * Whether the result of a retried write is no longer available. An earlier attempt may have been applied, so the caller
+ * gets the outcome `unknown`.
+ */
 export const isAnswerMissing = (code: string): boolean =>
   code === 'answer-forgotten' || code === 'answer-withheld';

@@ -1,4 +1,7 @@
-/** The table of methods: one row for each method in proto/etcd and in extensions.proto. */
+/**
+ * The table of methods, with one row for each method in proto/etcd and in extensions.proto. The library, the proxy and
+ * the nodes all read it, so they agree on the number of a method and on where its requests go.
+ */
 import { RPCS, type RangeRequest } from '../../proto/generated/messages.js';
 import type { Encodable, Rpc, StringsOf, ViewsOf } from '../protobuf/index.js';
 
@@ -17,8 +20,8 @@ export type NewResponse<Name extends MethodName> = Encodable<
 
 /**
  * Where a request goes. The names are those of `RequestKind` (core/session/frames.ts).
- * - `write`: to the leader, through the log. It is sent again under its number, and applied once.
- * - `read`: to a follower, linearizably. `staleRead`: to any node. Both are sent again freely, as are the following.
+ * - `write`: to the leader, through the log. A retry has the same sequence number, and is deduplicated.
+ * - `read`: to a follower, linearizably. `staleRead`: to any node. These and the following are safe to retry.
  * - `leaderRead`: to the leader, but not through the log.
  * - `login`: to the leader, which checks the password.
  * - `watch`: a stream from a follower, which continues at another one.
@@ -28,11 +31,14 @@ export type Route = 'write' | 'read' | 'staleRead' | 'leaderRead' | 'login' | 'w
 interface Row<Request> {
   /** `Request.method` in the envelope. A number is never used for another method. */
   readonly number: number;
-  /** With Relevo's nodes. `proxy`: the proxy answers, with the help of other methods or of the nodes' status. */
+  /**
+   * The route in front of Relevo's nodes. With `proxy`, the proxy answers by itself, from other methods or from the
+   * nodes' status.
+   */
   readonly route: Route | 'proxy' | ((request: Request) => Route);
   /**
-   * In front of etcd, if it differs. `sentOnce`: to the leader, but never again, because etcd would apply it twice. The methods of
-   * `relevo.v1` do not exist there.
+   * The route in front of etcd, if it differs. With `sentOnce`, the request goes to the leader and is never retried,
+   * because etcd would apply it twice. The methods of `relevo.v1` do not exist there.
    */
   readonly overEtcd?: Route | 'sentOnce';
   /** Its paths in etcd's JSON gateway, below /v3/. */
@@ -183,5 +189,5 @@ export const ALL_METHODS: readonly Method[] = Object.values(METHODS);
 
 const BY_NUMBER = new Map(ALL_METHODS.map((method) => [method.number, method]));
 
-/** Undefined if this release has no method with this number. */
+/** Returns the method with this number, or undefined if this release has none. */
 export const methodWithNumber = (number: number): Method | undefined => BY_NUMBER.get(number);

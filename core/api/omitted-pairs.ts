@@ -1,7 +1,10 @@
 /**
- * Completes the response to a put, a delete or a transaction from which a node has left out the pairs, because they are too large
- * for one message, or because the write was repeated. The pairs are still in the history.
- * So ranges at a fixed revision read them, in parts and from any node.
+ * Restores the key-value pairs that a node has omitted from the response to a put, a delete or a transaction. A node
+ * omits them if they are too large for one message, or if the write was a retry. The pairs are still in the history, so
+ * the proxy and the library read them with ranges at a fixed revision.
+ *
+ * The functions are generators, so that this file does no I/O: they yield a request, and the caller passes the response
+ * back.
  */
 import {
   RangeRequest,
@@ -68,8 +71,9 @@ function removePairs({
 }
 
 /**
- * Returns the whole encoded response; null if `outline` does not even have the results of the transaction's operations.
- * `serializable`: any node that has the revision may answer the reads. Throws a `MalformedMessage`.
+ * Returns the complete encoded response. `outline` is the response without pairs. Returns null if it also lacks the
+ * results of the transaction's operations. With `serializable`, any node that has the revision may answer the reads.
+ * Throws a `MalformedMessage`.
  */
 export function* withPairs(
   name: PairsMethod,
@@ -93,7 +97,7 @@ export function* withPairs(
   return encode<object>(method.response, message);
 }
 
-/** In the order of their execution. Null: a result is missing. */
+/** Lists the operations of nested transactions in the order of their execution. Returns null if a result is missing. */
 function stepsOf(step: Step): Step[] | null {
   const [txn, result] = [step.request.requestTxn, step.response.responseTxn];
   if (txn === undefined || result === undefined) return [step];
@@ -105,6 +109,7 @@ function stepsOf(step: Step): Step[] | null {
   return inner.every((steps) => steps !== null) ? inner.flat() : null;
 }
 
+/** Reads the missing pairs of the step with the index `at`, and puts them into its response. */
 function* complete({ request, response }: Step, at: number, history: History): Reads<void> {
   const { requestPut: put, requestDeleteRange: deletion, requestRange: range } = request;
   const { responsePut, responseDeleteRange, responseRange } = response;
@@ -118,7 +123,7 @@ function* complete({ request, response }: Step, at: number, history: History): R
   }
   if (range && responseRange?.more && responseRange.kvs.length === 0) {
     const { kvs, more, count } = yield* history.range(at, range);
-    // As bytes, which `encode` takes as they are. The objects of many ranges together may not fit into the heap.
+    // The result is encoded at once, because the objects of many ranges together may not fit into the heap.
     const encoded = encode(RangeResponse, { header: responseRange.header, kvs, more, count });
     Object.assign(response, { responseRange: encoded });
   }
@@ -128,9 +133,10 @@ type Found = Pick<RangeResponse<Uint8Array>, 'kvs' | 'more' | 'count'>;
 
 /** Reads the keys as each step has seen them. All changes of the steps have one revision, and a key changes only once. */
 class History {
-  /** For each step, the keys that it has changed; null: none. */
+  /** For each step, the keys that it has changed, or null if it changed nothing. */
   readonly #changes: readonly (Keys | null)[];
   readonly #puts: readonly (string | undefined)[];
+  /** The revisions before and after the write. */
   readonly #before: number;
   readonly #after: number;
   readonly #serializable: boolean;
@@ -156,7 +162,7 @@ class History {
       pairs.push(...(yield* this.#read({ key }, this.#after)).kvs);
     }
     return selected(
-      pairs.sort((one, other) => compare(one.key, other.key)),
+      pairs.sort((one, other) => copies.compare(one.key, other.key)),
       range,
     );
   }
@@ -208,11 +214,11 @@ const overlap = (one: Keys, other: Keys): boolean =>
   includes(one, other.key) || includes(other, one.key);
 
 const ORDERS: Readonly<Record<number, (one: Pair, other: Pair) => number>> = {
-  [SortTarget.KEY]: (one, other) => compare(one.key, other.key),
+  [SortTarget.KEY]: (one, other) => copies.compare(one.key, other.key),
   [SortTarget.VERSION]: (one, other) => one.version - other.version,
   [SortTarget.CREATE]: (one, other) => one.createRevision - other.createRevision,
   [SortTarget.MOD]: (one, other) => one.modRevision - other.modRevision,
-  [SortTarget.VALUE]: (one, other) => compare(one.value, other.value),
+  [SortTarget.VALUE]: (one, other) => copies.compare(one.value, other.value),
 };
 
 /** What a node answers if the range has these pairs, which are in the order of their keys (core/kv/ranges/range-selection.ts). */
@@ -241,10 +247,3 @@ function selected(pairs: readonly Pair[], range: RangeRequest): Found {
 }
 
 const NO_VALUE = new Uint8Array(0);
-
-function compare(one: Uint8Array, other: Uint8Array): number {
-  const length = Math.min(one.length, other.length);
-  let at = 0;
-  while (at < length && one[at] === other[at]) at++;
-  return at === length ? one.length - other.length : (one[at] ?? 0) - (other[at] ?? 0);
-}

@@ -1,6 +1,7 @@
 /**
- * What a proxy answers by itself, and what the caller needs for it while authentication is enabled: any login, or the role
- * root. The proxy asks a node whether the caller has that (extensions.proto, CheckRights). The rights are those of etcd 3.7.
+ * The rights for the calls that a proxy answers by itself. Only the nodes know the users. So the proxy names the
+ * purpose of such a call, and a node checks the caller (extensions.proto, CheckRights). While authentication is
+ * enabled, each purpose needs either any login or the role root. The rights are those of etcd 3.7.
  */
 export const PURPOSES = {
   status: 'login',

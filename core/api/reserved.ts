@@ -1,13 +1,19 @@
-/** The keys and leases that a proxy keeps for itself in an etcd cluster (services/proxy/backends/etcd/core/exactly-once/README.md). */
+/**
+ * The keys and leases that are reserved in an etcd cluster behind a proxy. The proxy keeps a record of each write
+ * there, to deduplicate retries, and hides the records from clients
+ * (services/proxy/backends/etcd/core/exactly-once/README.md).
+ */
 import type { Int64 } from '../protobuf/index.js';
 
-/** A byte string. All keys from here on are the proxies'. */
+/** All keys from this prefix on belong to the proxies. Each character stands for one byte. */
 export const RECORDS_PREFIX = '\xff\xff\xff\xffrelevo/';
 
 /** The leases of proxies have ids from this on, so that they can be left out of lists. etcd itself chooses larger ids. */
 export const FIRST_LEASE = 0xe1e70 * 2 ** 32;
+/** The number of reserved lease ids. */
 export const LEASES = 2 ** 32;
 
+/** Whether the lease belongs to a proxy. */
 export function isOurLease(id: Int64): boolean {
   return id >= FIRST_LEASE && id < FIRST_LEASE + LEASES;
 }

@@ -1,5 +1,6 @@
 /**
- * The sizes of requests, as etcd limits them with `--max-request-bytes`. Keys and values have no limit of their own. Source:
+ * The limits on the size of requests, which proxies and nodes share. They match etcd's `--max-request-bytes`, so that
+ * both systems accept the same requests. Keys and values have no limit of their own. Source:
  * `processInternalRaftRequestOnce` and `MaxRequestBytesWithOverhead` in etcd's server.
  */
 
@@ -22,13 +23,14 @@ export function receivedBytesMax(requestBytesMax: number): number {
   return requestBytesMax + 512 * KIB;
 }
 
-/** The size of a write as etcd compares it with the limit. `bytes`: of the encoded request. */
+/** The size of a write as etcd compares it with the limit. `bytes` is the size of the encoded request. */
 export function countedBytesOfWrite(bytes: number): number {
+  // The length is a varint, which has seven bits in each byte.
   const lengthBytes = Math.max(1, Math.ceil((32 - Math.clz32(bytes)) / 7));
   return ENTRY_HEADER_BYTES + lengthBytes + bytes;
 }
 
-/** MAX_WATCHES limits the memory of watches up to this size. */
+/** A watch with larger keys is a long watch. For the short ones, the limit on their number also limits their memory. */
 const SHORT_WATCH_BYTES_MAX = KIB;
 
 /** A process accepts no further long watch while its open ones have this size together. */
@@ -38,7 +40,7 @@ export const TOO_MANY_LONG_WATCHES =
   `the open watches hold ${LONG_WATCHES_BYTES_MAX} bytes of keys that are longer than ${SHORT_WATCH_BYTES_MAX} bytes; ` +
   'use shorter keys, or fewer watches';
 
-/** What a watch counts for `LONG_WATCHES_BYTES_MAX`. `bytes`: of its keys, or of its whole request. */
+/** How much a watch counts towards `LONG_WATCHES_BYTES_MAX`. `bytes` is the size of its keys, or of its whole request. */
 export function countedBytesOfWatch(bytes: number): number {
   return bytes > SHORT_WATCH_BYTES_MAX ? bytes : 0;
 }

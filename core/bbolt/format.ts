@@ -15,6 +15,11 @@
 export const HEADER_BYTES = 16;
 export const ELEMENT_BYTES = 16;
 
+/** The byte offsets of the fields in a header, a leaf element and a branch element. */
+export const Header = { id: 0, type: 8, elements: 10, furtherPages: 12 } as const;
+export const Leaf = { flags: 0, keyDistance: 4, keyBytes: 8, valueBytes: 12 } as const;
+export const Branch = { keyDistance: 0, keyBytes: 4, child: 8 } as const;
+
 export const PageType = { branch: 0x01, leaf: 0x02, meta: 0x04, freelist: 0x10 } as const;
 
 /** The flag of a leaf element whose value is a bucket. */
@@ -25,7 +30,7 @@ export const BUCKET_BYTES = 16;
 export const MAGIC = 0xed0cdaed;
 export const VERSION = 2;
 
-/** The places of the fields in a meta page. */
+/** The byte offsets of the fields in a meta page. */
 export const Meta = {
   magic: 16,
   version: 20,
@@ -41,7 +46,7 @@ export const Meta = {
 export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** FNV-1a with 64 bits, of the fields of a meta page. */
+/** Computes the checksum of a meta page, which is the 64-bit FNV-1a hash of its fields. */
 export function checksumOf(metaPage: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of metaPage.subarray(Meta.magic, Meta.checksum)) {

@@ -1,6 +1,7 @@
 /**
- * Reads a bbolt file, one node at a time. Every byte is hostile. No page is read twice and no two elements overlap, so the work
- * is bounded by the size of the file.
+ * Reads a bbolt file one node at a time, to import a snapshot of etcd. `format.ts` describes the layout. The file may
+ * be damaged or hostile. No page is read twice and no two elements may overlap, so the work is bounded by the size of
+ * the file.
  */
 import {
   BUCKET_BYTES,
@@ -8,6 +9,9 @@ import {
   checksumOf,
   ELEMENT_BYTES,
   HEADER_BYTES,
+  Branch,
+  Header,
+  Leaf,
   MAGIC,
   Meta,
   PageType,
@@ -20,6 +24,7 @@ export class DatabaseDamaged extends Error {
   override readonly name = 'DatabaseDamaged';
 }
 
+/** Access to the file. The caller provides it, so that this module does no I/O. */
 export interface FileBytes {
   readonly size: number;
   /** Returns exactly these bytes, which are within the file. The caller may keep them. */
@@ -102,8 +107,8 @@ export class DatabaseReader {
     const { pages, pageBytes } = this.#meta;
     if (id < 2 || id >= pages) throw new DatabaseDamaged(`it has no page ${id} for a tree`);
     const header = viewOf(this.#file.read(id * pageBytes, HEADER_BYTES));
-    if (numberAt(header, 0) !== id) throw new DatabaseDamaged(`page ${id} has another id`);
-    const end = id + 1 + header.getUint32(12, true);
+    if (numberAt(header, Header.id) !== id) throw new DatabaseDamaged(`page ${id} has another id`);
+    const end = id + 1 + header.getUint32(Header.furtherPages, true);
     if (end > pages) throw new DatabaseDamaged(`page ${id} is longer than the file`);
     for (let page = id; page < end; page++) this.#visit(page);
     return new Node(this.#file, id * pageBytes, (end - id) * pageBytes);
@@ -132,15 +137,17 @@ class Node {
     this.#size = size;
     this.#beginning = file.read(offset, Math.min(size, READ_AHEAD_BYTES));
     const header = viewOf(this.#bytes(0, HEADER_BYTES));
-    this.type = header.getUint16(8, true);
-    this.#elements = viewOf(this.#bytes(HEADER_BYTES, header.getUint16(10, true) * ELEMENT_BYTES));
+    this.type = header.getUint16(Header.type, true);
+    this.#elements = viewOf(
+      this.#bytes(HEADER_BYTES, header.getUint16(Header.elements, true) * ELEMENT_BYTES),
+    );
   }
 
   *children(): Generator<number, void> {
     const elements = this.#elements;
     if (elements.byteLength === 0) throw this.damaged('has no children');
     for (let at = 0; at < elements.byteLength; at += ELEMENT_BYTES) {
-      yield numberAt(elements, at + 8);
+      yield numberAt(elements, at + Branch.child);
     }
   }
 
@@ -148,9 +155,9 @@ class Node {
     const elements = this.#elements;
     let end = HEADER_BYTES + elements.byteLength;
     for (let at = 0; at < elements.byteLength; at += ELEMENT_BYTES) {
-      const start = HEADER_BYTES + at + elements.getUint32(at + 4, true);
-      const keyBytes = elements.getUint32(at + 8, true);
-      const valueBytes = elements.getUint32(at + 12, true);
+      const start = HEADER_BYTES + at + elements.getUint32(at + Leaf.keyDistance, true);
+      const keyBytes = elements.getUint32(at + Leaf.keyBytes, true);
+      const valueBytes = elements.getUint32(at + Leaf.valueBytes, true);
       if (start < end) throw this.damaged('has entries that overlap');
       if (keyBytes === 0 || keyBytes > KEY_BYTES_MAX || valueBytes > VALUE_BYTES_MAX) {
         throw this.damaged(`has a key of ${keyBytes} bytes with a value of ${valueBytes}`);
@@ -161,7 +168,7 @@ class Node {
         key: bytes.subarray(0, keyBytes),
         value: bytes.subarray(keyBytes),
         offset: this.#offset + start,
-        isBucket: (elements.getUint32(at, true) & BUCKET_FLAG) !== 0,
+        isBucket: (elements.getUint32(at + Leaf.flags, true) & BUCKET_FLAG) !== 0,
       };
     }
   }
@@ -185,7 +192,10 @@ interface MetaPage {
   readonly transaction: bigint;
 }
 
-/** bbolt falls back to the other meta page. This does not, because that would silently lose the last writes. */
+/**
+ * Reads and verifies a meta page. If it is damaged, bbolt uses the other one. This reader throws, because that would
+ * silently lose the last writes.
+ */
 function metaAt(file: FileBytes, offset: number): MetaPage {
   if (offset + Meta.end > file.size) throw new DatabaseDamaged('it ends within its first pages');
   const page = file.read(offset, Meta.end);
@@ -207,10 +217,11 @@ function metaAt(file: FileBytes, offset: number): MetaPage {
   };
 }
 
-/** Rounds numbers above 2^53, which no check accepts. */
+/** Reads a 64-bit number. One above 2^53 is rounded, which is harmless: no later check accepts it. */
 const numberAt = (view: DataView, at: number): number =>
   view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 
+/** Passes the entries on, and throws if their keys are not ascending. */
 function* inOrder(entries: Iterable<StoredEntry>): Generator<StoredEntry, void> {
   let last: Uint8Array | null = null;
   for (const entry of entries) {

@@ -1,6 +1,7 @@
 /**
- * Writes a bbolt file from its first byte to its last, and keeps only one node for each level of a tree. The first page must
- * name the size of the file. So the entries are read twice: `layoutOf` only counts pages, and `pagesOf` fills them.
+ * Writes a bbolt file, to export the data as a snapshot of etcd. `format.ts` describes the layout. The file is streamed
+ * from its first byte to its last, with only one node in memory for each level of a tree. The first page must name the
+ * size of the file. So the entries are read twice: `layoutOf` only counts pages, and `pagesOf` fills them.
  */
 import {
   BUCKET_BYTES,
@@ -8,6 +9,9 @@ import {
   checksumOf,
   ELEMENT_BYTES,
   HEADER_BYTES,
+  Branch,
+  Header,
+  Leaf,
   MAGIC,
   Meta,
   PageType,
@@ -30,7 +34,7 @@ export interface NewEntry {
 
 export interface NewBucket {
   readonly name: Uint8Array;
-  /** In the order of their keys, and the same at each call. */
+  /** Returns the entries sorted by key. Each call must return the same ones. */
   entries(): Iterable<NewEntry>;
 }
 
@@ -51,7 +55,10 @@ type Node = { readonly id: number; readonly pages: number } & (
 
 export const entryOf = (key: Uint8Array, value: Uint8Array): NewEntry => ({ key, value });
 
-/** `buckets`: in the order of their names. It yields after each node, so that the caller can pause. */
+/**
+ * Computes the root page and the number of pages. The buckets must be sorted by name. It yields after each node, so
+ * that the caller can pause.
+ */
 export function* layoutOf(buckets: readonly NewBucket[]): Generator<undefined, Layout> {
   let layout = { root: 0, pages: 0 };
   for (const { id, pages } of nodesOf(buckets)) {
@@ -61,7 +68,7 @@ export function* layoutOf(buckets: readonly NewBucket[]): Generator<undefined, L
   return layout;
 }
 
-/** The file, one node at a time. */
+/** Yields the bytes of the file, one node at a time. */
 export function* pagesOf(
   buckets: readonly NewBucket[],
   layout: Layout,
@@ -74,7 +81,7 @@ export function* pagesOf(
   }
 }
 
-/** In the order of their pages. Children come before their parent, so the root is the last. */
+/** Yields all nodes in the order of their pages. Children come before their parent, so the root is the last. */
 function* nodesOf(buckets: readonly NewBucket[]): Generator<Node, void> {
   const roots: NewEntry[] = [];
   let firstPage = FREELIST_PAGE + 1;
@@ -93,19 +100,20 @@ const pagesFor = (bytes: number): number => Math.ceil(bytes / PAGE_BYTES);
 const bytesOfBranch = (children: readonly Child[]): number =>
   children.reduce((bytes, { key }) => bytes + ELEMENT_BYTES + key.length, HEADER_BYTES);
 
+/** Builds one B+tree from the leaves up, from sorted entries. */
 class Tree {
   nextPage: number;
   readonly #flags: number;
   /** For each level from the leaves up: the nodes that have no parent yet. */
   readonly #levels: Child[][] = [];
 
-  /** `flags`: of each entry. */
+  /** Each leaf element of the tree gets these `flags`. */
   constructor(firstPage: number, flags: number) {
     this.nextPage = firstPage;
     this.#flags = flags;
   }
 
-  /** Returns the page of the root. */
+  /** Yields the nodes, and returns the page id of the root. */
   *build(entries: Iterable<NewEntry>): Generator<Node, number> {
     let leaf: NewEntry[] = [];
     let bytes = HEADER_BYTES;
@@ -138,7 +146,10 @@ class Tree {
     return this.#add({ kind: 'branch', id, pages, children }, (children[0] as Child).key, level);
   }
 
-  /** A full branch leaves its last children to the next one, because that may get no others. */
+  /**
+   * Yields a node, and its parent if that is full. The last children are kept for the next parent, which needs at least
+   * `CHILDREN_MIN`.
+   */
   *#add(node: Node, key: Uint8Array, level: number): Generator<Node, void> {
     this.nextPage += node.pages;
     yield node;
@@ -156,10 +167,10 @@ function leafPage({ id, pages, entries, flags }: Extract<Node, { kind: 'leaf' }>
   let data = element + entries.length * ELEMENT_BYTES;
   for (const entry of entries) {
     const { key, value } = entry;
-    view.setUint32(element, flags, true);
-    view.setUint32(element + 4, data - element, true);
-    view.setUint32(element + 8, key.length, true);
-    view.setUint32(element + 12, value.length, true);
+    view.setUint32(element + Leaf.flags, flags, true);
+    view.setUint32(element + Leaf.keyDistance, data - element, true);
+    view.setUint32(element + Leaf.keyBytes, key.length, true);
+    view.setUint32(element + Leaf.valueBytes, value.length, true);
     page.set(key, data);
     page.set(value, data + key.length);
     element += ELEMENT_BYTES;
@@ -174,9 +185,9 @@ function branchPage({ id, pages, children }: Extract<Node, { kind: 'branch' }>):
   let element = HEADER_BYTES;
   let data = element + children.length * ELEMENT_BYTES;
   for (const child of children) {
-    view.setUint32(element, data - element, true);
-    view.setUint32(element + 4, child.key.length, true);
-    setNumber(view, element + 8, child.id);
+    view.setUint32(element + Branch.keyDistance, data - element, true);
+    view.setUint32(element + Branch.keyBytes, child.key.length, true);
+    setNumber(view, element + Branch.child, child.id);
     page.set(child.key, data);
     element += ELEMENT_BYTES;
     data += child.key.length;
@@ -201,10 +212,10 @@ function metaPage(id: number, { root, pages }: Layout): Uint8Array {
 function newPage(id: number, pages: number, type: number, elements: number): Uint8Array {
   const page = new Uint8Array(pages * PAGE_BYTES);
   const view = viewOf(page);
-  setNumber(view, 0, id);
-  view.setUint16(8, type, true);
-  view.setUint16(10, elements, true);
-  view.setUint32(12, pages - 1, true);
+  setNumber(view, Header.id, id);
+  view.setUint16(Header.type, type, true);
+  view.setUint16(Header.elements, elements, true);
+  view.setUint32(Header.furtherPages, pages - 1, true);
   return page;
 }
 

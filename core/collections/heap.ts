@@ -1,12 +1,15 @@
 /**
  * A binary heap with the smallest key first. Items wait in it until a growing value, such as a time or a revision,
- * reaches their key. Entries know their place, so any of them can be removed. Equal keys keep their order.
+ * reaches their key. Entries store their index, so any of them can be removed. Equal keys keep their order.
  */
+
+/** The handle that `add` returns, and that `remove` takes. */
 export interface HeapEntry<Item> {
   readonly key: number;
   readonly item: Item;
+  /** It counts the insertions, and decides between equal keys. */
   readonly order: number;
-  /** The place in the array, or -1 after the entry was removed. */
+  /** The index in the array, or -1 after the entry was removed. */
   place: number;
 }
 
@@ -18,10 +21,12 @@ export class Heap<Item> {
     return this.#entries.length;
   }
 
+  /** The entry with the smallest key, or undefined if the heap is empty. */
   get first(): HeapEntry<Item> | undefined {
     return this.#entries[0];
   }
 
+  /** Inserts an item in O(log n) time. */
   add(key: number, item: Item): HeapEntry<Item> {
     const entry = { key, item, order: ++this.#lastOrder, place: this.#entries.length };
     this.#entries.push(entry);

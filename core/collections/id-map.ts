@@ -9,16 +9,16 @@
  * Art of Computer Programming, vol. 3, 6.4, algorithms L and R).
  */
 
-/** The first table has 2^BITS_MIN places. */
+/** The first table has 2^BITS_MIN slots. */
 const BITS_MIN = 3;
 const FREE = -1;
 /**
  * 2^32 divided by the golden ratio (Knuth, 6.4: Fibonacci hashing). It spreads consecutive ids over the table.
- * Otherwise they would form one long run of used places, and each deletion would have to walk through it.
+ * Otherwise they would form one long run of used slots, and each deletion would have to walk through it.
  */
 const SPREAD = 0x9e3779b1;
 
-/** Ids are integers from 0 on. */
+/** The methods behave like those of a `Map`. Ids must be integers that are not negative. */
 export class IdMap<Value> {
   #ids = freeIds(BITS_MIN);
   #values = noValues<Value>(BITS_MIN);
@@ -36,6 +36,7 @@ export class IdMap<Value> {
   set(id: number, value: Value): void {
     const at = this.#placeOf(id);
     if (this.#ids[at] === FREE) {
+      // Linear probing is fast only while at least half of the slots are free.
       if (2 * this.size >= this.#ids.length) {
         this.#grow();
         this.set(id, value);
@@ -95,7 +96,7 @@ export class IdMap<Value> {
     return sorted.sort((a, b) => a - b);
   }
 
-  /** The place of the id, or the free place where it would be stored. */
+  /** Returns the slot of the id, or the free slot where it would be stored. */
   #placeOf(id: number): number {
     const ids = this.#ids;
     const mask = ids.length - 1;
@@ -104,7 +105,10 @@ export class IdMap<Value> {
     return at;
   }
 
-  /** Uses the upper bits of the product, because they are mixed best. */
+  /**
+   * Returns the slot where the search for an id begins. It uses the upper bits of the product, because they are mixed
+   * best.
+   */
   #homeOf(id: number): number {
     return Math.imul(id, SPREAD) >>> (32 - this.#bits);
   }

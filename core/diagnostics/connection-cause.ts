@@ -1,28 +1,38 @@
-/** Explains why a connection fails, from the results of plain TCP connections to the other host. */
+/**
+ * Explains why a connection fails, from the results of plain TCP connections to the other host. A stopped process, a
+ * firewall and a wrong address look alike to gRPC. The logs and the commands print these texts, so that an operator
+ * knows what to repair.
+ */
 import { isPublicAddress } from './public-address.js';
 
-/** `silent`: nothing came back. `refused`: the host answered that no process listens. */
+/**
+ * The result of a TCP connection attempt. It is `silent` if nothing came back, and `refused` if the host answered that
+ * no process listens.
+ */
 export type PortState = 'open' | 'refused' | 'silent' | 'no-route' | 'no-name';
 
 export interface Destination {
   readonly kind: 'node' | 'proxy';
   readonly host: string;
   readonly port: number;
-  /** Another port of the same process, which shows whether its host is up; null: there is none. */
+  /** Another port of the same process, which shows whether its host is up. It is null if there is none. */
   readonly otherPort: number | null;
 }
 
 export interface Cause {
   /** The address, what happens there, and what to do. */
   readonly text: string;
-  /** False: a host or a process that has not started yet looks the same. */
+  /** True if the setup is wrong. False if a host or a process that has not started yet would look the same. */
   readonly isMistake: boolean;
 }
 
 const SETTING = { node: 'NODES', proxy: 'RELEVO_ENDPOINTS' } as const;
 const LISTENING = { node: 'HOST and PORT', proxy: 'PROXY_HOST and PROXY_PORT' } as const;
 
-/** `state`: that of the port. `other`: that of `otherPort`; null: not tried. */
+/**
+ * Returns the most likely cause. `state` is the result for `port`. `other` is the result for `otherPort`, or null if
+ * that was not tried.
+ */
 export function causeOf(
   to: Destination,
   state: Exclude<PortState, 'open'>,

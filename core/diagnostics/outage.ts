@@ -1,4 +1,8 @@
-/** The time in which one connection is missing: what its cause is, and when the log says so. Times are in ms. */
+/**
+ * Tracks one outage: the time during which a process can't connect to another one. It keeps the latest cause, and
+ * decides when that is logged. So a long outage does not flood the log, and the start of a cluster causes no warnings.
+ * Times are in ms.
+ */
 import type { Cause } from './connection-cause.js';
 
 /** The last failed attempt to connect. */
@@ -18,9 +22,9 @@ const TEXTS_MAX = 8;
 export class Outage {
   readonly #since: number;
   #cause: Cause | null = null;
-  /** The number of failed attempts when the port was first seen open; null: it is not open. */
+  /** The number of failed attempts when the port was first seen open, or null while it is not open. */
   #failuresAtOpening: number | null = null;
-  /** Each text is logged once, because a host that is down is silent and without a route by turns. */
+  /** Each text is logged once, because attempts to reach a host that is down alternate between two errors. */
   readonly #logged = new Set<string>();
   #warnedAt: number | null = null;
 
@@ -28,7 +32,7 @@ export class Outage {
     this.#since = now;
   }
 
-  /** Null: not known yet. */
+  /** The latest cause, or null if it is not known yet. */
   get cause(): Cause | null {
     return this.#cause;
   }
@@ -38,15 +42,15 @@ export class Outage {
     return this.#warnedAt !== null;
   }
 
-  /** The cause was found without the help of the dialler. Returns the level of the line to log; null: none is due. */
+  /** Records a cause that a probe of the port has found. Returns the level at which to log it, or null if no line is due. */
   found(cause: Cause, now: number): 'info' | 'warn' | null {
     this.#failuresAtOpening = null;
     return this.#note(cause, now);
   }
 
   /**
-   * The port is open, so only the dialler knows the cause. The port may have opened a moment ago, while an attempt was
-   * under way: only the second failure from now on counts. Returns the same as `found`.
+   * Records that the port is open, so the cause is the error of the last attempt to connect. The port may have opened
+   * during that attempt, so only the second failure from now on counts. Returns the level at which to log, or null.
    */
   portIsOpen(failure: DialFailure | null, now: number): 'info' | 'warn' | null {
     const count = failure?.count ?? 0;

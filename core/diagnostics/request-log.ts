@@ -1,7 +1,8 @@
 /**
- * Reports the requests that failed or were slow. A fault can affect thousands of requests at once, so only the first
+ * Limits the log lines about failed or slow requests. A fault can affect thousands of requests at once, so only the first
  * ones of each second are reported one by one, and the others are counted.
  */
+
 const WINDOW_MS = 1_000;
 const REPORTS_PER_WINDOW = 20;
 
@@ -22,13 +23,14 @@ export class RequestLog<Report> {
     this.#report = report;
   }
 
+  /** Passes the report on, or only counts it if this second has reached its limit. */
   add(report: Report): void {
     this.#reported += 1;
     if (this.#reported > REPORTS_PER_WINDOW) this.#omitted += 1;
     else this.#report(report);
   }
 
-  /** Call it at `windowEnd`. */
+  /** Reports how many requests were omitted, and starts the next second. The owner calls this at `windowEnd`. */
   nextWindow(now: number): void {
     if (this.#omitted > 0) this.#report({ type: 'more-requests', requests: this.#omitted });
     this.windowEnd = now + WINDOW_MS;
@@ -37,10 +39,16 @@ export class RequestLog<Report> {
   }
 }
 
-/** The ids of sessions are secret from here on. Lower ones follow from the epoch and the index of an entry, in a cluster without users. */
+/**
+ * Session ids from this number on are secrets, and must not be logged. A cluster without users has lower ids, which
+ * follow from the log entry that opened the session.
+ */
 export const SECRET_SESSIONS_FROM = 2 ** 52;
 
-/** `session:sequence` for a log; undefined if the request has no id. Of a secret session it has only the last digits. */
+/**
+ * Formats a request id as `session:sequence`, with only the last digits of a secret session. Returns undefined if the
+ * request has no id.
+ */
 export function loggedRequestId(session: number, sequence: number): string | undefined {
   if (session === 0 || sequence === 0) return undefined;
   const shown = session < SECRET_SESSIONS_FROM ? session : `...${String(session).slice(-4)}`;

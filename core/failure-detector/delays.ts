@@ -1,6 +1,7 @@
 /**
- * How late messages have been recently, and the margin that follows from it. Like TCP's retransmission timer (RFC 6298), it adds
- * a term for a moving average to the round trip. Pauses of processes are rare and long, so it also remembers the longest delay.
+ * Measures how late the messages of a peer have been recently, and computes the margin from it: how late a message may
+ * be before `detector.ts` suspects the peer. Like TCP's retransmission timer (RFC 6298), it adds a term for a moving
+ * average to the round trip. Pauses of processes are rare and long, so it also remembers the longest delay.
  */
 import type { DetectorRules } from './rules.js';
 
@@ -8,9 +9,9 @@ import type { DetectorRules } from './rules.js';
 export interface Delays {
   /** By how much a peer may be late. */
   marginMs: number;
-  /** Of the network alone; 0: unknown. The owner sets it. */
+  /** The round trip of the network alone, or 0 if it is unknown. The user of the detector sets it. */
   roundTripMs: number;
-  /** A moving average. */
+  /** The moving average of the delays. */
   meanMs: number;
   /** The longest recent delay. It fades from `fadesAt` on. */
   peakMs: number;
@@ -19,11 +20,11 @@ export interface Delays {
   memoryMs: number;
   /** When the last delay ended that was long enough for a suspicion. */
   longDelayAt: number;
-  /** Until then delays are expected, and teach nothing (`settle`). */
+  /** Delays before this time are ignored (`ignoreBurst`). */
   settledAt: number;
 }
 
-/** Longer than an ordinary garbage collection. */
+/** The margin is always longer than an ordinary garbage collection. */
 export const MARGIN_MS_MIN = 80;
 const MARGIN_MS_MAX = 5_000;
 const MEAN_WEIGHT = 1 / 32;
@@ -32,6 +33,7 @@ const MEAN_SAMPLE_MS_MAX = 200;
 /** After this time without a long delay, the next wrong suspicion counts as the first. */
 const CALM_MS = 600_000;
 const SETTLE_MS = 2_000;
+const ROUND_TRIP_GROWTH_MAX = 1.25;
 
 export function noDelays(): Delays {
   return {
@@ -46,7 +48,10 @@ export function noDelays(): Delays {
   };
 }
 
-/** A message or a timer was late by `delayMs`. `excusedMs` of that were a pause of the observer. */
+/**
+ * Records that a message or a timer was late by `delayMs`, and updates the margin. For `excusedMs` of that time, this
+ * process itself did not run.
+ */
 export function observe(
   delays: Delays,
   delayMs: number,
@@ -69,7 +74,7 @@ export function observe(
   delays.marginMs = Math.min(MARGIN_MS_MAX, margin);
 }
 
-/** A suspected peer was only late, by `lateMs`. */
+/** Records that a suspected peer was only late, by `lateMs`. Each such mistake keeps the margin high for longer. */
 export function observeMistake(
   delays: Delays,
   lateMs: number,
@@ -83,7 +88,10 @@ export function observeMistake(
   observe(delays, lateMs, 0, now, rules);
 }
 
-/** After an election or an outage, all that has waited arrives at once. The delays that this causes do not last. */
+/**
+ * Ignores the delays of the next moments. After an election or an outage, all waiting messages arrive at once, and the
+ * delays that this causes do not last.
+ */
 export function settle(delays: Delays, now: number): void {
   delays.settledAt = now + SETTLE_MS;
 }
@@ -95,9 +103,9 @@ function remember(delays: Delays, now: number): void {
 }
 
 /**
- * The next estimate of a round trip; `lastMs` 0: there is none yet. It falls at once and rises slowly, so that it follows the
+ * Returns the next estimate of a round trip. `lastMs` is 0 at first. It falls at once and rises slowly, so that it follows the
  * network, and not the pauses of processes.
  */
 export function nextRoundTrip(lastMs: number, measuredMs: number): number {
-  return lastMs === 0 ? measuredMs : Math.min(measuredMs, 1.25 * lastMs + 1);
+  return lastMs === 0 ? measuredMs : Math.min(measuredMs, ROUND_TRIP_GROWTH_MAX * lastMs + 1);
 }

@@ -1,14 +1,15 @@
 /**
- * Watches one peer that sends heartbeats. Each heartbeat says when the next one is due. The peer is suspected when it is late by
- * the margin (`delays.ts`), and no other message has come either.
+ * The failure detector, with which a follower watches its leader, and a proxy watches a node. Each heartbeat of the
+ * peer says when the next one is due. The peer is suspected when it is late by the margin (`delays.ts`), and no other
+ * message has come either.
  *
- * The margin is not one timer, but several checks in a row. After a pause of this process, only one of them is due. So the
- * messages that arrived during the pause are read before the last check.
+ * The margin is not one timer, but several checks in a row. After a pause of this process, only one of them is due. So
+ * the messages that arrived during the pause are read before the last check.
  */
 import { MARGIN_MS_MIN, noDelays, observe, observeMistake, settle, type Delays } from './delays.js';
 import type { DetectorRules } from './rules.js';
 
-/** Plain data. All times are in ms. */
+/** The state is plain data, so that Raft can copy it with its own. All times are in ms. */
 export interface Detector extends Delays {
   /** The time between the last heartbeat and the next. */
   intervalMs: number;
@@ -18,13 +19,13 @@ export interface Detector extends Delays {
   lateSince: number;
   /** For how much of that time this process did not run. */
   excusedMs: number;
-  /** Another observer misses the peer too. */
+  /** True if another process suspects the peer too. */
   isConfirmed: boolean;
-  /** When `check` is due; null: no peer is watched. */
+  /** When `check` is due, or null if no peer is watched. */
   checkAt: number | null;
-  /** Since when the suspected peer is late; null: there is no suspicion. */
+  /** Since when the suspected peer is late, or null if there is no suspicion. */
   suspectedSince: number | null;
-  /** Since the start. */
+  /** How often a suspected peer was only late, since the start of this process. */
   wrongSuspicions: number;
 }
 
@@ -44,7 +45,10 @@ export function newDetector(intervalMs: number): Detector {
   };
 }
 
-/** A message of the peer has arrived; from now on it is watched. `nextInMs`: only for a heartbeat, the time until the next. */
+/**
+ * Records a message of the peer, and starts watching it. For a heartbeat, `nextInMs` is the time until the next one.
+ * For other messages it is null.
+ */
 export function hear(
   detector: Detector,
   nextInMs: number | null,
@@ -83,8 +87,8 @@ export function check(detector: Detector, now: number, rules: DetectorRules): bo
 }
 
 /**
- * Another observer suspects the peer. That halves the margin until the peer is heard (Lifeguard: Dadgar and others, 2018). Otherwise
- * a failover would always wait for the most patient node.
+ * Halves the margin until the peer's next message, because another process suspects it too (Lifeguard: Dadgar and
+ * others, 2018). Otherwise a failover would always wait for the node with the longest timeout.
  */
 export function confirm(detector: Detector, now: number): void {
   if (detector.checkAt === null || detector.isConfirmed) return;
@@ -92,7 +96,7 @@ export function confirm(detector: Detector, now: number): void {
   detector.checkAt = Math.min(detector.checkAt, Math.max(now, detector.lateSince));
 }
 
-/** The suspected peer, if there is one, has sent a message. If it was only late, the detector becomes more patient. */
+/** Ends a suspicion, because the peer has sent a message. If the peer was only late, the margin grows. */
 export function acquit(detector: Detector, now: number, rules: DetectorRules): void {
   if (detector.suspectedSince === null) return;
   const lateMs = now - detector.suspectedSince;

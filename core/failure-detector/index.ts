@@ -1,4 +1,7 @@
-/** Decides when a silent peer counts as failed. docs/decisions/failure-detection.md has the reasons. */
+/**
+ * The entry point of the failure detector, which decides when a silent peer counts as failed. Raft and the proxy use it
+ * instead of a fixed timeout. docs/decisions/failure-detection.md has the reasons.
+ */
 export {
   MARGIN_MS_MIN,
   nextRoundTrip,

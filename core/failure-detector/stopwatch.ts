@@ -1,6 +1,7 @@
 /**
- * Measures how long this process has waited for another one. Its own pauses do not count: after a pause, timers fire before the
- * sockets are read, so the answer may be there already. Times are ms of one monotonic clock.
+ * Measures how long this process has waited for another one. Clients and proxies use it for timeouts. Pauses of this
+ * process do not count: after a pause, timers fire before the sockets are read, so the answer may be there already.
+ * Times are ms of one monotonic clock.
  */
 
 const STEP_MS = 100;
@@ -22,11 +23,12 @@ export class Stopwatch {
     return this.#lastStepAt + STEP_MS;
   }
 
-  /** Up to the last step. */
+  /** The time that was counted up to the last call of `step`. */
   get elapsedMs(): number {
     return this.#elapsedMs;
   }
 
+  /** Counts the time since the last step. A pause counts as little more than one step. */
   step(now: number): void {
     this.#elapsedMs += Math.min(now - this.#lastStepAt, COUNTED_MS_MAX);
     this.#lastStepAt = now;

@@ -1,13 +1,16 @@
-/** Copies between bytes and byte strings, which have one character for each byte. */
+/**
+ * Copies between byte arrays and byte strings. A byte string is a JavaScript string with one character for each byte.
+ * The store keeps keys and values in this form, because strings can be compared with `<` and used as keys of a Map.
+ */
 
 export interface ByteCopies {
   /** Returns a new string, which does not keep `bytes` in memory. */
   read(bytes: Uint8Array, start: number, end: number): string;
-  /** `bytes` has room for the whole text. */
+  /** Writes the text from `start` on. `bytes` must have room for all of it. */
   write(bytes: Uint8Array, start: number, text: string): void;
-  /** Below 0 if `one` is before `other`, and 0 if they are equal. */
+  /** Returns a negative number if `left` sorts before `right`, 0 if they are equal, and otherwise a positive number. */
   compare(one: Uint8Array, other: Uint8Array): number;
-  /** The first place of this byte from `start` on; -1: there is none. */
+  /** Returns the first index of this byte from `start` on, or -1 if there is none. */
   indexOf(bytes: Uint8Array, byte: number, start: number): number;
 }
 
@@ -36,9 +39,13 @@ export const PORTABLE_COPIES: ByteCopies = {
   indexOf: (bytes, byte, start) => bytes.indexOf(byte, start),
 };
 
+/** The implementation in use. */
 export let copies = PORTABLE_COPIES;
 
-/** Node has native functions with the same results, which are many times as fast. A browser has none. */
+/**
+ * Installs the native functions of Node, which give the same results many times as fast. A browser keeps the portable
+ * ones.
+ */
 export function useCopies(native: ByteCopies): void {
   copies = native;
 }

@@ -1,8 +1,10 @@
 /**
- * Decodes messages of Protocol Buffers. Source: the encoding guide of Protocol Buffers. As in etcd's decoder, the
- * last value of a field counts, repeated parts of a nested message are merged, and the last field of a oneof replaces the others.
- * What releases of etcd read differently is refused: a wrong wire type, a group, a message of a oneof that comes twice, and text
- * that is not UTF-8.
+ * Decodes the messages of etcd's API with the descriptions of `schema.ts`. The bytes come from clients, and may be
+ * hostile. Source: the encoding guide of Protocol Buffers.
+ *
+ * As in etcd's decoder, the last value of a field counts, repeated parts of a nested message are merged, and the last
+ * field of a oneof replaces the others. This decoder refuses what releases of etcd read differently: a wrong wire type,
+ * a group, a message of a oneof that comes twice, and text that is not UTF-8.
  */
 import { copies } from './byte-string.js';
 import { int64Of, type Field, type Int64, type MessageType } from './schema.js';
@@ -16,6 +18,7 @@ export class MalformedMessage extends Error {
 export const DEPTH_MAX = 400;
 
 /**
+ * Decodes a message.
  * Bytes fields become byte strings, which are copies. Throws only `MalformedMessage`. `partsMax` limits the work and the
  * memory, because two bytes can become an object of several hundred. Each field is one part, also if it is unknown or replaces an
  * earlier one, and so is each number of a packed list. A nested message is four parts.
@@ -30,7 +33,7 @@ export function decode<Strings>(
   return message as Strings;
 }
 
-/** The same, but bytes fields become views of `bytes`. */
+/** Like `decode`, but bytes fields become views of `bytes`, so nothing is copied. */
 export function decodeViews<Views>(
   type: MessageType<unknown, Views>,
   bytes: Uint8Array,
@@ -44,9 +47,9 @@ export function decodeViews<Views>(
 /** One field of an encoded message, as views of it. */
 export interface EncodedField {
   readonly number: number;
-  /** With its tag. Fields in a row are a message. */
+  /** The field with its tag. Joining such fields gives a valid message. */
   readonly whole: Uint8Array;
-  /** Without tag and length. For a nested message, this is that message. */
+  /** The field without its tag and length. For a nested message, this is that message. */
   readonly content: Uint8Array;
 }
 
@@ -55,7 +58,7 @@ export function fieldsOf(bytes: Uint8Array): EncodedField[] {
   return [...eachFieldOf(bytes)];
 }
 
-/** The same, one at a time, for a message with very many fields. */
+/** Yields the fields one at a time, which saves memory if there are very many. */
 export function* eachFieldOf(bytes: Uint8Array): Iterable<EncodedField> {
   const reader = new MessageReader(bytes);
   while (reader.at < bytes.length) {
@@ -76,7 +79,7 @@ const PARTS_OF_MESSAGE = 4;
 const NO_BYTES = new Uint8Array(0);
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
 
-/** Wire types. */
+/** The wire types. A tag has the wire type in its lowest three bits, and the field number above them. */
 const VARINT = 0;
 const FIXED_64 = 1;
 export const DELIMITED = 2;
@@ -96,6 +99,7 @@ export class MessageReader {
     this.#partsLeft = partsMax;
   }
 
+  /** Decodes the fields up to the offset `end` into `message`. */
   readInto(message: Properties, type: MessageType, end: number, depth: number): void {
     if (depth > DEPTH_MAX) throw new MalformedMessage(`it has more than ${DEPTH_MAX} levels`);
     while (this.at < end) {
@@ -183,14 +187,17 @@ export class MessageReader {
     return kind === 'bytes' ? view : textOf(view, field);
   }
 
-  /** Reads the length of a field. */
+  /** Reads the length of a field, and returns the offset of its end. */
   #fieldEnd(end: number): number {
     const length = this.varint();
     if (typeof length === 'number' && this.at + length <= end) return this.at + length;
     throw new MalformedMessage(`a field that begins at byte ${this.at} is longer than its message`);
   }
 
-  /** Without a sign. Up to seven bytes it is a number. */
+  /**
+   * Reads an unsigned varint. The result is a bigint only above 2^53 - 1. The first seven bytes (49 bits) need no
+   * bigint arithmetic.
+   */
   varint(): number | bigint {
     const bytes = this.#bytes;
     let value = 0;
@@ -232,6 +239,7 @@ function textOf(bytes: Uint8Array, { protoName }: Field): string {
 const isNumber = ({ kind }: Field): boolean =>
   kind !== 'bytes' && kind !== 'string' && kind !== 'message';
 
+/** Converts a varint to the type of its field. `ScalarKind` says which numbers are clamped. */
 function numberOf(kind: Field['kind'], value: Int64): Int64 | boolean {
   if (kind === 'bool') return value !== 0;
   if (kind === 'enum' || kind === 'uint32') {

@@ -1,11 +1,12 @@
 /**
- * Encodes messages of Protocol Buffers. It writes from the last byte to the first, so the length of a nested message is
- * known when its turn comes, and nothing is measured or copied twice.
+ * Encodes the messages of etcd's API with the descriptions of `schema.ts`. It writes from the last byte to the first.
+ * So a nested message is complete before its length must be written, and no pass is needed to measure it.
  */
 import { copies } from './byte-string.js';
 import type { Encodable, Field, Int64, MessageType } from './schema.js';
 
 /**
+ * Encodes a message.
  * Fields are in the order of their numbers, and default values are left out. Small results share a buffer with others, so
  * copy one that you keep for long. Throws a RangeError for a number that is not an integer of 64 bits.
  */
@@ -18,9 +19,12 @@ export function encode<Views>(
   return writer.finish();
 }
 
+/** Small messages are written into one buffer of this size, which saves an allocation for each. */
 const SHARED_BYTES = 8 * 1024;
-/** A tag and a number, or a tag and a length. */
+/** The head of a field is its tag (up to 5 bytes), and a number or a length (up to 10). */
 const HEAD_BYTES_MAX = 15;
+const GROWTH_FACTOR = 3;
+const SPARE_BYTES = 1024;
 const UTF8 = new TextEncoder();
 
 class Writer {
@@ -29,7 +33,7 @@ class Writer {
   #start = 0;
   #end = 0;
 
-  /** Drops what an error has left. */
+  /** Starts a message, and drops the bytes of an earlier one that failed. */
   begin(): void {
     this.#start = this.#end;
   }
@@ -126,7 +130,9 @@ class Writer {
   #grow(needed: number): void {
     const length = this.#end - this.#start;
     // The heads of the fields around a large value usually fit too, so it is not moved again.
-    const bytes = new Uint8Array(Math.max(SHARED_BYTES, 3 * length + needed + 1024));
+    const bytes = new Uint8Array(
+      Math.max(SHARED_BYTES, GROWTH_FACTOR * length + needed + SPARE_BYTES),
+    );
     bytes.set(this.#bytes.subarray(this.#start, this.#end), bytes.length - length);
     this.#bytes = bytes;
     this.#end = bytes.length;

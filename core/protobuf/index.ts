@@ -1,4 +1,7 @@
-/** One codec for all messages of the API. It is pure, so the simulator and the browser handle the same bytes as a node. */
+/**
+ * The codec for the messages of etcd's API, which are the payloads of requests and replies. It is pure, so the
+ * simulator and the browser handle the same bytes as a node. ts-proto encodes the envelopes around them (runtime/rpc).
+ */
 export { copies, useCopies } from './byte-string.js';
 export * from './decode.js';
 export { encode } from './encode.js';

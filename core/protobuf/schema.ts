@@ -1,6 +1,6 @@
 /**
- * Describes messages of Protocol Buffers. `npm run generate` writes such a description for each message of the API
- * (proto/generated/messages.ts).
+ * Describes messages of Protocol Buffers as tables of fields. The encoder, the decoder and the JSON gateway all work
+ * from these tables. `npm run generate` writes one for each message of the API (proto/generated/messages.ts).
  */
 
 /** An id of 64 bits: a number if that is exact, otherwise a bigint. So `===` and the keys of a Map work. */
@@ -17,28 +17,28 @@ export interface Field {
   readonly number: number;
   /** The property of a decoded message, such as `prevKv`. */
   readonly name: string;
-  /** As in the .proto file, such as `prev_kv`. */
+  /** The name in the .proto file, such as `prev_kv`. */
   readonly protoName: string;
   readonly kind: ScalarKind | 'message';
   readonly isRepeated: boolean;
-  /** The name of its oneof; empty: it is in none. Of the fields of a oneof, at most one is defined. */
+  /** The name of its oneof, or empty if it is in none. At most one field of a oneof is defined. */
   readonly oneof: string;
-  /** For the kind `message`. A function, because a message may contain itself. */
+  /** The type of a nested message, or null for other kinds. It is a function, because a message may contain itself. */
   readonly type: (() => MessageType) | null;
-  /** For the kind `enum`: the numbers by name. */
+  /** The numbers of an enum by name, or null for other kinds. */
   readonly values: Readonly<Record<string, number>> | null;
 }
 
-/** `Strings`: the message with its bytes fields as byte strings. `Views`: the same with Uint8Arrays. */
+/** Describes one message. `Strings` is its decoded type with byte strings, and `Views` is the same with Uint8Arrays. */
 export interface MessageType<Strings = unknown, Views = unknown> {
-  /** Such as `etcdserverpb.PutRequest`. */
+  /** The full name, such as `etcdserverpb.PutRequest`. */
   readonly name: string;
-  /** Ascending by number. */
+  /** The fields in the order of their numbers. */
   readonly fields: readonly Field[];
   readonly byNumber: readonly (Field | undefined)[];
-  /** Returns a message with default values. `noBytes`: the default of a bytes field. */
+  /** Returns a message with default values. `noBytes` is the default of a bytes field. */
   readonly create: (noBytes: string | Uint8Array) => object;
-  /** Never present. It only carries the types. */
+  /** This member never exists at run time. It only carries the two types for the compiler. */
   readonly forms?: { readonly strings: Strings; readonly views: Views };
 }
 
@@ -66,7 +66,7 @@ export interface Rpc<
   Request extends MessageType = MessageType,
   Response extends MessageType = MessageType,
 > {
-  /** Such as `/etcdserverpb.KV/Put`. */
+  /** The HTTP/2 path, such as `/etcdserverpb.KV/Put`. */
   readonly path: string;
   readonly request: Request;
   readonly response: Response;
@@ -76,7 +76,7 @@ export interface Rpc<
 
 type FieldOptions = Partial<Pick<Field, 'isRepeated' | 'oneof' | 'type' | 'values'>>;
 
-/** For the generated code. */
+/** Builds a description for the generated code. Each row has the number, the name and the kind of a field. */
 export function messageType<Strings, Views>(
   name: string,
   create: MessageType['create'],
@@ -92,7 +92,7 @@ export function messageType<Strings, Views>(
   return { name, fields, byNumber, create };
 }
 
-/** The form of `Int64` for this value. */
+/** Converts a bigint to a number if that is exact. */
 export function int64Of(value: bigint): Int64 {
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : value;

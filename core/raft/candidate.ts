@@ -1,5 +1,15 @@
-/** What a node does as pre-candidate and as candidate (paper, 5.2; dissertation, 9.6). */
-import { decide, armElection, nextHintDue, type Core } from './core.js';
+/**
+ * How a node tries to become the leader (paper, 5.2; dissertation, 9.6). `voter.ts` is the other side.
+ *
+ * An election has two rounds. As a pre-candidate, the node asks whether it could win, and changes no term. Only then
+ * does it become a candidate. So a node that is cut off can't raise its term again and again, and depose a healthy
+ * leader when it returns.
+ *
+ * The election timer starts the first round. A hint starts it earlier: that is a sign that the leader has failed,
+ * namely a lost connection or a late heartbeat.
+ */
+import { decide, type Core } from './core.js';
+import { armElection, nextHintDue } from './election-timers.js';
 import { becomeLeader } from './leader.js';
 import { isVoter } from './membership.js';
 import { setVote, send } from './outbox.js';
@@ -58,6 +68,7 @@ export function startElection(core: Core, hinted: boolean, transfer: boolean): v
   setVote(core, { term: term(next), votedFor: core.id });
   armElection(core);
   core.timers.hintDue = null;
+  // The node's own vote is not counted yet: it must be on disk first.
   enterElection(core, 'candidate', { hinted, transfer, granted: [] });
   decide(core, phrase('election-started', { term: next, Reason: why }));
   askVoters(core, { type: 'vote-request', term: core.term, last: core.log.last, transfer });
@@ -79,7 +90,7 @@ function mayBeNeeded({ id, log, commitIndex }: Core): boolean {
   return isVoter(log.membership, id) || isVoter(log.membershipAt(commitIndex).membership, id);
 }
 
-/** A campaign would be useless or harmful, so the node only gives up its silent leader. */
+/** A node that may not campaign only forgets its silent leader, and waits for another one. */
 function standBack(core: Core): void {
   decide(core, phrase('no-campaign', { Reason: whyNot(core) }));
   core.timers.hintDue = null;
@@ -114,11 +125,13 @@ function askVoters(core: Core, message: Message): void {
   for (const voter of core.log.membership.voters) if (voter !== core.id) send(core, voter, message);
 }
 
+/** Counts a pre-vote. A reply about another term belongs to an earlier attempt, and is ignored. */
 export function onPreVoteReply(core: Core, from: NodeId, reply: MessageOf<'pre-vote-reply'>): void {
   if (core.role !== 'pre-candidate' || reply.proposedTerm !== core.term + 1) return;
   if (reply.granted) takeVote(core, from);
 }
 
+/** Counts a vote. The caller has checked that the reply is of the current term. */
 export function onVoteReply(core: Core, from: NodeId, { granted }: MessageOf<'vote-reply'>): void {
   if (core.role !== 'candidate') return;
   if (granted) takeVote(core, from);
@@ -140,6 +153,10 @@ function takeVote(core: Core, voter: NodeId): void {
   winIfQuorum(core);
 }
 
+/**
+ * Ends a round when a majority has agreed. Any two majorities share a voter, and a voter has one vote in a term. So a
+ * term has at most one leader (paper, figure 3, "Election Safety").
+ */
 function winIfQuorum(core: Core): void {
   const { election } = core;
   if (election === null) return;

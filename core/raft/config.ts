@@ -1,3 +1,7 @@
+/**
+ * What the constructor of `Raft` needs: the configuration of the node, and the state that it has recovered from its
+ * disk.
+ */
 import { DETECTOR_RULES, type DetectorRules } from '../failure-detector/index.js';
 import { RULES, type Rules } from './rules.js';
 import type {
@@ -15,13 +19,17 @@ export interface RaftConfig {
   /** The timeout is a random number between this and `electionTimeoutMsMax`. If both are equal, it is fixed. */
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
+  /**
+   * The time between two heartbeats. It must be shorter than the election timeout, or followers would replace a healthy
+   * leader.
+   */
   readonly heartbeatMs: number;
   /**
    * Seed of the random generator. It must differ at each start of a node: the ids of its ReadIndex requests begin at a
    * random number, so that a reply to an earlier process is not taken for a reply to this one.
    */
   readonly seed: number;
-  /** Whether a lost connection to the leader starts an election. Off if the timeout is fixed. */
+  /** Whether a lost connection to the leader starts an election before the election timer expires. */
   readonly hints: boolean;
   /**
    * Whether a silent leader is suspected after a time that follows the measured delays (`suspicion.ts`). The election timeouts
@@ -29,7 +37,7 @@ export interface RaftConfig {
    */
   readonly adaptive?: boolean;
   /**
-   * A factor for the random pauses before these elections, which keep two nodes from campaigning together. Default: 1, for
+   * A factor for the random pauses before such early elections, which keep two nodes from campaigning together. Default: 1, for
    * links that take less than a millisecond. The playground has slower ones.
    */
   readonly hintPauses?: number;
@@ -49,6 +57,7 @@ export interface RaftConfig {
   readonly detectorRules?: DetectorRules;
 }
 
+/** The configuration with all defaults filled in. */
 export type Settings = Required<RaftConfig>;
 
 /** The result of recovery. All of it is durable. */
@@ -59,7 +68,7 @@ export interface RaftStart {
   readonly entries: readonly Entry[];
   /** Entries up to here are known to be committed. At least the index of the snapshot. */
   readonly commitIndex: LogIndex;
-  /** The membership at the snapshot. Without a snapshot: the first membership of the cluster. */
+  /** The membership at the snapshot, or the first membership of the cluster if there is no snapshot. */
   readonly membership: Membership;
   readonly snapshot: SnapshotMeta | null;
   /**
@@ -68,6 +77,7 @@ export interface RaftStart {
   readonly mayCampaign: boolean;
 }
 
+/** Fills in the defaults. Throws a RangeError if the heartbeat and the election timeouts are not in rising order. */
 export function settings(config: RaftConfig): Settings {
   const { electionTimeoutMsMin: min, electionTimeoutMsMax: max, heartbeatMs } = config;
   if (!(heartbeatMs > 0 && heartbeatMs < min && min <= max)) {

@@ -1,18 +1,14 @@
 /**
- * The state of a running node. All roles share it, and each operation of the core is a function that takes it. The file
- * also has the few operations that all roles use.
+ * The state of a running Raft node. The roles are modules of functions, and each of these functions takes this state as
+ * its first argument. So a change of role only changes fields. `state.ts` describes the same state as plain data, which
+ * can be copied.
  */
 import { settings, type RaftConfig, type Settings } from './config.js';
 import { RaftLog } from './log.js';
-import { draw } from './random.js';
 import type { Rules } from './rules.js';
 import { copyOfScalars, type Outbox, type Scalars, type RaftState } from './state.js';
 import type { Effect, Entry, LogIndex, NodeId, Term, Vote, VoteAnswer } from './types.js';
 import type { Phrase } from '../events/phrase.js';
-
-const DOUBLINGS_MAX = 4;
-const FIRST_PAUSE_MS_MAX = 30;
-const NEXT_PAUSE_MS_MIN = 20;
 
 export interface Core extends Scalars {
   readonly id: NodeId;
@@ -26,14 +22,16 @@ export interface Core extends Scalars {
   readonly outbox: Outbox;
   /** The state of the random generator. */
   random: number;
+  /** What the driver must do after this step. This field and the following ones are reset at the start of each step. */
   effects: Effect[];
-  /** The lowest index that was truncated in this step; for the invariants. */
+  /** The lowest index that was truncated in this step. `invariants.ts` checks it. */
   truncatedFrom: LogIndex | null;
   membershipChanged: boolean;
-  /** A snapshot replaced the log in this step; for the invariants. */
+  /** True if a snapshot replaced the log in this step. `invariants.ts` then allows a shorter log. */
   installed: boolean;
 }
 
+/** Builds the running state from plain data. Later steps do not change `state`. */
 export function coreOf(config: RaftConfig, state: RaftState): Core {
   const { outbox, log, memberships, random } = state;
   const { current, durable, writing, held } = outbox;
@@ -55,6 +53,7 @@ export function coreOf(config: RaftConfig, state: RaftState): Core {
   };
 }
 
+/** Returns a copy as plain data. The model checker uses it to try different events on the same state. */
 export function stateOf(core: Core): RaftState {
   const { vote, outbox, log, random } = core;
   const { durable, writing, held } = outbox;
@@ -67,42 +66,11 @@ export function stateOf(core: Core): RaftState {
   };
 }
 
+/** Reports why the node made a decision. The logs and the dashboard show this, and the algorithm never reads it. */
 export function decide(core: Core, phrase: Phrase, vote?: VoteAnswer): void {
   core.effects.push(
     vote === undefined ? { type: 'decision', phrase } : { type: 'decision', phrase, vote },
   );
-}
-
-/** A factor for the election timeouts, at least 1. With adaptive timers, they are never shorter than the margin. */
-export function stretch({ detector, config }: Core): number {
-  return detector === null ? 1 : Math.max(1, detector.marginMs / config.electionTimeoutMsMin);
-}
-
-export function armElection(core: Core): void {
-  const { electionTimeoutMsMin: min, electionTimeoutMsMax: max } = core.config;
-  core.timers.electionDue = core.now + draw(core, min, max) * stretch(core) * backOff(core);
-}
-
-/**
- * With adaptive timers, each further term that times out without a leader doubles the timeout. Otherwise no election would end if
- * votes take longer to reach the disks than the timeout.
- */
-export function backOff({ detector, leader, term, log }: Core): number {
-  if (detector === null || leader !== null) return 1;
-  return 1 << Math.min(DOUBLINGS_MAX, detector.timeouts, Math.max(0, term - log.lastTerm - 1));
-}
-
-/** When the first pre-vote after a hint is due: after a random pause. */
-export function firstHintDue(core: Core): number {
-  return core.now + draw(core, 0, FIRST_PAUSE_MS_MAX) * core.config.hintPauses;
-}
-
-/** When the next one is due: after a random pause that is longer than a round trip. */
-export function nextHintDue(core: Core): number {
-  const { detector, config, now } = core;
-  const slowMs = detector === null ? 0 : detector.roundTripMs + detector.meanMs;
-  const pauseMs = NEXT_PAUSE_MS_MIN + slowMs;
-  return now + draw(core, pauseMs, 3 * pauseMs) * config.hintPauses;
 }
 
 /** Appends to the log in memory and on disk. A membership applies from here on (dissertation, 4.1). */

@@ -1,6 +1,14 @@
-/** What a node does as follower (paper, figure 2, "AppendEntries" and "Followers"). */
+/**
+ * How a follower handles the requests of its leader (paper, figure 2, "AppendEntries" and "Followers").
+ * `replication.ts` is the other side.
+ *
+ * A follower accepts entries only if its log contains the entry before them. By induction, its whole log up to there
+ * then equals the leader's (paper, 5.3, "Log Matching"). `verifiedIndex` records how far this is proved. The follower
+ * acknowledges and commits nothing beyond it, because later entries may be left from an old leader.
+ */
 import { InvariantBroken } from './invariants.js';
-import { decide, armElection, append, type Core } from './core.js';
+import { decide, append, type Core } from './core.js';
+import { armElection } from './election-timers.js';
 import { setVote, setLost, send } from './outbox.js';
 import { isInstalling, onSnapshotChunk } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
@@ -16,6 +24,7 @@ export type LeaderRequest = Message & {
   readonly type: 'append-request' | 'heartbeat-request' | 'snapshot-chunk';
 };
 
+/** Handles a request that only a leader sends. In any role, a node follows the sender unless the sender's term is older. */
 export function onLeaderRequest(core: Core, from: NodeId, request: LeaderRequest): void {
   if (!core.rules.obeys(request.term, core.term)) {
     refuseOldLeader(core, from, request);
@@ -43,7 +52,7 @@ export function onLeaderRequest(core: Core, from: NodeId, request: LeaderRequest
   }
 }
 
-/** The reply carries the newer term, so the old leader steps down (R21). */
+/** The reply carries the newer term, so the old leader steps down (paper, 5.1). */
 function refuseOldLeader(core: Core, to: NodeId, request: LeaderRequest): void {
   const { term } = core;
   decide(core, phrase('old-leader-refused', { node: to, term: request.term, ownTerm: term }));
@@ -105,19 +114,23 @@ function onAppendRequest(core: Core, from: NodeId, request: AppendRequest): void
   core.verifiedIndex = highest(core.verifiedIndex, covered, core.commitIndex);
   const commitAdvanced = commitUpTo(core, request.commitIndex);
   const match = acknowledged(core);
-  // Otherwise the reply follows when all entries are durable.
+  // The leader counts an acknowledgement towards a commit, so the entries must be on disk. `acknowledgeDurable` replies
+  // then.
   if (match < covered) return;
   // The leader only wanted to send the commit index, and already knows this match index.
   if (commitAdvanced && entries.length === 0 && covered <= core.acknowledgedIndex) return;
   acknowledge(core, from, match);
 }
 
-/** An entry that was compacted here is committed, so the leader has it too. */
+/** The consistency check of AppendEntries. An entry that was compacted here is committed, so the leader has it too. */
 function matches({ log, rules }: Core, index: LogIndex, term: Term): boolean {
   return index < log.base.index || rules.agrees(log.termAt(index), term);
 }
 
-/** Appends the new entries. The log is truncated only where an entry has another term (rule 14). */
+/**
+ * Appends the entries that the log does not have yet. The log is truncated only where an entry has another term.
+ * Otherwise a delayed or duplicated request would remove entries that this node has already acknowledged (rule 14).
+ */
 function takeEntries(core: Core, { previous, entries }: AppendRequest): void {
   const { log, rules } = core;
   let fresh = 0;
@@ -144,7 +157,7 @@ function truncateFrom(core: Core, from: LogIndex): void {
   const { log, rules, commitIndex } = core;
   if (from <= commitIndex) {
     throw new InvariantBroken(
-      `entry ${from} is to be cut, and entries to ${commitIndex} are ` +
+      `entry ${from} would be truncated, but entries up to ${commitIndex} are ` +
         'committed: another leader committed something else, or this log is damaged',
     );
   }
@@ -174,7 +187,7 @@ function loseEntries(core: Core, confirmed: LogPosition, leader: NodeId): void {
   if (rules.votesAs(known, confirmed) === confirmed) setLost(core, confirmed);
 }
 
-/** Returns true if the commit index has increased. */
+/** Follows the leader's commit index as far as the log is verified. Returns true if the commit index has increased. */
 function commitUpTo(core: Core, leaders: LogIndex): boolean {
   const index = core.rules.followerCommit(leaders, core.verifiedIndex);
   if (index <= core.commitIndex) return false;

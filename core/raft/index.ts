@@ -1,4 +1,7 @@
-/** The only entry point of the core. README.md is its contract. */
+/**
+ * The entry point of the Raft module. Nodes and the simulator use the class `Raft` and its types. README.md is the
+ * contract.
+ */
 export * from './types.js';
 export { InvariantBroken } from './invariants.js';
 export type { RaftConfig, RaftStart } from './config.js';

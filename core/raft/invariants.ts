@@ -1,5 +1,5 @@
 /**
- * Checks that must hold after every step, also in production. They take constant time. If one fails, the node stops
+ * Checks that must hold after every step, also in production. They are cheap. If one fails, the node stops
  * before it can send anything wrong.
  */
 import type { Core } from './core.js';
@@ -20,6 +20,7 @@ interface Before {
   readonly durableIndex: LogIndex;
 }
 
+/** Records the values that `checkStep` compares with the state after the step. */
 export function before(core: Core): Before {
   const { vote, role, commitIndex, log } = core;
   const { lastIndex, durableIndex } = log;
@@ -40,7 +41,7 @@ export function checkStep(core: Core, was: Before): void {
 
 // Each of these returns the first invariant that does not hold, or null.
 
-/** The order of the indexes and terms of figure 2. */
+/** Checks the order of the indexes and of the terms (paper, figure 2, "State"). */
 function brokenOrder(core: Core): string | null {
   const { log, commitIndex, verifiedIndex, outbox } = core;
   const { base, durableIndex, lastIndex } = log;
@@ -52,28 +53,32 @@ function brokenOrder(core: Core): string | null {
   return log.membershipIndex <= lastIndex ? null : 'a membership is in the log';
 }
 
+/** Checks that the step took nothing back that other nodes rely on: a term, a vote, or a committed or durable entry. */
 function brokenTransition(core: Core, was: Before): string | null {
   const { vote, commitIndex, log, truncatedFrom, installed } = core;
-  if (!(vote.term >= was.term)) return 'the term never falls';
+  if (!(vote.term >= was.term)) return 'the term never decreases';
   const hadVoted = vote.term === was.term && was.votedFor !== null;
   if (hadVoted && vote.votedFor !== was.votedFor) return 'one vote a term';
-  if (!(commitIndex >= was.commitIndex)) return 'the commit index never falls';
+  if (!(commitIndex >= was.commitIndex)) return 'the commit index never decreases';
   if (installed) return null;
   const cut = truncatedFrom ?? Infinity;
-  if (!(cut > was.commitIndex)) return 'what is committed is never cut';
-  if (!(log.lastIndex >= Math.min(was.lastIndex, cut - 1))) return 'only a cut shortens the log';
+  if (!(cut > was.commitIndex)) return 'committed entries are never truncated';
+  if (!(log.lastIndex >= Math.min(was.lastIndex, cut - 1)))
+    return 'only a truncation shortens the log';
   const isDurable = log.durableIndex >= Math.min(was.durableIndex, cut - 1);
   return isDurable ? null : 'durable stays durable';
 }
 
+/** Checks what must hold for a leader, such as "Leader Append-Only" (paper, figure 3). */
 function brokenRole(core: Core, was: Before): string | null {
   const { leadership, outbox, log, id, term } = core;
   const leads = core.role === 'leader';
   const isLeader = core.leader === id;
-  if (isLeader !== leads || (leadership !== null) !== leads) return 'who leads is its leader';
+  if (isLeader !== leads || (leadership !== null) !== leads)
+    return 'the role and the known leader agree';
   if (leadership === null) return null;
   const { durable } = outbox;
-  if (durable.term !== term || durable.votedFor !== id) return 'a vote on disk';
+  if (durable.term !== term || durable.votedFor !== id) return 'a leader has its own vote on disk';
   if (log.lastTerm !== term) return 'a leader has an entry of its term';
   const led = was.role === 'leader' && was.term === term;
   if (led && (core.truncatedFrom !== null || core.installed)) return 'a leader only appends';

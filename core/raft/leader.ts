@@ -1,6 +1,11 @@
-/** What a node does as leader (paper, 5.2 to 5.4 and figure 2, "Leaders"). */
+/**
+ * The life of a leader: how it starts, sends heartbeats, dispatches the replies of its followers, and steps down
+ * (paper, 5.2 to 5.4 and figure 2, "Leaders"). `proposal.ts` appends its entries, and `replication.ts` replicates and
+ * commits them.
+ */
 import { sendCommit, sendHeartbeat } from './announcement.js';
-import { decide, stretch, type Core } from './core.js';
+import { decide, type Core } from './core.js';
+import { stretch } from './election-timers.js';
 import type { Leadership, Progress } from './leadership.js';
 import { newLeadership, progressOf, becomeProbe } from './leadership.js';
 import { isVoter, isMember } from './membership.js';
@@ -43,7 +48,7 @@ export function becomeLeader(core: Core): void {
   timers.leaderLost = false;
   dropVoteRequests(core);
   const uncommitted = log.bytesBetween(core.commitIndex, log.lastIndex);
-  // Followers watch a leader from its first heartbeat on.
+  // The failure detector of a follower starts with the first heartbeat, so with adaptive timers that is sent at once.
   const firstMs = core.detector === null ? core.config.heartbeatMs : 0;
   const leadership = newLeadership(core.now + firstMs, uncommitted);
   core.leadership = leadership;
@@ -52,10 +57,12 @@ export function becomeLeader(core: Core): void {
   appendBodies(core, leadership, [{ kind: 'empty' }]);
 }
 
+/** When the first of the leader's timers expires. */
 export function leaderDeadline({ heartbeatDue, announceDue, transfer }: Leadership): number {
   return Math.min(heartbeatDue, announceDue ?? Infinity, transfer?.due ?? Infinity);
 }
 
+/** Handles the timers that have expired: the timeout of a transfer, a delayed commit index, and the heartbeat. */
 export function tickLeader(core: Core, leadership: Leadership): void {
   const { transfer } = leadership;
   if (transfer !== null && core.now >= transfer.due) {
@@ -85,7 +92,10 @@ export function tickLeader(core: Core, leadership: Leadership): void {
   }
 }
 
-/** Check-quorum (dissertation, 6.2): a leader that cannot reach a quorum steps down. */
+/**
+ * Check-quorum (dissertation, 6.2). A leader that no quorum answers can commit nothing. It steps down, so that its
+ * clients do not wait, and look for another leader.
+ */
 function hearsQuorum(core: Core, { peers }: Leadership): boolean {
   let heard = isVoter(core.log.membership, core.id) ? 1 : 0;
   const timeoutMs = core.config.electionTimeoutMsMax * stretch(core);
@@ -113,6 +123,10 @@ function stepDown(core: Core, reason: Phrase): void {
   becomeFollower(core, core.term, null);
 }
 
+/**
+ * A leader with a slow disk still sends heartbeats, so no follower would replace it. It gives up the leadership by
+ * itself.
+ */
 export function onDiskStalled(core: Core): void {
   if (core.leadership === null) return;
   if (core.leadership.transfer === null && bestTransferee(core) === null) {
@@ -123,8 +137,8 @@ export function onDiskStalled(core: Core): void {
 }
 
 /**
- * The transferee has already been sent what it lacks, and messages arrive in order. This node can't wait until the
- * transferee confirms that, because it handles no more replies.
+ * Asks the target of the transfer to campaign at once. The missing entries were already sent to it, and messages arrive
+ * in order. This node can't wait for their acknowledgement, because it handles no more replies.
  */
 export function onDiskFailed(core: Core): void {
   onDiskStalled(core);

@@ -1,4 +1,8 @@
-/** State that exists only while a node leads. It is created anew for each term that the node wins. */
+/**
+ * The state that exists only while a node leads (paper, figure 2, "Volatile state on leaders"). It is created anew for
+ * each term that the node wins, because another leader may have changed the followers' logs in between. Times are in
+ * ms.
+ */
 import { logIndex, type LogIndex, type NodeId, type SnapshotMeta } from './types.js';
 
 /** A read on the leader itself (`from` is null), or the ReadIndex request of a follower. */
@@ -7,6 +11,7 @@ export interface PendingRead {
   readonly id: number;
 }
 
+/** One round of heartbeats, by which a quorum confirms that this node still leads (`read-index.ts`). */
 export interface Round {
   readonly number: number;
   /** The commit index at the start of the round. All reads of the round arrived before it. */
@@ -32,7 +37,7 @@ export interface Transfer {
   readonly due: number;
   /** Step down even if the transfer fails, because the disk is too slow. */
   stepDown: boolean;
-  /** `timeout-now` was sent. */
+  /** True once `timeout-now` was sent. */
   asked: boolean;
 }
 
@@ -58,6 +63,7 @@ export function newLeadership(heartbeatDue: number, uncommittedBytes: number): L
   };
 }
 
+/** Returns null if the node is not another member. */
 export function progressOf(leadership: Leadership, node: NodeId): Progress | null {
   for (const peer of leadership.peers) if (peer.node === node) return peer;
   return null;
@@ -80,6 +86,7 @@ export interface OutgoingSnapshot {
   resent: number;
 }
 
+/** What the leader knows about one follower or learner. The design follows `tracker.Progress` of etcd/raft. */
 export interface Progress {
   readonly node: NodeId;
   state: ProgressState;
@@ -100,14 +107,15 @@ export interface Progress {
   lastHeard: number;
   /** For how much of the time since then the leader itself did not run, in milliseconds. Only with adaptive timers. */
   excusedMs: number;
-  /** 0: unknown. Only with adaptive timers. */
+  /** The round trip of a heartbeat. It is 0 until it is measured, which only adaptive timers do. */
   roundTripMs: number;
   /** Its process is known to have ended, and no message has arrived since then. */
   gone: boolean;
   /** The highest commit index that was sent in an append-request. */
   commitSent: LogIndex;
-  /** As in its last successful append-reply. */
+  /** True if its last successful append-reply asked for each new commit index at once. */
   awaitsCommit: boolean;
+  /** The snapshot that it is receiving. This is null in the other two states. */
   sending: OutgoingSnapshot | null;
 }
 
@@ -131,7 +139,7 @@ export function newProgress(node: NodeId, lastIndex: LogIndex, now: number): Pro
   };
 }
 
-/** Treats everything in flight as lost. */
+/** Starts the search for the last matching entry. All requests in flight count as lost. */
 export function becomeProbe(progress: Progress, nextIndex: number): void {
   progress.state = 'probe';
   progress.nextIndex = logIndex(Math.max(nextIndex, progress.matchIndex + 1));
@@ -141,6 +149,7 @@ export function becomeProbe(progress: Progress, nextIndex: number): void {
   progress.sending = null;
 }
 
+/** Starts pipelining, because the logs are known to match up to `matchIndex`. */
 export function becomeReplicate(progress: Progress): void {
   progress.state = 'replicate';
   progress.nextIndex = logIndex(progress.matchIndex + 1);
@@ -149,6 +158,7 @@ export function becomeReplicate(progress: Progress): void {
   progress.sending = null;
 }
 
+/** Stops sending entries, because the follower would refuse them until it has installed the snapshot. */
 export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta, now: number): void {
   progress.state = 'snapshot';
   progress.inflight = [];

@@ -1,6 +1,11 @@
+/**
+ * Raft's log as it is in memory: the newest entries, how far they are durable, and the memberships in them. The
+ * algorithm reads only this copy, so it never waits for the disk. `core/storage` keeps the files.
+ */
 import type { Entry, EntrySource, LogIndex, LogPosition, Membership, Term } from './types.js';
 import { logIndex } from './types.js';
 
+/** The log as plain data. `RaftLog` describes the fields. */
 export interface LogState {
   readonly base: LogPosition;
   readonly entries: readonly Entry[];
@@ -13,14 +18,22 @@ export interface MembershipStep {
   readonly membership: Membership;
 }
 
-/** Approximate size of an entry in a message, in bytes, with its envelope. */
+/** Estimates for the parts of an encoded entry, in bytes. */
+const ENVELOPE_BYTES = 64;
+const MEMBERSHIP_BYTES = 128;
+const MEMBER_BYTES = 12;
+
+/** The approximate size of an entry in a message, in bytes. It limits batches and the uncommitted part of the log. */
 export function entryBytes(entry: Entry): number {
   const { body } = entry;
-  if (body.kind === 'command') return 64 + (body.length ?? body.text.length);
+  if (body.kind === 'command') return ENVELOPE_BYTES + (body.length ?? body.text.length);
   if (body.kind === 'membership') {
-    return 128 + 12 * (body.membership.voters.length + body.membership.learners.length);
+    return (
+      MEMBERSHIP_BYTES +
+      MEMBER_BYTES * (body.membership.voters.length + body.membership.learners.length)
+    );
   }
-  return 64;
+  return ENVELOPE_BYTES;
 }
 
 /**
@@ -70,14 +83,14 @@ export class RaftLog {
     return { index: this.lastIndex, term: this.lastTerm };
   }
 
-  /** The membership in force at the entry `index`. For an index before the oldest known membership: the oldest one. */
+  /** The membership that applies at the entry `index`. An index before the oldest known membership gets that one. */
   membershipAt(index: number): MembershipStep {
     let at = this.memberships.length - 1;
     while (at > 0 && (this.memberships[at]?.index ?? 0) > index) at -= 1;
     return this.memberships[at] ?? newestOf(this.memberships);
   }
 
-  /** Null if the entry is not in memory: it was compacted, or does not exist yet. */
+  /** Returns the term of an entry, or null if the entry was compacted or does not exist yet. */
   termAt(index: LogIndex): Term | null {
     if (index === this.base.index) return this.base.term;
     return this.entries[index - this.base.index - 1]?.term ?? null;
@@ -130,6 +143,7 @@ export class RaftLog {
    * is committed, so every leader has it.
    */
   newestAtMost(index: LogIndex, term: Term): LogPosition {
+    // Terms never decrease along the log, so a binary search works.
     let low = 0;
     let high = Math.min(index, this.lastIndex) - this.base.index;
     while (low < high) {
@@ -187,7 +201,7 @@ export class RaftLog {
     if (index > this.durableIndex) this.durableIndex = index;
   }
 
-  /** Keeps `source` instead of the entry. */
+  /** Replaces an entry with a source that can create it again. Many entries share one source, which saves memory. */
   release(index: LogIndex, source: EntrySource): void {
     this.entries[index - this.base.index - 1] = source;
   }

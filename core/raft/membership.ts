@@ -1,4 +1,10 @@
-/** Membership changes by one server at a time (dissertation, chapter 4). */
+/**
+ * Computes the membership after a change (dissertation, chapter 4). `proposal.ts` appends it to the log.
+ *
+ * Each change adds or removes only one node. Then every majority of the old voters overlaps every majority of the new
+ * ones, so the two can't elect different leaders. A node joins as a learner, so that commits do not wait while it
+ * copies the log.
+ */
 import type { Membership, MembershipChange, NodeId } from './types.js';
 import { mark } from './descriptions.js';
 

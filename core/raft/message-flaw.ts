@@ -1,4 +1,7 @@
-/** Checks the numbers in a message, because the transport checks only its shape. */
+/**
+ * Validates a received message before Raft handles it. The codec checks only its shape. A number out of range, or
+ * entries out of order, could break an invariant and stop the node. So `step.ts` drops such a message.
+ */
 import type {
   Entry,
   HeartbeatTiming,
@@ -13,7 +16,7 @@ import type {
  * higher term could not enter another one.
  */
 const TERM_MAX = 2 ** 52;
-/** A follower would wait this long for a leader that has died. */
+/** A follower waits for the announced interval before it suspects its leader, so the interval needs a limit. */
 const INTERVAL_MS_MAX = 600_000;
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
@@ -24,6 +27,7 @@ const isMembership = ({ voters, learners }: Membership): boolean =>
 const isTiming = ({ intervalMs, sentAtUs, roundTripUs }: HeartbeatTiming): boolean =>
   [intervalMs, sentAtUs, roundTripUs].every(isCount) && intervalMs <= INTERVAL_MS_MAX;
 
+/** Returns what is wrong with the message, as text for the log, or null if it is valid. */
 export function messageFlaw(message: Message): string | null {
   if (!isTerm(message.term)) return `term ${message.term} is out of range`;
   switch (message.type) {
@@ -43,9 +47,9 @@ export function messageFlaw(message: Message): string | null {
       if (!isCount(message.sentAtUs ?? 0)) return 'timing out of range';
       return isCount(message.matchIndex) && isCount(message.round) ? null : 'number out of range';
     case 'read-index-request':
-      return isCount(message.id) ? null : 'question id out of range';
+      return isCount(message.id) ? null : 'request id out of range';
     case 'read-index-reply':
-      if (!isCount(message.id)) return 'question id out of range';
+      if (!isCount(message.id)) return 'request id out of range';
       return message.index === null || isCount(message.index) ? null : 'index out of range';
     case 'snapshot-chunk':
       return chunkFlaw(message);
@@ -67,7 +71,7 @@ function appendFlaw({
 }: MessageOf<'append-request'>): string | null {
   if (!isPosition(previous) || !isCount(commitIndex)) return 'number out of range';
   if (previous.term > term) return 'previous entry is of a later term';
-  if (!isCount(previous.index + entries.length)) return 'index passes 2^53';
+  if (!isCount(previous.index + entries.length)) return 'index exceeds 2^53';
   let expected: number = previous.index;
   let newest: number = previous.term;
   for (const entry of entries) {

@@ -1,6 +1,10 @@
 /**
- * The vote record, and the messages that wait until it is durable (README, item 1). Only messages of the current term
- * wait. When the term changes they are dropped, because they are of no use any more.
+ * Holds messages back until the term and the vote are on disk (README, item 1). Every message that Raft creates passes
+ * through `send`.
+ *
+ * A node that sent its vote and then crashed before the write would forget the vote. It could vote again in the same
+ * term, and two leaders could win. Only messages of the current term wait. When the term changes they are dropped,
+ * because they are of no use any more.
  */
 import { InvariantBroken } from './invariants.js';
 import type { Core } from './core.js';
@@ -18,13 +22,13 @@ export function setVote(core: Core, vote: Omit<Vote, 'lost'>): void {
   core.term = vote.term;
 }
 
-/** Null if the log is as new again as the entry that was lost. */
+/** Records the newest acknowledged entry that the disk has lost (`Vote.lost`). Null removes the record. */
 export function setLost(core: Core, lost: LogPosition | null): void {
   const { lost: _, ...vote } = core.vote;
   core.vote = lost === null ? vote : { ...vote, lost };
 }
 
-/** Ends the loss of entries as soon as the durable log is as new as the last one that was lost. */
+/** Removes the record of lost entries as soon as the durable log is as up-to-date as the last of them. */
 export function regainEntries(core: Core): void {
   const { log, rules, vote } = core;
   const { durableIndex: index } = log;
@@ -46,7 +50,7 @@ export function send(core: Core, to: NodeId, message: Message): void {
   outbox.held.push({ to, message });
 }
 
-/** The record that must be durable before the message may leave. */
+/** The record that must be durable before the message may be sent. */
 function needed(message: Message, current: Vote): Vote {
   const names =
     message.type === 'vote-request' || (message.type === 'vote-reply' && message.granted);
@@ -82,7 +86,7 @@ export function voteBecameDurable(core: Core, vote: Vote): void {
   const { writing, held } = outbox;
   if (writing?.term !== vote.term || writing.votedFor !== vote.votedFor) {
     throw new InvariantBroken(
-      `a vote record of term ${vote.term} was reported durable, and none such is being ` +
+      `a vote record of term ${vote.term} was reported durable, but it is not being ` +
         'written: report each record once',
     );
   }

@@ -1,4 +1,7 @@
-/** What a leader appends to the log: commands, snapshot markers and membership changes. */
+/**
+ * How a leader appends new entries to its log: commands, snapshot markers and membership changes. This is the first
+ * step of every write. `replication.ts` then sends the entries and commits them.
+ */
 import { append, type Core } from './core.js';
 import { progressOf, newProgress, type Leadership } from './leadership.js';
 import { entryBytes } from './log.js';
@@ -11,7 +14,7 @@ import { mark } from './descriptions.js';
 /** A learner with more missing entries than this would delay commits if it became a voter (dissertation, 4.2.1). */
 const PROMOTION_LAG_MAX = 1000;
 
-/** Keeps one progress for each other member. Members that remain keep theirs. */
+/** Gives each other member a `Progress`, after an election or a membership change. Members that remain keep theirs. */
 export function syncPeers(core: Core, leadership: Leadership): void {
   const { voters, learners } = core.log.membership;
   leadership.peers = [...voters, ...learners]
@@ -19,16 +22,22 @@ export function syncPeers(core: Core, leadership: Leadership): void {
     .map((node) => progressOf(leadership, node) ?? newProgress(node, core.log.lastIndex, core.now));
 }
 
+/**
+ * Appends the bodies, or emits `proposal-refused`. An appended entry may still be lost if the leader changes before its
+ * commit.
+ */
 export function propose(core: Core, bodies: readonly EntryBody[]): void {
   const { leadership, leader, config } = core;
   if (leadership === null) {
     core.effects.push({ type: 'proposal-refused', reason: 'not-leader', leader });
     return;
   }
+  // The target of a transfer must catch up with this log, so the log must not grow.
   if (!core.rules.mayPropose(leadership.transfer !== null)) {
     core.effects.push({ type: 'proposal-refused', reason: 'transferring', leader });
     return;
   }
+  // Without a quorum nothing is committed, and the log would fill the memory.
   if (leadership.uncommittedBytes > config.maxUncommittedBytes) {
     core.effects.push({ type: 'proposal-refused', reason: 'too-many-uncommitted', leader });
     return;
@@ -36,7 +45,10 @@ export function propose(core: Core, bodies: readonly EntryBody[]): void {
   if (bodies.length > 0) appendBodies(core, leadership, bodies);
 }
 
-/** Appends entries and sends them to the followers while this node's disk still writes them. */
+/**
+ * Appends entries, and sends them while this node's disk still writes them. So a commit waits for one disk write, and
+ * not for two in a row (dissertation, 10.2.1).
+ */
 export function appendBodies(
   core: Core,
   leadership: Leadership,
@@ -88,6 +100,8 @@ export function changeBlockedReason(
   const { commitIndex, log, rules } = core;
   if (leadership.transfer !== null)
     return 'the leadership is being transferred: ask the next leader';
+  // Two uncommitted changes could have majorities that do not overlap. An earlier leader may have left such a change on
+  // another node. It can no longer win once this leader has committed an entry of its own term.
   const pending = log.membershipIndex > commitIndex;
   if (!rules.mayChangeMembership(pending, log.termAt(commitIndex) === core.term)) {
     return pending
@@ -95,7 +109,7 @@ export function changeBlockedReason(
       : 'the leader has not yet committed an entry of its own term';
   }
   const learner = change.type === 'promote' ? progressOf(leadership, change.node) : null;
-  // A voter without a log would be muted. A quorum that needs its vote could not elect a leader.
+  // A voter without a log would not vote. A quorum that needs its vote could not elect a leader.
   if (learner?.matchIndex === 0) return `${mark(learner.node)} has no entries yet`;
   if (learner !== null && learner.matchIndex + PROMOTION_LAG_MAX < log.lastIndex) {
     return `${mark(learner.node)} has ${learner.matchIndex} of ${log.lastIndex} entries`;

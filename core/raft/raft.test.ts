@@ -122,9 +122,9 @@ describe('invariants are checked after each step', () => {
     ['commit <= last', () => ({ commitIndex: logIndex(9) })],
     ['durable <= last', ({ log }) => ({ log: { ...log, durableIndex: logIndex(9) } })],
     ['verified <= last', () => ({ verifiedIndex: logIndex(9) })],
-    ['who leads is its leader', () => ({ leader: nodeId(3) })],
+    ['the role and the known leader agree', () => ({ leader: nodeId(3) })],
     [
-      'a vote on disk',
+      'a leader has its own vote on disk',
       ({ outbox }) => ({ outbox: { ...outbox, durable: { term: term(1), votedFor: nodeId(2) } } }),
     ],
     [

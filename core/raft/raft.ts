@@ -1,6 +1,11 @@
-/** The public class of the core: it takes events and returns effects. README.md is the contract. */
+/**
+ * The public class of the Raft module. Its driver, which is the code that does the I/O, passes events to `step` and
+ * carries out the effects. Most other members only show the state. The algorithm begins in `step.ts`, and README.md is
+ * the contract.
+ */
 import type { RaftConfig, RaftStart } from './config.js';
-import { backOff, coreOf, stateOf, stretch, type Core } from './core.js';
+import { coreOf, stateOf, type Core } from './core.js';
+import { backOff, stretch } from './election-timers.js';
 import { leaderDeadline } from './leader.js';
 import type { Progress } from './leadership.js';
 import { changed } from './membership.js';
@@ -26,12 +31,12 @@ import type {
   Term,
 } from './types.js';
 
-/** What a leader knows about another member; for display. */
+/** What a leader knows about another member. The status of a node shows it. */
 export type PeerProgress = Readonly<
   Pick<Progress, 'node' | 'matchIndex' | 'nextIndex' | 'state' | 'lastHeard'>
 >;
 
-/** A running timer, and when it expires, in milliseconds of the driver's clock; for display. */
+/** A running timer, and when it expires, in milliseconds of the driver's clock. The status of a node shows it. */
 export interface RunningTimer {
   readonly name: string;
   readonly due: number;
@@ -40,7 +45,7 @@ export interface RunningTimer {
 export class Raft {
   private readonly core: Core;
 
-  /** `start`: the result of recovery, or of `dump()`. Throws a RangeError if it or `config` contradicts itself. */
+  /** `start` is the result of recovery, or of `dump()`. Throws a RangeError if it or `config` contradicts itself. */
   constructor(config: RaftConfig, start: RaftStart | RaftState) {
     this.core = coreOf(config, 'outbox' in start ? start : initialState(config, start));
   }
@@ -67,7 +72,7 @@ export class Raft {
     return Math.min(core.detector?.checkAt ?? electionDue, hintDue ?? Infinity, repeatDue(core));
   }
 
-  /** Null: the timers are fixed. */
+  /** The measurements of the failure detector, or null if the timers are fixed. */
   get detection(): Detection | null {
     return detectionOf(this.core);
   }
@@ -129,13 +134,13 @@ export class Raft {
     return this.core.log.membershipAt(index).membership;
   }
 
-  /** Why the change is not possible with this membership. Null if it is. */
+  /** Why the change is not possible with this membership, or null if it is. */
   problemWith(change: MembershipChange): string | null {
     const after = changed(this.membership, change);
     return typeof after === 'string' ? after : null;
   }
 
-  /** Why this node cannot make the change yet, although it may be able to in a moment. Null if it can. */
+  /** Why this node cannot make the change yet, although it may be able to in a moment, or null if it can. */
   changeBlockedReason(change: MembershipChange): string | null {
     const { leadership } = this.core;
     return leadership === null
@@ -170,7 +175,7 @@ export class Raft {
     return this.core.leadership?.transfer?.to ?? null;
   }
 
-  /** Null if the entry is not in memory. */
+  /** Returns the term of an entry, or null if the entry is not in memory. */
   entryTerm(index: LogIndex): Term | null {
     return this.core.log.termAt(index);
   }
@@ -185,7 +190,7 @@ export class Raft {
     this.core.log.release(index, source);
   }
 
-  /** One item for each other member. Empty unless this node leads. */
+  /** Returns the progress of each other member. The list is empty unless this node leads. */
   progress(): readonly PeerProgress[] {
     return this.core.leadership?.peers ?? [];
   }
@@ -195,6 +200,7 @@ export class Raft {
     return snapshotsInUse(this.core);
   }
 
+  /** Lists the timers that are running, for the dashboard. */
   timers(): RunningTimer[] {
     const { started, timers, leadership } = this.core;
     if (!started) return [];
@@ -206,7 +212,7 @@ export class Raft {
     const running: RunningTimer[] = [{ name: 'election', due: electionDue(this.core) }];
     if (timers.hintDue !== null) running.push({ name: 'lost-leader', due: timers.hintDue });
     const question = repeatDue(this.core);
-    if (question !== Infinity) running.push({ name: 'read-question', due: question });
+    if (question !== Infinity) running.push({ name: 'read-index-retry', due: question });
     return running;
   }
 }

@@ -1,9 +1,14 @@
 /**
- * Linearizable reads without log entries (dissertation, 6.4). A leader may answer a read with its current commit index
- * if a quorum confirms afterwards that it still led when the read arrived. A follower asks the leader for this index.
+ * ReadIndex: linearizable reads without log entries (dissertation, 6.4).
+ *
+ * A leader may have been replaced without knowing it, and its data would then be stale. So it notes its commit index,
+ * and lets a quorum confirm with a round of heartbeats that it still leads. Any node that has applied this index may
+ * then answer the read. The first half of this file is the leader's side. The second half is the side of a follower,
+ * which asks the leader for the index.
  */
 import { sendCommit, sendHeartbeat } from './announcement.js';
-import { decide, stretch, type Core } from './core.js';
+import { decide, type Core } from './core.js';
+import { stretch } from './election-timers.js';
 import { progressOf, type PendingRead, type ReadRounds } from './leadership.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
@@ -36,7 +41,7 @@ function mayAnswer(core: Core): boolean {
   return core.rules.mayAnswerReads(core.log.termAt(core.commitIndex), core.term);
 }
 
-/** Called when this term's first entry is committed. */
+/** Continues the reads that waited for the first commit of this term. */
 export function releaseReads(core: Core): void {
   const reads = core.leadership?.reads;
   if (reads === undefined || !mayAnswer(core)) return;
@@ -61,7 +66,7 @@ function startRound(core: Core, reads: ReadRounds): void {
   }
 }
 
-/** Handles a reply to a heartbeat that was sent after the round began. */
+/** Counts the reply to a heartbeat. A reply of an older round proves nothing, because it may be older than the reads. */
 export function confirmRound(core: Core, from: NodeId, round: number): void {
   const current = core.leadership?.reads.current;
   if (!current || round < current.number || !isVoter(core.log.membership, from)) return;
@@ -69,7 +74,10 @@ export function confirmRound(core: Core, from: NodeId, round: number): void {
   settleRound(core);
 }
 
-/** Answers the confirmed reads of the current round. Also called after a membership change. */
+/**
+ * Answers the confirmed reads of the current round. Each heartbeat calls this too, because a membership change may have
+ * made the quorum smaller.
+ */
 export function settleRound(core: Core): void {
   const reads = core.leadership?.reads;
   const current = reads?.current;
@@ -150,6 +158,7 @@ function sendQuestion(core: Core): void {
   send(core, leader, { type: 'read-index-request', term, id });
 }
 
+/** When the follower retries its ReadIndex request. Returns Infinity if no request is open. */
 export function repeatDue(core: Core): number {
   const { readIndexRequests, config } = core;
   return readIndexRequests.open.length === 0
@@ -193,6 +202,7 @@ export function onReadIndexReply(core: Core, { id, index }: MessageOf<'read-inde
     sendQuestion(core);
 }
 
+/** Fails all reads of a follower, because the leader that it asked will not answer. The caller may retry them. */
 export function failReads(core: Core, reason: 'no-leader' | 'leader-changed'): void {
   const { readIndexRequests } = core;
   if (readIndexRequests.open.length === 0 && readIndexRequests.waiting.length === 0) return;

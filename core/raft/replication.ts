@@ -1,4 +1,11 @@
-/** How a leader replicates its log to the followers (paper, 5.3). */
+/**
+ * How a leader replicates its log, and when it commits an entry (paper, 5.3 and 5.4.2). `follower.ts` is the other
+ * side.
+ *
+ * A new leader does not know where the log of a follower matches its own. So it probes: it sends one request at a time,
+ * and goes back after each refusal. After the first success it pipelines: it sends batches without waiting for replies
+ * (dissertation, 10.2.2).
+ */
 import { sendCommit } from './announcement.js';
 import { decide, type Core } from './core.js';
 import type { Leadership, Progress } from './leadership.js';
@@ -17,7 +24,10 @@ export function replicateToAll(core: Core, leadership: Leadership): void {
   for (const peer of leadership.peers) replicate(core, peer);
 }
 
-/** Sends what is possible now: one probe, or batches until the window is full. */
+/**
+ * Sends one probe, or batches until `maxInflightBatches` are unacknowledged. The limit keeps a slow follower from
+ * filling the buffers.
+ */
 export function replicate(core: Core, peer: Progress): void {
   if (peer.state === 'probe') {
     if (peer.probedAt !== null) return;
@@ -39,7 +49,10 @@ export function replicate(core: Core, peer: Progress): void {
   }
 }
 
-/** Returns the last index sent, or null if the follower needs a snapshot first (rule 22). */
+/**
+ * Sends the entries from `nextIndex` on, and returns their last index. If they were compacted, it starts a snapshot
+ * transfer and returns null (rule 22).
+ */
 function sendBatch(core: Core, peer: Progress): LogIndex | null {
   const { log, commitIndex } = core;
   const previous = logIndex(peer.nextIndex - 1);
@@ -52,6 +65,7 @@ function sendBatch(core: Core, peer: Progress): LogIndex | null {
   const last = logIndex(previous + entries.length);
   const told = commitIndex < last ? commitIndex : last;
   if (told > peer.commitSent) peer.commitSent = told;
+  // The follower has acknowledged this entry before. With the flag, it can notice that its disk has lost the entry.
   const isConfirmed = peer.state === 'probe' && previous > 0 && previous <= peer.matchIndex;
   send(core, peer.node, {
     type: 'append-request',
@@ -66,6 +80,7 @@ function sendBatch(core: Core, peer: Progress): LogIndex | null {
 
 type AppendReply = MessageOf<'append-reply'>;
 
+/** Advances the follower's progress after a success. After a refusal, it probes at an earlier index. */
 export function onAppendReply(core: Core, peer: Progress, reply: AppendReply): void {
   if (reply.success) {
     peer.awaitsCommit = reply.awaitsCommit === true;
@@ -76,6 +91,7 @@ export function onAppendReply(core: Core, peer: Progress, reply: AppendReply): v
   const answersProbe = peer.state === 'probe' && refusedIndex === peer.nextIndex - 1;
   // The follower has recorded the loss and votes as if it still had the entries. So they can be sent again.
   if (reply.lost === true && answersProbe) peer.matchIndex = logIndex(0);
+  // Replies may be late or duplicated. The refusal of an earlier request must not undo newer progress.
   const stale =
     peer.state === 'snapshot' ||
     refusedIndex <= peer.matchIndex ||
@@ -164,6 +180,8 @@ export function advanceCommit(core: Core): void {
   const index = logIndex(quorumValue(matches));
   if (index <= before) return;
   const entryTerm = log.termAt(index);
+  // An entry of an older term can still be overwritten although a majority has it: a node whose last entry has a later
+  // term could win an election without it (paper, figure 8).
   if (!rules.mayCommitByCount(entryTerm, core.term)) {
     decide(core, phrase('commit-delayed', { index, term: String(entryTerm), ownTerm: core.term }));
     return;
@@ -177,7 +195,8 @@ export function advanceCommit(core: Core): void {
 }
 
 /**
- * Sends the commit index to an idle follower after a short delay, unless it waits for it. Entries proposed in the meantime make it unnecessary.
+ * Schedules sending the commit index to an idle follower. Entries that are proposed during the short delay carry the
+ * index, which saves a message. A follower that has asked for it gets it at once.
  */
 function announce(core: Core, peer: Progress): void {
   const { leadership, config } = core;

@@ -38,7 +38,7 @@ export interface Rules {
   readonly votesAs: (mine: LogPosition, lost: LogPosition | null) => LogPosition;
   /** Rule 7: each voter counts once, even if its reply arrives several times. */
   readonly countVote: (granted: readonly NodeId[], voter: NodeId) => readonly NodeId[];
-  /** Rules 1, 16 of the requirements: a strict majority of the voters. */
+  /** A quorum is a strict majority of the voters, so that any two quorums overlap. */
   readonly isQuorum: (count: number, voters: number) => boolean;
   /** Rules 9, 10: a node that receives messages from a leader does not help another node to replace it. */
   readonly isSticky: (contact: LeaderContact, candidate: NodeId, timeoutMs: number) => boolean;
@@ -84,7 +84,7 @@ export interface Rules {
   readonly mayChangeMembership: (pending: boolean, committedInTerm: boolean) => boolean;
   /** Rule 37: if the entry of a membership is truncated, that membership no longer applies. */
   readonly undoesCutMembership: () => boolean;
-  /** Rule 40: no proposals during a leadership transfer, because they could be lost. */
+  /** Rule 40: no proposals during a leadership transfer, so that the next leader can catch up. */
   readonly mayPropose: (transferring: boolean) => boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
- * How a leader sends a snapshot, in chunks, to a follower that needs entries which are no longer in memory, and how the
- * follower installs it (paper, section 7).
+ * InstallSnapshot (paper, section 7). A leader removes old entries once a snapshot covers them. A follower that still
+ * needs these entries gets the snapshot instead, one chunk at a time. This file has the follower's side first, and the
+ * leader's side from `sendSnapshot` on. Raft only tracks offsets: the driver reads and writes the file.
  */
 import { InvariantBroken } from './invariants.js';
 import { decide, type Core } from './core.js';
@@ -19,7 +20,10 @@ export function isInstalling({ incomingSnapshot }: Core): boolean {
   return (incomingSnapshot.storing ?? incomingSnapshot.stored) === incomingSnapshot.snapshot.size;
 }
 
-/** The message comes from the leader of this term. */
+/**
+ * Stores a chunk from the leader of this term. If it is not the expected one, the reply names the offset that this node
+ * needs.
+ */
 export function onSnapshotChunk(core: Core, { snapshot, offset, data }: Chunk): void {
   if (isInstalling(core)) return;
   if (isKnown(core, snapshot)) {
@@ -72,7 +76,10 @@ function incomingSnapshotOf(
   return (core.incomingSnapshot = { snapshot, stored: 0, storing: null });
 }
 
-/** `offset` is 0 if the stored bytes failed verification and were removed. */
+/**
+ * Asks for the next chunk, after the driver has stored one. `offset` is 0 if the stored bytes failed verification and
+ * were removed.
+ */
 export function onSnapshotStored(core: Core, index: LogIndex, offset: number): void {
   const { incomingSnapshot } = core;
   if (incomingSnapshot === null || incomingSnapshot.snapshot.index !== index) return;
@@ -127,11 +134,12 @@ function reply(core: Core, { index }: SnapshotMeta, offset: number, installed: b
   });
 }
 
+/** Starts sending the newest snapshot to a follower whose next entry is no longer in memory. */
 export function sendSnapshot(core: Core, peer: Progress): void {
   const { snapshot } = core;
   if (snapshot === null || snapshot.index < core.log.base.index) {
     throw new InvariantBroken(
-      `the log begins behind entry ${core.log.base.index}, and no snapshot covers it: ` +
+      `the log begins after entry ${core.log.base.index}, and no snapshot covers it: ` +
         'look for one in the data directory',
     );
   }

@@ -1,4 +1,8 @@
-/** The whole state that the core keeps between two steps, as plain data. */
+/**
+ * The state that Raft keeps between two steps, as plain data, and its initial value after a restart. It extends "State"
+ * in figure 2 of the paper. Plain data can be copied and compared, which the model checker needs. Times are in ms of
+ * the driver's clock.
+ */
 import { newDetector, type Detector } from '../failure-detector/index.js';
 import type { RaftConfig, RaftStart } from './config.js';
 import type { Leadership } from './leadership.js';
@@ -11,7 +15,10 @@ import { logIndex } from './types.js';
 export interface Timers {
   /** When a node that does not lead starts a pre-vote, unless a leader contacts it. */
   electionDue: number;
-  /** When the lost connection to the leader starts a pre-vote. Null if there is no hint, or if it is used up. */
+  /**
+   * When a hint starts a pre-vote: a lost connection to the leader, or a late heartbeat. It is null if no such pre-vote
+   * is planned.
+   */
   hintDue: number | null;
   /** How many pre-votes this hint has started. */
   hintAttempts: number;
@@ -23,7 +30,7 @@ export interface Timers {
 
 /** The state of adaptive timers. What it has learnt about delays stays when the leader changes. */
 export interface LeaderDetector extends Detector {
-  /** How often the election timer has expired since a leader was last heard. */
+  /** How often the election timer has expired since the last message of a leader. */
   timeouts: number;
   /** The leader that was suspected last. */
   suspect: NodeId | null;
@@ -33,7 +40,9 @@ export interface LeaderDetector extends Detector {
 
 /** A pre-vote or an election in progress. */
 export interface Election {
+  /** True if a hint started it, and not the election timer. */
   readonly hinted: boolean;
+  /** True if the leader asked this node to take over. */
   readonly transfer: boolean;
   granted: readonly NodeId[];
 }
@@ -82,7 +91,7 @@ export interface Outbox {
   held: { readonly to: NodeId; readonly message: Message }[];
 }
 
-/** The part of the state that has the same form while the node runs. */
+/** The fields that `RaftState` and `RunningState` have in common. */
 export interface Scalars {
   now: number;
   /** False until the first step, which brings the first `now` and starts the timers. */
@@ -90,7 +99,7 @@ export interface Scalars {
   role: Role;
   /** The leader of the current term, or null if it is not known. */
   leader: NodeId | null;
-  /** It only increases. commitIndex <= log.lastIndex. */
+  /** The highest entry that is known to be committed. It only increases, and is at most `log.lastIndex`. */
   commitIndex: LogIndex;
   /** Up to here the log is known to be equal to that of this term's leader; 0 at first. */
   verifiedIndex: LogIndex;
@@ -98,13 +107,16 @@ export interface Scalars {
   acknowledgedIndex: LogIndex;
   /** The newest snapshot on this node's disk. */
   snapshot: SnapshotMeta | null;
-  /** This node is blank, and the cluster has history. It neither votes nor campaigns until it gets entries. */
+  /**
+   * True if this node has no data, but the cluster has. Its disk may have been replaced, with its votes and
+   * acknowledged entries. So it neither votes nor campaigns until it gets entries.
+   */
   muted: boolean;
   readonly timers: Timers;
-  /** Null: the timers are fixed. */
+  /** The failure detector, or null if the timers are fixed. */
   readonly detector: LeaderDetector | null;
   election: Election | null;
-  /** Null unless `role` is 'leader'. */
+  /** The leader's state, or null in any other role. */
   leadership: Leadership | null;
   readonly readIndexRequests: ReadIndexRequests;
   incomingSnapshot: IncomingSnapshot | null;
@@ -114,7 +126,7 @@ export interface Scalars {
 /** The whole state. JSON can represent it, except for the bytes in messages that wait. */
 export interface RaftState extends Readonly<Scalars> {
   readonly random: number;
-  /** `current`: the newest term and vote, which may not be on disk yet. */
+  /** `current` is the newest term and vote, which may not be on disk yet. */
   readonly outbox: Readonly<Outbox> & { readonly current: Vote };
   readonly log: LogState;
   readonly memberships: readonly MembershipStep[];
@@ -193,6 +205,7 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
     leadership: null,
     incomingSnapshot: null,
     readIndexRequests: {
+      // The ids begin at a random number, so that a late reply to an earlier process of this node matches no request.
       nextId: Math.floor(draw(generator, 0, 2 ** 32)) * 2 ** 16 + 1,
       open: [],
       waiting: [],
@@ -212,7 +225,7 @@ function checkStart({ base, entries, snapshot, commitIndex }: RaftStart): void {
   for (const entry of entries) {
     if (entry.index !== index + 1 || entry.term < newest) {
       throw new RangeError(
-        `the log has entry ${entry.index} of term ${entry.term} behind entry ` +
+        `the log has entry ${entry.index} of term ${entry.term} after entry ` +
           `${index} of term ${newest}: recover the log again`,
       );
     }
@@ -223,7 +236,7 @@ function checkStart({ base, entries, snapshot, commitIndex }: RaftStart): void {
   if (base.index > reached || reached > commitIndex || commitIndex > index) {
     throw new RangeError(
       `base ${base.index}, snapshot ${reached}, commit ${commitIndex} ` +
-        `and last index ${index} must not fall in this order: recover the log again`,
+        `and last index ${index} must be in ascending order: recover the log again`,
     );
   }
 }

@@ -1,5 +1,10 @@
+/**
+ * The transition to the follower role (paper, figure 4). Leaders, candidates and voters all need it, so it has a file
+ * of its own.
+ */
 import { InvariantBroken } from './invariants.js';
-import { armElection, type Core } from './core.js';
+import type { Core } from './core.js';
+import { armElection } from './election-timers.js';
 import { setVote, dropVoteRequests } from './outbox.js';
 import { failPendingReads, failReads } from './read-index.js';
 import { observeOwnPause, stopWatching } from './suspicion.js';
@@ -31,6 +36,8 @@ export function becomeFollower(core: Core, term: Term, leader: NodeId | null): v
   core.leader = leader;
   core.election = null;
   dropVoteRequests(core);
+  // A follower keeps its timer. Otherwise a candidate that can't win could delay all other candidates with ever newer
+  // terms.
   if (role !== 'follower') armElection(core);
   if (leadership !== null) {
     if (newTerm) observeOwnPause(core, leadership);

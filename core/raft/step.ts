@@ -1,7 +1,11 @@
-/** The ways of an event into the core: which part of it handles the event, in which role. */
+/**
+ * The dispatcher of Raft. Every event enters through `step`, which passes it to the module of the right role. Handlers
+ * change the state and collect effects. They do no I/O, so the same events always give the same result.
+ */
 import { startElection, startPreVote, takeHint, tickHint } from './candidate.js';
 import { onPreVoteReply, onVoteRecordDurable, onVoteReply } from './candidate.js';
-import { armElection, decide, firstHintDue, type Core } from './core.js';
+import { decide, type Core } from './core.js';
+import { armElection, firstHintDue } from './election-timers.js';
 import { acknowledgeDurable, onLeaderRequest } from './follower.js';
 import { before, checkStep } from './invariants.js';
 import {
@@ -66,7 +70,10 @@ function begin(core: Core, now: number): void {
   }
 }
 
-/** Reports what has changed since the last step. */
+/**
+ * Emits the effects for what this step has changed. Doing it once at the end lets a new term and a vote share one disk
+ * write.
+ */
 function finish(core: Core): void {
   const { reported, effects, role, term, leader, commitIndex } = core;
   persistVote(core);
@@ -180,7 +187,7 @@ function onLogDurable(core: Core, { index, term }: LogPosition): void {
   const { log, rules } = core;
   if (index > log.lastIndex || !rules.isStillThere(log.termAt(index), term)) return;
   log.markDurable(index);
-  // These entries survive a restart, so the node is no longer blank.
+  // These entries survive a restart, so a node that started without data may vote from now on.
   core.muted = false;
   regainEntries(core);
   if (core.leadership === null) acknowledgeDurable(core);
@@ -194,13 +201,14 @@ function onConnectionLost(core: Core, peer: NodeId): void {
     takeHint(core, firstHintDue(core));
 }
 
+/** Stops this node from voting and campaigning until it has entries (see `muted` in `state.ts`). */
 function mute(core: Core): void {
   core.muted = true;
   if (core.role !== 'follower') becomeFollower(core, core.term, null);
 }
 
 function onMessage(core: Core, from: NodeId, message: Message): void {
-  const flaw = from === core.id ? 'it is my own' : messageFlaw(message);
+  const flaw = from === core.id ? 'it has the id of this node as its sender' : messageFlaw(message);
   if (flaw !== null) {
     decide(core, phrase('invalid-message', { type: message.type, node: from, flaw }));
     return;

@@ -1,7 +1,10 @@
 /**
- * Adaptive timers (`RaftConfig.adaptive`). The leader says in each heartbeat when it sends the next one, and a follower
- * suspects a leader that is later than the measured delays explain. A suspicion is only a hint for a pre-vote, so safety does
- * not depend on it.
+ * Connects Raft to the failure detector, for adaptive timers (`RaftConfig.adaptive`). A fixed election timeout must
+ * suit the worst network, so it makes every failover slow.
+ *
+ * Instead, the leader says in each heartbeat when it sends the next one. A follower suspects a leader that is later
+ * than the margin, which follows from the measured delays. A suspicion only starts a pre-vote, so safety does not
+ * depend on it.
  */
 import * as detection from '../failure-detector/index.js';
 import type { Core } from './core.js';
@@ -11,11 +14,14 @@ import { phrase, type Phrase } from '../events/phrase.js';
 
 /** While clients wait, heartbeats are this many times as frequent. An idle cluster has no reason to pay for that. */
 const BUSY_FACTOR = 4;
-/** More than around the Earth. A longer one was measured during a pause. */
+/** No network has a longer round trip. A longer measurement includes the pause of a process. */
 const ROUND_TRIP_MS_MAX = 1_000;
 const MICROSECONDS = 1_000;
 
-/** True while the detector replaces the election timer. A leader with fixed timers is not watched: it promises nothing. */
+/**
+ * True while the detector replaces the election timer. A leader with fixed timers announces no interval, so it is not
+ * watched.
+ */
 export function isWatching({ detector }: Core): boolean {
   return detector !== null && detector.checkAt !== null;
 }
@@ -25,7 +31,7 @@ export function marginMs({ detector }: Core): number {
   return detector?.marginMs ?? 0;
 }
 
-/** A request of the current leader has arrived. `timing`: only in a periodic heartbeat. */
+/** Records a request of the current leader. Only a periodic heartbeat has `timing`. */
 export function watchLeader(core: Core, timing: HeartbeatTiming | undefined): void {
   const { detector, now, config } = core;
   if (detector === null) return;
@@ -40,12 +46,12 @@ export function stopWatching({ detector }: Core): void {
   if (detector !== null) detection.stopWatching(detector);
 }
 
-/** A new term has begun. */
+/** Ignores delays for a moment after a new term has begun, because all waiting requests then arrive at once. */
 export function settle({ detector, now }: Core): void {
   if (detector !== null) detection.settle(detector, now);
 }
 
-/** Another node has lost the leader. */
+/** Shortens the margin, because another node has lost the leader too. */
 export function confirm({ detector, now }: Core): void {
   if (detector !== null) detection.confirm(detector, now);
 }
@@ -58,12 +64,12 @@ export function suspectsLeader(core: Core): boolean {
   return true;
 }
 
-/** A message of this node has arrived. If it is the suspected leader, it may have been replaced meanwhile. */
+/** Ends the suspicion of `node`, from which a message has arrived. It need not be the leader any more. */
 export function acquit({ detector, now, config }: Core, node: NodeId): void {
   if (detector?.suspect === node) detection.acquit(detector, now, config.detectorRules);
 }
 
-/** The process of a peer has ended. */
+/** Stops watching a peer whose process has ended. A suspicion of it was right, and must not lengthen the margin. */
 export function forgetPeer({ detector, leader }: Core, peer: NodeId): void {
   if (detector === null) return;
   if (leader === peer) detection.stopWatching(detector);
@@ -87,7 +93,7 @@ export function observeOwnPause(core: Core, { heartbeatDue, peers }: Leadership)
   }
 }
 
-/** Sets the time of the next heartbeat. Returns what the present one says about it; undefined: the timers are fixed. */
+/** Schedules the next heartbeat. Returns the timing that the current one announces, or undefined if the timers are fixed. */
 export function planHeartbeat(core: Core, leadership: Leadership): HeartbeatTiming | undefined {
   const { detector, config, now } = core;
   if (detector === null) {
@@ -104,19 +110,19 @@ export function planHeartbeat(core: Core, leadership: Leadership): HeartbeatTimi
   };
 }
 
-/** The leader has got a write or a read. */
+/** Makes heartbeats more frequent for a moment, because a write or a read has arrived. */
 export function noteRequest({ detector, config, now }: Core): void {
   if (detector !== null) detector.busyUntil = now + config.heartbeatMs / 2;
 }
 
-/** `sentAtUs`: from the reply to a heartbeat. */
+/** Updates the round trip to a follower. `sentAtUs` is the time of the heartbeat, which the reply has returned. */
 export function measureRoundTrip({ now }: Core, peer: Progress, sentAtUs: number): void {
   const measuredMs = now - sentAtUs / MICROSECONDS;
   if (measuredMs <= 0 || measuredMs > ROUND_TRIP_MS_MAX) return;
   peer.roundTripMs = detection.nextRoundTrip(peer.roundTripMs, measuredMs);
 }
 
-/** Null: the timers of this node are fixed, or those of its leader. */
+/** Returns the measurements for the node's status, or null if this node or its leader has fixed timers. */
 export function detectionOf(core: Core): Detection | null {
   const { detector, role, leader, timers } = core;
   const hasLeader = role === 'follower' && leader !== null && !timers.leaderLost;
@@ -132,14 +138,14 @@ export function detectionOf(core: Core): Detection | null {
   };
 }
 
-/** Why this node campaigns; null: it suspects nobody. */
+/** Explains the suspicion that starts a pre-vote. Returns null if the leader is not suspected. */
 export function suspicionText({ detector, leader }: Core): Phrase | null {
   if (detector === null || detector.suspectedSince === null) return null;
   if (leader !== null && leader !== detector.suspect) return null;
   return phrase('heartbeat-late', { ms: Math.floor(detector.marginMs) });
 }
 
-/** When this node gives up its leader, unless it hears from it; for display. */
+/** When this node starts a pre-vote, unless a message of its leader arrives. The dashboard shows it. */
 export function electionDue({ detector, timers }: Core): number {
   if (detector === null || detector.checkAt === null) return timers.electionDue;
   return detector.lateSince + detector.excusedMs + detector.marginMs;

@@ -1,5 +1,13 @@
-/** Transfers leadership to a voter that has the whole log (dissertation, 3.10). */
-import { decide, stretch, type Core } from './core.js';
+/**
+ * Leadership transfer (dissertation, 3.10). It lets a leader stop for maintenance without the pause of an election
+ * timeout.
+ *
+ * The leader refuses new proposals, and waits until the transferee, the chosen voter, has the whole log. Then it sends
+ * `timeout-now`, and the transferee starts an election at once. No log is more up-to-date than its own, so it usually
+ * wins.
+ */
+import { decide, type Core } from './core.js';
+import { stretch } from './election-timers.js';
 import { progressOf, type Leadership, type Progress, type Transfer } from './leadership.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
@@ -7,7 +15,10 @@ import type { NodeId } from './types.js';
 import { mark } from './descriptions.js';
 import { phrase } from '../events/phrase.js';
 
-/** Starts a transfer. If `to` is null, the most advanced voter is the transferee. */
+/**
+ * Starts a transfer. If `to` is null, the most advanced voter is the transferee. With `stepDown`, the leader steps down
+ * even if the transfer times out.
+ */
 export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean): void {
   const { leadership } = core;
   if (leadership === null) {
@@ -28,6 +39,7 @@ export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean):
     core.effects.push({ type: 'transfer-ended', done: false });
     return;
   }
+  // Writes wait during a transfer, so it must end even if the transferee has failed.
   const due = core.now + core.config.electionTimeoutMsMin * stretch(core);
   leadership.transfer = { to: target.node, due, stepDown, asked: false };
   decide(core, phrase('transfer-started', { node: target.node }));
@@ -58,6 +70,7 @@ export function sendTimeoutNow(core: Core, transfer: Transfer): void {
   send(core, transfer.to, { type: 'timeout-now', term: core.term });
 }
 
+/** Ends the transfer, if there is one, and reports whether it succeeded. */
 export function endTransfer(core: Core, leadership: Leadership, done: boolean): void {
   if (leadership.transfer === null) return;
   leadership.transfer = null;

@@ -1,4 +1,8 @@
-/** The types of the consensus core. Names follow the Raft paper (figure 2) and the dissertation. */
+/**
+ * The vocabulary of the Raft module: log entries, the messages between nodes, the events that go into `Raft.step`, and
+ * the effects that come out. Names follow the Raft paper (figure 2) and the dissertation. The driver is the code that
+ * calls Raft and does its I/O.
+ */
 import type { Phrase } from '../events/phrase.js';
 
 declare const brand: unique symbol;
@@ -22,16 +26,19 @@ export interface Membership {
 }
 
 /**
- * The content of an entry. The core does not read the `text` of a command: it is JSON members without braces, made by
- * the state machine. It may be decoded anew each time. Then `length` has its length (or that of its UTF-8), `opening` its first characters, and
- * `startsWith` compares it with ASCII text, all without decoding it. At a `snapshot` entry, every node writes a snapshot of
+ * The content of an entry. A new leader appends an `empty` one. At a `snapshot` entry, every node writes a snapshot of
  * its state.
  */
 export type EntryBody =
   | { readonly kind: 'empty' }
   | {
       readonly kind: 'command';
+      /** JSON members without braces, which only the state machine understands. Each access may decode them again. */
       readonly text: string;
+      /**
+       * These three members avoid that cost. They give the length of `text` (or of its UTF-8), its first characters,
+       * and a test for a prefix.
+       */
       readonly length?: number;
       readonly opening?: string;
       startsWith?(ascii: string): boolean;
@@ -39,7 +46,7 @@ export type EntryBody =
   | { readonly kind: 'snapshot' }
   | { readonly kind: 'membership'; readonly membership: Membership };
 
-/** Immutable: the log, messages and the queue of the disk share the same object. */
+/** An entry is immutable, because the log, messages and the queue of the disk share the same object. */
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
@@ -63,7 +70,7 @@ export interface Vote {
   readonly term: Term;
   readonly votedFor: NodeId | null;
   /**
-   * The node learnt this term while it was blank and other nodes had history. After a restart it still counts as blank
+   * The node entered this term while it had no data and other nodes had some. After a restart it still does not vote
    * while its log is empty.
    */
   readonly muted?: true;
@@ -93,11 +100,11 @@ export interface HeartbeatTiming {
   readonly roundTripUs: number;
 }
 
-/** The timeout of a node with adaptive timers, and its reasons; for display. All times are in ms. */
+/** The timeout of a node with adaptive timers, and the measurements behind it. All times are in ms. */
 export interface Detection {
   /** A leader that is silent for this time after a heartbeat is suspected. */
   readonly timeoutMs: number;
-  /** Between two heartbeats. */
+  /** The time between two heartbeats. */
   readonly intervalMs: number;
   readonly roundTripMs: number;
   /** How late heartbeats were recently. */
@@ -148,7 +155,7 @@ export type Message =
       readonly success: true;
       /** Up to here the follower's log is durable and equal to the leader's. */
       readonly matchIndex: LogIndex;
-      /** Clients of the follower wait for its commit index, so the leader must not delay that. The owner of the core sets this. */
+      /** Clients of the follower wait for its commit index, so the leader must not delay that. The driver sets this. */
       readonly awaitsCommit?: true;
     }
   | {
@@ -209,6 +216,7 @@ export type Message =
 
 export type MessageOf<Type extends Message['type']> = Message & { readonly type: Type };
 
+/** The input of Raft: something that has happened, or that the driver requests. */
 export type RaftEvent =
   /** Time has passed. The driver must send this at `deadline()` at the latest. */
   | { readonly type: 'tick' }
@@ -246,9 +254,9 @@ export type RaftEvent =
   | { readonly type: 'snapshot-installed'; readonly snapshot: SnapshotMeta }
   /** Leader: the file of a snapshot that `send-snapshot` named no longer exists. */
   | { readonly type: 'snapshot-gone'; readonly to: NodeId; readonly index: LogIndex }
-  /** Makes the election timer expire now (R25). Also the first campaign of a node that was first started as leader. */
+  /** Makes the election timer expire now. A node that was first started as leader begins with this. */
   | { readonly type: 'campaign' }
-  /** This node is blank, and a reachable peer has history. Do not vote or campaign until a leader has sent entries. */
+  /** This node has no data, but a reachable peer has. Do not vote or campaign until a leader has sent entries. */
   | { readonly type: 'peer-has-history' }
   /** Leader: the disk is too slow. Transfer leadership, or step down. */
   | { readonly type: 'disk-stalled' }
@@ -260,6 +268,7 @@ export type MembershipChange =
   | { readonly type: 'promote'; readonly node: NodeId }
   | { readonly type: 'remove'; readonly node: NodeId };
 
+/** The output of Raft: something that the driver must do or know. The order of the effects matters. */
 export type Effect =
   /** Replace the vote record atomically, then report `vote-durable`. */
   | { readonly type: 'persist-vote'; readonly vote: Vote }

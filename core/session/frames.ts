@@ -11,6 +11,10 @@ export const STATE_EVERY_MS = 100;
 
 export type { ErrorCode };
 
+/**
+ * The enums of session.proto, which describes each value. Pure code can't import the generated ones, because they need
+ * a package.
+ */
 export const RequestKind = {
   write: 1,
   read: 2,
@@ -41,11 +45,11 @@ export type NodeRole = number;
 
 /** The sender of a request (session.proto, Caller). No member is an empty text. */
 export interface Caller {
-  /** The token of a login; undefined: nobody is logged in. */
+  /** The token of a login, or undefined if nobody is logged in. */
   readonly token?: string | undefined;
-  /** The IP address of the client; undefined: a server sends the request for itself. */
+  /** The IP address of the client, or undefined if a server sends the request for itself. */
   readonly address?: string | undefined;
-  /** The name in the client's certificate; undefined: it has none. */
+  /** The name in the client's certificate, or undefined if it has none. */
   readonly certificate?: string | undefined;
 }
 
@@ -60,11 +64,14 @@ export function isSameCaller(one: Caller = ANONYMOUS, other: Caller = ANONYMOUS)
   );
 }
 
-/** `payload` is the client's bytes. The other members are its envelope, and are never read from the payload. */
+/**
+ * A request of a session. `payload` is the client's bytes. The other members are its envelope, and are never read from
+ * the payload. session.proto describes each field.
+ */
 export interface Request {
   id: number;
   kind: RequestKind;
-  /** The number of the method whose request `payload` is (core/api/methods.ts); 0: there is no payload. */
+  /** The number of the method whose request `payload` is (core/api/methods.ts), or 0 if there is no payload. */
   method: number;
   session: number;
   sequence: number;
@@ -76,7 +83,7 @@ export interface Request {
   caller?: Caller | undefined;
   /** Only the codec sets this, in its own copy of a request. */
   sameCaller?: boolean | undefined;
-  /** The `position` of the last message that the client got; undefined: it got none. */
+  /** The `position` of the last message that the client got, or undefined if it got none. */
   position?: Uint8Array | undefined;
   /** The proxy opens or uses a session of its own. */
   inProxySession?: boolean | undefined;
@@ -91,6 +98,7 @@ export function sizeOf({
   return payload.length + (caller?.token?.length ?? 0) + (position?.length ?? 0);
 }
 
+/** One message of a call, or its result. session.proto describes each field. */
 export interface Reply {
   id: number;
   outcome: Outcome;
@@ -122,7 +130,7 @@ export interface NodeState {
   appliedIndex: number;
   snapshotIndex: number;
   revision: number;
-  /** Empty if the node is healthy. */
+  /** A code such as `disk-full`. It is empty if the node is healthy. */
   problem: string;
   problemText: string;
   incarnation: string;
@@ -138,26 +146,26 @@ export interface NodeState {
   formatMax: number;
   formatLevel: number;
   dataBytes: number;
-  /** 0: there is no limit yet, or an older release does not report it. */
+  /** The limit for `dataBytes`, or 0 if there is none yet. */
   dataLimitBytes: number;
-  /** Absent: the node does not know it yet. */
+  /** Whether requests need a user. It is absent while the node does not know that yet. */
   authEnabled?: boolean | undefined;
-  /** Present while the state of the node differs from that of another one: the description. */
+  /** Describes how the state of the node differs from that of another one. It is absent if they agree. */
   stateDifference?: string | undefined;
   /** Present while the node cannot connect to some of its peers. The process adds it, not the replica. */
   connectionProblems?: ConnectionProblems | undefined;
-  /** The first epoch of its data; 0: it has none yet. */
+  /** The first epoch of its data, or 0 if it has none yet. */
   origin?: number | undefined;
   /** How long an election may take. */
   electionTimeoutMs?: number | undefined;
-  /** Absent for members of etcd. */
+  /** How long the node waits for a silent leader. Members of etcd do not report it. */
   timeout?: LeaderTimeout | undefined;
 }
 
 /** How long a node waits for a silent leader, and why (status.proto). */
 export interface LeaderTimeout {
   ms: number;
-  /** 0: the timeout adapts. */
+  /** The shortest election timeout with fixed timers, or 0 if the timeout adapts. */
   fixedMsMin: number;
   heartbeatMs: number;
   roundTripUs: number;
@@ -197,7 +205,7 @@ export function isLimited(kind: RequestKind): boolean {
 
 /** Limit for the timeout of a request, in milliseconds (session.proto, Request.timeout_ms). */
 export const TIMEOUT_MS_MAX = 600_000;
-/** The same for a snapshot, which may be gigabytes over a slow network. */
+/** The limit for the download of a snapshot, which may be gigabytes over a slow network. */
 export const SNAPSHOT_MS_MAX = 24 * 3_600_000;
 
 /** The timeout of a request, in milliseconds. `ownMs` applies if the request has none. */
@@ -249,7 +257,7 @@ export function emptyRequest(id: number, kind: RequestKind): Request {
   };
 }
 
-/** The reply to a request that did not succeed. `outcome`: any `Outcome` but `ok`. */
+/** The reply to a request that did not succeed. `outcome` is any `Outcome` but `ok`. */
 export function failure(id: number, outcome: number, code: ErrorCode, message: string): Reply {
   const reply = emptyReply(id, outcome);
   reply.code = code;

@@ -1,21 +1,24 @@
 /**
- * Limits the sessions that clients open and do not close: those of a connection, and those of an address. The latter also
- * count when their connection is closed, so that a client which connects again and again can't use up the sessions of the
- * cluster. A session that was not used for `FORGOTTEN_MS` does not count, because it has expired or will expire soon.
+ * Limits how many sessions one connection, and one client address, may have open. A session still counts for its
+ * address after its connection has closed. So a client that reconnects again and again can't use up the sessions of the
+ * cluster. A session that was not used for `IDLE_MS_MAX` does not count, because it has expired or will expire soon.
  */
 import { RequestKind, type Reply, type Request } from './frames.js';
 
 const FORGOTTEN_MS = 300_000;
-/** A use is noted only after this time, because the sessions are sorted by it. */
+/** The time of a session's last use is updated at most this often, because each update reorders the sessions. */
 const NOTED_AFTER_MS = 1_000;
-/** How many connections with all the sessions that they may have an address can have. */
+/** An address may have this many times the sessions of one connection. */
 export const CONNECTIONS_OF_ADDRESS = 100;
 
 /** A connection of a client. */
 export class SessionOwner {
   /** The number of its sessions. */
   sessions = 0;
-  /** By the id of the request that opens a session: the number that stands for it until its id is known. */
+  /**
+   * Maps the id of each request that is opening a session to a negative placeholder, which stands for the session until
+   * its id is known.
+   */
   readonly opening = new Map<number, number>();
 
   constructor(readonly address: string) {}
@@ -29,13 +32,13 @@ interface OpenSession {
 type Sessions = Map<number, OpenSession>;
 
 export class OpenSessions {
-  /** By address; the session that was not used for the longest time is first. */
+  /** The sessions of each address, with the least recently used one first. */
   readonly #byAddress = new Map<string, Sessions>();
   #lastNumber = 0;
 
   /**
-   * Notes the request. `max`: the limit for one connection. Returns why the request must be refused, because it would open
-   * one session too many; null: it is within the limits.
+   * Tracks the session that a request opens, uses or closes. `max` is the limit for one connection. Returns the reason
+   * to refuse the request if it would open one session too many, and otherwise null.
    */
   refusal(owner: SessionOwner, request: Request, max: number, now: number): string | null {
     const { kind, id, session } = request;
@@ -51,7 +54,7 @@ export class OpenSessions {
     return null;
   }
 
-  /** Notes the reply to a request. If the request has opened a session, its id is now known. */
+  /** Replaces the placeholder with the id of the new session, or frees it if the request has failed. */
   answered({ address, opening }: SessionOwner, { id, session }: Reply): void {
     const number = opening.get(id);
     if (number === undefined) return;
@@ -87,7 +90,7 @@ export class OpenSessions {
     return null;
   }
 
-  /** Looks at one address each time, so that those which do not come back leave nothing behind. */
+  /** Cleans up one address at each call, in turn. So addresses that never return do not stay in memory. */
   #forgetOthers(now: number): void {
     const [first] = this.#byAddress;
     if (first === undefined) return;

@@ -1,28 +1,31 @@
 /**
  * The calls that this process has opened on one connection: a client at a proxy or node, a proxy at a node. It gives
  * each call an id, keeps to the limits that the other side granted, and collects the frames of one event into a batch.
+ *
+ * A long range or a watch gets several messages before its result. Credit is their flow control: the number of further messages
+ * that the other side may send.
  */
 import { emptyRequest, RequestKind, type Reply, type Request, type Welcome } from './frames.js';
 import { IdMap } from '../collections/id-map.js';
 
 export interface OutgoingCall {
-  /** The size of the request. */
+  /** The size of the request, in bytes. */
   readonly bytes: number;
-  /** It got at least one message. */
+  /** True once the call has received a message, on any connection. */
   begun: boolean;
-  /** It got a message since it was last sent. Before that, the other side may ignore GRANT and CANCEL. */
+  /** True if it has received a message since it was last sent. Before that, the other side may ignore GRANT and CANCEL. */
   isServed: boolean;
-  /** Credit that waits until it is served. Only for OutgoingCalls. */
+  /** Credit that is held back until `isServed`. Only `OutgoingCalls` changes it. */
   heldCredit: number;
-  /** With this, any node continues the call after its last message; undefined: from the start. */
+  /** The position from which any node can resume the call. It is undefined if the call starts from the beginning. */
   position: Uint8Array | undefined;
-  /** It has no end, so it is answered with its first message. */
+  /** A watch has no end, so it counts as answered with its first message. */
   readonly isWatch: boolean;
-  /** It counts for the limits of unanswered requests. Only for OutgoingCalls. */
+  /** True while the call counts towards the limits on unanswered requests. Only `OutgoingCalls` changes it. */
   counts: boolean;
 }
 
-/** The largest value of the field on the wire. The other side would end the stream for a larger one. */
+/** The largest credit that fits its field in session.proto. */
 export const CREDIT_MAX = 2 ** 32 - 1;
 
 export class OutgoingCalls<Call extends OutgoingCall> {
@@ -42,7 +45,7 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   /** The frames since the last `takeBatch`, in order. */
   batch: Request[] = [];
 
-  /** The limits for open calls, as in the other side's Welcome; 0: no limit. */
+  /** Starts a new connection with the limits in the other side's Welcome. A limit of 0 means that there is none. */
   connected({ requestsMax, bytesMax }: Pick<Welcome, 'requestsMax' | 'bytesMax'>): void {
     this.#requestsMax = requestsMax;
     this.#bytesMax = bytesMax;
@@ -59,7 +62,7 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     );
   }
 
-  /** Opens the call with this frame, and returns the id that the frame gets. `nextId`: tests replace it. */
+  /** Opens the call with this frame, and returns the id that the frame gets. Tests plant a bug through `nextId`. */
   start(call: Call, request: Request, now: number, nextId = after): number {
     if (this.unanswered === 0) this.quietSince = now;
     const id = nextId(this.#lastId, (free) => !this.open.has(free));
@@ -75,29 +78,29 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     return id;
   }
 
-  /** The call continues after this message if it has to be opened again. */
+  /** Records a message of the call. After a failover, the call resumes after this message. */
   received(call: Call, { id, position }: Reply): void {
     call.begun = true;
     call.isServed = true;
     if (call.heldCredit > 0) this.grant(id, call.heldCredit);
     call.heldCredit = 0;
-    // A copy, because the reply is a view of a received message with much more in it.
+    // The position is copied, because the reply is a view of a received message with much more in it.
     call.position = position.length === 0 ? undefined : position.slice();
     if (call.isWatch) this.#answered(call);
   }
 
-  /** The call has its result. */
+  /** Removes a call whose result has arrived. */
   end(id: number, call: Call): void {
     if (this.open.delete(id)) this.#answered(call);
   }
 
-  /** The call is not wanted here any more. Its result, if any, comes late. */
+  /** Removes a call before its result has arrived. It counts towards the limit on requests until then. */
   withdraw(id: number, call: Call): void {
     this.end(id, call);
     this.#withdrawn.add(id);
   }
 
-  /** A result for no open call. */
+  /** Records the result of a call that is no longer open. */
   late(id: number): void {
     this.#withdrawn.delete(id);
   }
@@ -112,7 +115,7 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   /**
    * Allows `credit` more messages of an open call; 0 asks a watch for one. A node ignores a grant while the call waits there,
    * for example for ReadIndex. So the credit is held back until the first message, which also answers a grant of 0.
-   * `mayGrant`: tests replace it.
+   * Tests plant a bug through `mayGrant`.
    */
   grant(id: number, credit: number, mayGrant = onlyIfServed): void {
     const call = this.open.get(id);
@@ -148,5 +151,5 @@ const after: NextId = (last) => last + 1;
 
 const onlyIfServed = (isServed: boolean): boolean => isServed;
 
-/** `isFree`: no open call has this id. */
+/** Chooses the id of the next call. `isFree` returns true if no open call has an id. */
 export type NextId = (last: number, isFree: (id: number) => boolean) => number;

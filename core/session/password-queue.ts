@@ -1,60 +1,68 @@
 /**
- * Decides whose password is checked next. Addresses take turns, and so do the user names of one address. After a wrong
- * password, that name must pause at that address. So guessing is slow, and does not delay other addresses. Guesses for one name
- * do not delay other names either. No account is ever locked. Clients with different certificates count as different
- * addresses, because a load balancer is one address. A repeat of the last wrong password is no guess, and causes no pause: it
- * comes from clients that still have an old password.
+ * The queue of logins that wait for their password check. It makes guessing slow, without locking an account or
+ * delaying other users:
+ * - Client addresses are served round-robin, and so are the user names of one address.
+ * - After a wrong password, that name pauses at that address, with exponential backoff.
+ * - Clients with different certificates count as different addresses, because a load balancer is one address.
+ * - A repeat of the last wrong password causes no pause. It comes from a client that still has an old password.
  */
 
-/** The sender that waits for a check. */
+/** A login that waits for its check. */
 export interface Attempt {
   readonly address: string;
-  /** The name in the certificate of the client; undefined: it has none. */
+  /** The name in the certificate of the client, if it has one. */
   readonly certificate?: string | undefined;
   readonly user: string;
-  /** Undefined: it is not known, so it repeats none. */
+  /** The password, to recognise a repeat. Without it, each failure counts as a new guess. */
   readonly password?: string | undefined;
 }
 
-/** Half of the requests that a proxy may have at a node, so that other requests still pass. */
+/**
+ * The limit on waiting logins. It is half of the requests that a proxy may have at a node, so that other requests still
+ * pass.
+ */
 export const WAITING_MAX = 4_096;
-/** The pause after the first wrong password, ms. Each further one doubles it. */
+/** The pause after the first wrong password. Each further one doubles it. */
 const PAUSE_MS_MIN = 50;
 export const PAUSE_MS_MAX = 1_000;
-/** Wrong passwords are forgotten after this time without another one, ms. */
+/** Wrong passwords are forgotten after this time without another one. */
 const REMEMBERED_MS = 60_000;
-/** Each takes a check, so a node can't have more within `REMEMBERED_MS`. */
+/** The limit on remembered pauses. Checks are slow, so a node does not reach it within `REMEMBERED_MS`. */
 const REMEMBERED_MAX = 10_000;
 
 interface Pause {
   readonly ms: number;
   readonly until: number;
-  /** The last wrong one. */
+  /** The last wrong password. */
   readonly password: string | undefined;
   /**
-   * It changes with each wrong password. The newest attempt must get turns, or the real user would wait behind all earlier
+   * The order flips with each wrong password. The newest attempt must get turns, or the real user would wait behind all earlier
    * guesses. So must the oldest, or a client that repeats a wrong password would always be first.
    */
   readonly isNewestFirst: boolean;
 }
 
+/** The waiting attempts of one address and certificate. */
 interface Source<Item> {
-  /** By user, in the order of their turns. None is empty. */
+  /** The attempts of each user, in round-robin order. No list is empty. */
   readonly users: Map<string, Item[]>;
   size: number;
 }
 
 export class PasswordQueue<Item extends Attempt> {
   readonly #parallel: number;
-  /** By address, in the order of their turns. None is empty. */
+  /** The sources that have waiting attempts, in round-robin order. */
   readonly #sources = new Map<string, Source<Item>>();
-  /** By `keyOf`, the oldest first. An address itself never pauses: its entry only says that it has guessed. */
+  /**
+   * The pauses by `userKey`, oldest first. A source has an entry too, under `sourceKey`, but only for its
+   * `isNewestFirst`.
+   */
   readonly #pauses = new Map<string, Pause>();
   readonly #running = new Set<Item>();
   #size = 0;
   #resumeAt = Infinity;
 
-  /** `parallel`: how many checks may run at the same time. */
+  /** `parallel` is how many checks may run at the same time. */
   constructor(parallel: number) {
     this.#parallel = parallel;
   }
@@ -64,14 +72,17 @@ export class PasswordQueue<Item extends Attempt> {
     return this.#size;
   }
 
-  /** After `next` has returned null: when a pause ends for which an attempt waits, ms; Infinity: there is none. */
+  /**
+   * When to call `next` again after it has returned null, in ms. It is Infinity if no attempt waits for the end of a
+   * pause.
+   */
   get resumeAt(): number {
     return this.#resumeAt;
   }
 
   /**
-   * Returns the attempt that must be rejected because too many wait, or null. It is the oldest one of the address and user
-   * that have the most.
+   * Queues an attempt, and returns null. If the queue is full, it removes and returns an attempt that the caller must
+   * reject: the oldest one of the address and user that have the most.
    */
   add(item: Item): Item | null {
     const source = this.#sources.get(sourceOf(item)) ?? {
@@ -112,7 +123,10 @@ export class PasswordQueue<Item extends Attempt> {
     return null;
   }
 
-  /** A right password does not end the pauses: a guesser at the same address would profit from that. */
+  /**
+   * Records the result of a check. A right password does not end the pauses, because an attacker at the same address
+   * would profit from that.
+   */
   done(item: Item, wasWrong: boolean, now: number): void {
     this.#running.delete(item);
     if (!wasWrong) return;
@@ -166,7 +180,7 @@ export class PasswordQueue<Item extends Attempt> {
     return pause !== undefined && now < pause.until + REMEMBERED_MS ? pause : undefined;
   }
 
-  /** The attempt is no longer in its list. */
+  /** Updates the counts after an attempt was taken from its list. */
   #removed(item: Item): void {
     const [address, { user }] = [sourceOf(item), item];
     const source = this.#sources.get(address);
@@ -187,7 +201,7 @@ function moveToEnd<Value>(map: Map<string, Value>, key: string, value: Value): v
   map.set(key, value);
 }
 
-/** Of several equal ones, the first. */
+/** Returns the largest value, or the first of them if several are equal. */
 function largestOf<Value>(
   values: Iterable<Value>,
   sizeOf: (value: Value) => number,

@@ -58,7 +58,7 @@ export interface NamedNodeVersions extends NamedVersions {
   readonly versions: Versions & { readonly formatLevel: number };
 }
 
-/** Why two programs cannot communicate, and what to do. Null if they can. */
+/** Why two programs cannot communicate, and what to do. Returns null if they can. */
 export function protocolProblem(one: NamedVersions, other: NamedVersions): string | null {
   if (commonProtocol(one.versions, other.versions) !== null) return null;
   return (
@@ -68,7 +68,7 @@ export function protocolProblem(one: NamedVersions, other: NamedVersions): strin
   );
 }
 
-/** Why a program cannot read the format of a cluster with this level, and what to do. Null if it can. */
+/** Why a program cannot read the format of a cluster with this level, and what to do. Returns null if it can. */
 export function formatProblem({ who, versions }: NamedVersions, level: number): string | null {
   const { formatMax } = versions;
   if (level <= formatMax) return null;
@@ -78,7 +78,7 @@ export function formatProblem({ who, versions }: NamedVersions, level: number): 
   );
 }
 
-/** Why two nodes cannot work together, because of the protocol or of the formats. Null if they can. */
+/** Why two nodes cannot work together, because of the protocol or of the formats. Returns null if they can. */
 export function nodesProblem(one: NamedNodeVersions, other: NamedNodeVersions): string | null {
   return (
     protocolProblem(one, other) ??
@@ -98,7 +98,7 @@ function spokenBy({ protocolMin, protocolMax }: Versions): string {
     : `versions ${protocolMin} to ${protocolMax}`;
 }
 
-/** The text comes from another program and appears in logs and terminals, so it must not contain control characters. */
+/** Returns the release without unusual characters. It comes from another program, and appears in logs and terminals. */
 export function printableRelease({ release }: Versions): string {
   return release.slice(0, RELEASE_CHARACTERS_MAX).replace(/[^\w.+-]/g, '?');
 }

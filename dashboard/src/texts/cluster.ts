@@ -88,7 +88,7 @@ export const CLUSTER_TEXTS = {
   suspicion: ['sospecha', 'soupçon'],
   'lost-leader': ['líder perdido', 'leader perdu'],
   transfer: ['traspaso', 'passation'],
-  'read-question': ['consulta de lectura', 'demande de lecture'],
+  'read-index-retry': ['consulta de lectura', 'demande de lecture'],
   'faults are active': ['hay fallos activos', 'des pannes sont actives'],
   'remove all faults': ['quitar todos los fallos', 'supprimer toutes les pannes'],
   'The data differs between nodes.': [

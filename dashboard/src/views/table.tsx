@@ -135,7 +135,7 @@ const TIMER_NAMES: readonly Text[] = [
   'lost-leader',
   'heartbeat',
   'transfer',
-  'read-question',
+  'read-index-retry',
 ];
 
 /** Rounds the remaining time, so that people can read it. */

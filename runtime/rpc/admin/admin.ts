@@ -1,4 +1,8 @@
-/** What nodes and proxies share of relevo.v1.Admin: the state of a silent node, and forwarding leadership transfers. */
+/**
+ * Calls the Admin service of a node (admin.proto). An operator may send a request to any node or proxy, but only the
+ * leader can transfer the leadership or change the members. So nodes and proxies forward such requests with these
+ * functions.
+ */
 import {
   connectivityState,
   status,
@@ -19,7 +23,7 @@ import { callerOf, metadataOf, type Caller } from '../login.js';
 import { dialSecurity } from '../transport/security.js';
 import { openClient } from '../transport/target.js';
 
-/** The time limit of a leadership transfer if the caller sets no deadline, ms. */
+/** The longest timeout of a forwarded request. It also applies if the caller sets no deadline. */
 export const HAND_OVER_MS_MAX = 10_000;
 
 /** Metadata key that a node sets when it forwards a request. The receiver must not forward the request again. */
@@ -41,18 +45,18 @@ export {
 } from './cluster-health.js';
 
 export interface ForwardOptions {
-  /** The client that asked; absent: this process itself. */
+  /** The client that sent the request. It is absent if this process calls for itself. */
   readonly caller?: Caller;
-  /** `host:port` of the leader. */
+  /** The `host:port` of the leader. If it is empty, the call fails with `no-leader`. */
   readonly address: string;
   readonly timeoutMs: number;
-  /** The TLS identity that this process presents; null: a plaintext connection. */
+  /** The TLS identity that this process presents, or null for a plaintext connection. */
   readonly identity: TlsIdentity | null;
   /** True if a node forwards the request. The leader then must not forward it again. */
   readonly lastHop: boolean;
 }
 
-/** Connects to the Admin service at `address`. The caller must close the client. `identity` null: plaintext. */
+/** Connects to the Admin service at `address`. The caller must close the client. */
 export function adminClient(address: string, identity: TlsIdentity | null): AdminClient {
   return openClient(AdminClient, address, dialSecurity(identity, address));
 }
@@ -65,7 +69,7 @@ export type AdminCall<Response> = (
   done: (error: ServiceError | null, response: Response) => void,
 ) => unknown;
 
-/** Forwards a request to the leader, and returns its answer or its error. `address` empty: there is no leader. */
+/** Forwards a request to the leader, and returns its answer or its error. */
 function passOn<Response>(
   call: AdminCall<Response>,
   { address, timeoutMs, identity, lastHop, caller = ANONYMOUS }: ForwardOptions,
@@ -80,7 +84,7 @@ function passOn<Response>(
   if (lastHop) metadata.set(PASSED_ON, 'yes');
   const options = { deadline: Date.now() + timeoutMs };
   call(client, metadata, options, (error, response) => {
-    // After a connection that broke, the channel is idle instead.
+    // Only this state proves that the request was not sent. After a connection that broke, the channel is idle instead.
     const isUnreachable =
       error?.code === status.UNAVAILABLE &&
       client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE;
@@ -91,7 +95,7 @@ function passOn<Response>(
   });
 }
 
-/** Forwards a call of a user to the leader. `address` empty: there is no leader. */
+/** Forwards a client's call to the leader, with the client's login and deadline. `send` makes the same call there. */
 export function passToLeader<Response>(
   again: AdminCall<Response>,
   call: ServerUnaryCall<unknown, Response>,
@@ -130,7 +134,7 @@ export class AdminFailed extends Error implements UnaryError {
   }
 }
 
-/** Asks a node for the members of its cluster. `identity` null: plaintext. Rejects with an `AdminFailed`. */
+/** Asks a node for the members of its cluster. Rejects with an `AdminFailed`. */
 export function listMembers(
   address: string,
   identity: TlsIdentity | null,

@@ -1,6 +1,6 @@
 /**
  * The one definition of a cluster's health: which nodes are healthy, which of them count towards the majority that
- * writes need, and how many more may fail. Commands, readiness, metrics, alerts and the page all use it.
+ * writes need, and how many more may fail. Commands, readiness, metrics, alerts and the dashboard all use it.
  */
 import type { ClusterResponse, NodeView } from '../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/session.js';
@@ -9,10 +9,10 @@ import type { ClusterHealth } from '../../../proto/generated/relevo/v1/status.js
 /** Nodes report every 100 ms. After this time without a report, the last one may be out of date. */
 const SILENT_MS = 1_000;
 
-/** What a node reported, before its health is judged. */
+/** What a node reported, before its health is evaluated. */
 export type ReportedNode = Omit<NodeView, 'problem' | 'problemText' | 'counts'>;
 
-/** The answer to `Admin.Cluster`. `health` is always present in releases that compute it. */
+/** The answer to `Admin.Cluster`, in which `health` is always present. */
 export interface ClusterView extends ClusterResponse {
   readonly health: ClusterHealth;
 }
@@ -34,6 +34,7 @@ interface Leadership {
   readonly voters: number;
 }
 
+/** Finds the problem of each node, and computes from the healthy voters whether the cluster can accept writes. */
 export function evaluateHealth(heard: readonly ReportedNode[]): EvaluatedCluster {
   const leadership = leadershipOf(heard);
   const nodes = heard.map((node): NodeView => {
@@ -77,7 +78,10 @@ export function healthText({
   return `available: ${counted}; one more failure stops writes`;
 }
 
-/** With these problems the Raft of a node stands still. It keeps its last role and leader, which may be out of date. */
+/**
+ * Whether a node has stopped taking part in Raft. It then still reports its last role and leader, which may be out of
+ * date.
+ */
 export function isHalted({ problem }: Pick<NodeState, 'problem'>): boolean {
   return problem === 'disk-full' || problem === 'failed' || problem === 'unreadable-entry';
 }
@@ -114,12 +118,16 @@ function ownProblem({ state }: ReportedNode): Problem | null {
   return { code: state.problem, message: state.problemText };
 }
 
-/** While no majority decides which state is wrong, the node still serves and counts. */
+/**
+ * Reports that the node's data differs from another node's. Until a majority decides which is wrong, the node still
+ * serves and counts.
+ */
 function difference(node: ReportedNode): Problem | null {
   const message = absence(node) === null ? node.state?.stateDifference : undefined;
   return message === undefined ? null : { code: 'state-differs', message };
 }
 
+/** Reports a node that knows no leader, or follows another one than the rest. */
 function strayness({ state }: ReportedNode, leadership: Leadership | null): Problem | null {
   if (state === undefined || state.leader === 0 || leadership === null) {
     return {

@@ -1,8 +1,11 @@
-/** What the status of a cluster says about missing connections. */
+/**
+ * Interprets the connection problems in the status of a cluster. The commands use it to explain why the cluster is
+ * unavailable, and to decide whether waiting can help.
+ */
 import type { NodeView } from '../../../proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from './cluster-health.js';
 
-/** One sentence for each cause, such as `ada and cy cannot connect to bob: ...`. */
+/** Returns one sentence for each cause, such as `ada and cy cannot connect to bob: ...`. */
 export function connectionCauses(view: ClusterView): readonly string[] {
   const ofProxy = view.connectionProblems?.problems ?? [];
   const nameOf = (id: number): string =>
@@ -48,6 +51,6 @@ export function mayComeBack({ nodes, connectionProblems }: ClusterView): boolean
 
 const idOf = ({ state }: NodeView): number => state?.nodeId ?? 0;
 
-/** The last report of a node that is gone is out of date. */
+/** Returns the connection problems that a node reports. The report of a disconnected node is out of date, and is ignored. */
 const problemsOf = ({ connected, state }: NodeView) =>
   connected ? (state?.connectionProblems?.problems ?? []) : [];

@@ -19,7 +19,7 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
   ['handover', 'handed over'],
 ]);
 
-/** One explanation for the nodes that adapt their timeout, and one for each fixed timeout. */
+/** Returns one explanation for the nodes that adapt their timeout, and one for each fixed timeout. */
 export function explainTimeouts(nodes: readonly NodeTimeout[]): Explanation[] {
   const fixed = new Map<string, string[]>();
   for (const { name, timeout } of nodes) {
@@ -34,7 +34,7 @@ export function explainTimeouts(nodes: readonly NodeTimeout[]): Explanation[] {
   return [...explainAdaptive(nodes.filter(({ timeout }) => isAdaptive(timeout))), ...explained];
 }
 
-/** An election needs a majority that suspects the leader. So the most patient follower is shown. */
+/** An election needs a majority that suspects the leader. So the slowest follower is shown. */
 function explainAdaptive(nodes: readonly NodeTimeout[]): Explanation[] {
   const [slowest] = nodes
     .filter(({ isLeader }) => !isLeader)
@@ -50,18 +50,19 @@ function explainAdaptive(nodes: readonly NodeTimeout[]): Explanation[] {
 
 const isAdaptive = ({ fixedMsMin }: LeaderTimeout): boolean => fixedMsMin === 0;
 
-/** For example `135 ms`, or `1,000 to 2,000 ms`. */
+/** Formats a timeout, for example as `135 ms`, or `1,000 to 2,000 ms`. */
 function timeoutText({ ms, fixedMsMin }: LeaderTimeout): string {
   const isRange = fixedMsMin !== 0 && fixedMsMin !== ms;
   return isRange ? `${fixedMsMin.toLocaleString('en-US')} to ${msText(ms)}` : msText(ms);
 }
 
-/** Why the timeout has its value. */
+/** Lists the measurements from which an adaptive timeout follows. */
 function timeoutReasons({ heartbeatMs, roundTripUs, longestDelayMs }: LeaderTimeout): string {
   const roundTrip = roundTripUs === 0 ? 'unknown' : `${(roundTripUs / 1_000).toFixed(1)} ms`;
   return `a heartbeat every ${msText(heartbeatMs)}, round trip ${roundTrip}, longest recent delay ${msText(longestDelayMs)}`;
 }
 
+/** Says why the leader changed, and how long each phase of the failover took. */
 export function explainFailover(failover: Failover, nameOf: (node: number) => string): Explanation {
   const { from, to, term, cause, detectionMs, electionMs, resumptionMs, agoMs } = failover;
   const what = CAUSES.get(cause) ?? `reported ${cause}`;
@@ -76,11 +77,15 @@ export function explainFailover(failover: Failover, nameOf: (node: number) => st
 
 const msText = (ms: number): string => `${ms.toLocaleString('en-US')} ms`;
 
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+
+/** Uses the largest unit that fits at least twice. */
 function agoText(ms: number): string {
-  const seconds = Math.floor(ms / 1_000);
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;
-  return seconds < 172_800
-    ? `${Math.floor(seconds / 3_600)} h`
-    : `${Math.floor(seconds / 86_400)} days`;
+  if (ms < 2 * MINUTE_MS) return `${Math.floor(ms / SECOND_MS)} s`;
+  if (ms < 2 * HOUR_MS) return `${Math.floor(ms / MINUTE_MS)} min`;
+  if (ms < 2 * DAY_MS) return `${Math.floor(ms / HOUR_MS)} h`;
+  return `${Math.floor(ms / DAY_MS)} days`;
 }

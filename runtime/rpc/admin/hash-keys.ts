@@ -1,4 +1,7 @@
-/** Forwards Admin.HashKeys to the node that it names. Clients often reach only a proxy. */
+/**
+ * Forwards Admin.HashKeys to the node that the request names. An operator compares the data of the nodes by these
+ * hashes, but can often reach only a proxy or one node.
+ */
 import { status, type sendUnaryData, type ServerUnaryCall } from '@grpc/grpc-js';
 import type {
   HashKeysRequest,
@@ -8,17 +11,20 @@ import { adminClient, PASSED_ON, type ForwardOptions } from './admin.js';
 import { OUTCOME_TRAILER, unaryError } from '../errors.js';
 import { callerOf, metadataOf } from '../login.js';
 
-/** Enough for the largest store, ms. */
+/** This timeout is long enough to hash the largest store. */
 const HASH_MS_MAX = 300_000;
-/** The rest of the caller's time is left for the answer that the node is silent. */
+/** The node gets this share of the caller's timeout. So there is time left to report that the node did not answer. */
 const WAITING_SHARE = 0.9;
-/** Each call opens a connection of its own, before the node has checked the rights of the caller. */
+/** Limits the concurrent calls, because each opens a connection before the node has checked the rights of the caller. */
 export const FORWARDED_MAX = 32;
 
 /** The calls that this process is forwarding. */
 let forwarded = 0;
 
-/** `address`: of the node, as `host:port`; empty: there is no such node. The node checks the rights of the caller. */
+/**
+ * Forwards the call to `address` (`host:port`), and refuses it if that is empty. The node checks the rights of the
+ * caller.
+ */
 export function passToNode(
   call: ServerUnaryCall<HashKeysRequest, HashKeysResponse>,
   { address, identity }: Pick<ForwardOptions, 'address' | 'identity'>,

@@ -1,4 +1,7 @@
-/** A client for relevo.v1.Observer, which shows what a node is and does. */
+/**
+ * A client for the Observer service of a node (observe.proto). The dashboard uses it to follow the node's state, to
+ * read its files, and to inject faults.
+ */
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../tls/index.js';
 import {
@@ -20,12 +23,16 @@ export class NodeObserver {
   readonly #client: ObserverClient;
   readonly #token: string | undefined;
 
-  /** `identity` null: a plaintext connection. `token`: the login of a user with the role root; absent: none. */
+  /**
+   * Without an `identity`, the connection is plaintext. While authentication is enabled, `token` must be the login of a
+   * user with the role root.
+   */
   constructor(address: string, identity: TlsIdentity | null, token?: string) {
     this.#token = token;
     this.#client = openClient(ObserverClient, address, dialSecurity(identity, address));
   }
 
+  /** Opens a stream of reports. The first one has the complete state. */
   observe(): ClientReadableStream<NodeReport> {
     return this.#client.observe({ logCells: 0 }, metadataOf({ token: this.#token }));
   }
@@ -42,7 +49,10 @@ export class NodeObserver {
     );
   }
 
-  /** Injects a fault. Resolves to descriptions of all faults that are then active. */
+  /**
+   * Injects a fault for `lastsMs`, or for one minute if that is 0. Resolves to descriptions of all faults that are then
+   * active.
+   */
   async inflict(fault: InflictRequest['fault'], lastsMs = 0): Promise<readonly string[]> {
     const request = { fault, lastsMs };
     const { faults } = await answered<{ readonly faults: readonly string[] }>((done) =>

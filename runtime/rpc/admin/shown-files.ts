@@ -1,6 +1,7 @@
 /**
- * The files of a data directory that people may see, through a node or through the program that started it. Only files
- * with the names that storage uses are shown.
+ * Lists and reads the files of a data directory for the dashboard, through a node or through the program that started
+ * it. The path comes from the network. So only names like those of the storage are allowed, and password hashes are
+ * hidden.
  */
 import { constants } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
@@ -12,7 +13,7 @@ import type { DataFile, ReadFileResponse } from '../../../proto/generated/relevo
 export const PIECE_BYTES_MAX = 256 * 1024;
 const FILES_MAX = 1_000;
 const FOLDERS = ['', 'log', 'data', 'quarantine'] as const;
-/** Allows one folder and no leading dot. So paths outside, locks and hidden files never match. */
+/** Allows one subdirectory and no leading dot. So paths outside, locks and hidden files never match. */
 const SHOWN = /^(?:(?:log|data|quarantine)\/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,80}\.(?:jsonl|json|txt)$/;
 const STATE = /^data\/(\d{20})\.jsonl$/;
 
@@ -40,7 +41,7 @@ export async function listShownFiles(directory: string): Promise<DataFile[]> {
   return found;
 }
 
-/** How much of a file the page shows. */
+/** How much of a file the dashboard shows. */
 const BEGINNING_BYTES_MAX = 1024 * 1024;
 
 export interface FileBeginning {
@@ -67,8 +68,8 @@ export async function beginningOf(
 }
 
 /**
- * Reads one piece; null if there is no such file. Follows no links. `length` 0: the largest piece. The hashes of passwords
- * are replaced by asterisks.
+ * Reads up to `length` bytes, or the largest piece if `length` is 0. Returns null if there is no such file, or if it is
+ * a symbolic link. Password hashes are replaced by asterisks.
  */
 export async function readShownFile(
   directory: string,

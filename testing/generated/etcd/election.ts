@@ -29,7 +29,7 @@ export const protobufFileName = "etcd/election.proto";
 
 export interface CampaignRequest {
   name: Uint8Array;
-  /** 0: a new lease of 60 seconds. */
+  /** With 0, the server grants a new lease of 60 seconds. */
   lease: string;
   value: Uint8Array;
 }

@@ -18,7 +18,7 @@ export interface KeyValue {
   /** 1 for a new key, then one more with each put. */
   version: number;
   value: Uint8Array;
-  /** 0: none. */
+  /** It is 0 if the key has no lease. */
   lease: string;
 }
 

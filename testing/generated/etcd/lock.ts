@@ -26,7 +26,7 @@ export const protobufFileName = "etcd/lock.proto";
 
 export interface LockRequest {
   name: Uint8Array;
-  /** 0: a new lease of 60 seconds. */
+  /** With 0, the server grants a new lease of 60 seconds. */
   lease: string;
 }
 

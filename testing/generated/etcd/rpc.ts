@@ -83,7 +83,7 @@ export interface RangeResponse {
   header?: ResponseHeader | undefined;
   kvs: KeyValue[];
   more: boolean;
-  /** Of the whole range, independent of the limit and of the revision filters. */
+  /** The number of keys in the whole range, independent of the limit and of the revision filters. */
   count: number;
 }
 
@@ -234,7 +234,7 @@ export interface WatchCreateRequest {
   progressNotify: boolean;
   filters: WatchCreateRequest_FilterType[];
   prevKv: boolean;
-  /** 0: the server chooses it. */
+  /** With 0, the server chooses the id. */
   watchId: string;
   /** Allows that the events of one revision come in several responses. */
   fragment: boolean;
@@ -267,7 +267,7 @@ export interface WatchResponse {
 
 export interface LeaseGrantRequest {
   TTL: number;
-  /** 0: the server chooses it. */
+  /** With 0, the server chooses the id. */
   ID: string;
 }
 
@@ -293,7 +293,7 @@ export interface LeaseKeepAliveRequest {
 export interface LeaseKeepAliveResponse {
   header?: ResponseHeader | undefined;
   ID: string;
-  /** 0: the lease has ended. */
+  /** It is 0 if the lease has ended. */
   TTL: number;
 }
 
@@ -305,7 +305,7 @@ export interface LeaseTimeToLiveRequest {
 export interface LeaseTimeToLiveResponse {
   header?: ResponseHeader | undefined;
   ID: string;
-  /** -1: the lease has ended. */
+  /** It is -1 if the lease has ended. */
   TTL: number;
   grantedTTL: number;
   keys: Uint8Array[];

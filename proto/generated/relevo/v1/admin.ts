@@ -27,7 +27,7 @@ export const protobufFileName = 'relevo/v1/admin.proto';
 
 export enum MemberChangeType {
   MEMBER_CHANGE_TYPE_UNSPECIFIED = 0,
-  /** MEMBER_CHANGE_TYPE_ADD - Adds a learner. `address` is optional, because the node tells it when it connects. */
+  /** MEMBER_CHANGE_TYPE_ADD - Adds a learner. `address` is optional, because the node reports it when it connects. */
   MEMBER_CHANGE_TYPE_ADD = 1,
   /** MEMBER_CHANGE_TYPE_PROMOTE - Makes a learner a voter. It must have almost the whole log. */
   MEMBER_CHANGE_TYPE_PROMOTE = 2,
@@ -58,7 +58,7 @@ export interface NodeView {
   address: string;
   /**
    * The problem of the node: the one that it reports itself, or `unreachable`, `silent`, `no-leader` or
-   * `other-leader`. Empty: the node is healthy.
+   * `other-leader`. It is empty if the node is healthy.
    */
   problem: string;
   /** Describes the problem, and what to do. */
@@ -78,7 +78,7 @@ export interface ClusterResponse {
   clockMs: number;
   /** Present while the answering proxy cannot connect to some nodes. Nodes report theirs in their state. */
   connectionProblems?: ConnectionProblems | undefined;
-  /** Absent: a node answers, or the proxy has measured none. */
+  /** The last change of the leader. It is absent if a node answers, or if the proxy has measured none. */
   lastFailover?: Failover | undefined;
 }
 
@@ -107,14 +107,14 @@ export interface Member {
   address: string;
   /** It receives the log and answers reads, but does not vote. */
   learner: boolean;
-  /** The index up to which its log equals that of the leader; 0: unknown, or another node than the leader answers. */
+  /** The index up to which its log equals that of the leader, or 0 if it is unknown, or another node than the leader answers. */
   matchIndex: number;
 }
 
 export interface MemberList {
   clusterId: string;
   members: Member[];
-  /** The last index in the log of the answering node; 0: it is empty. */
+  /** The last index in the log of the answering node, or 0 if it is empty. */
   lastIndex: number;
   /** The voters with which the cluster formed. A node that joins needs them. */
   firstVoters: number[];
@@ -127,7 +127,7 @@ export interface MemberList {
 export interface MemberChange {
   type: MemberChangeType;
   id: number;
-  /** As in Member. */
+  /** The address of the node, in the form of `Member.address`. */
   address: string;
   /** With ADD and an address: the name of the member until its node connects and reports its own. */
   name?: string | undefined;
@@ -136,7 +136,7 @@ export interface MemberChange {
 }
 
 export interface EtcdMemberChange {
-  /** They are listed as they are given. No two members have the same URL. */
+  /** The URLs are stored unchanged. No two members have the same URL. */
   peerUrls: string[];
   /** With ADD: the member stays a learner until it is promoted. Otherwise the leader promotes it when it has the log. */
   isLearner: boolean;
@@ -159,7 +159,7 @@ export interface HashKeysResponse {
   keys: number;
   /**
    * The SHA-256 of keys.txt at the requested revision, in hexadecimal. It is computed from the node's memory.
-   * Empty: the node has not reached that revision, or has compacted it.
+   * It is empty if the node has not reached that revision, or has compacted it.
    */
   sha256: string;
 }

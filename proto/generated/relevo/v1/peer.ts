@@ -53,7 +53,7 @@ export interface PeerGreeting {
   formatLevel: number;
   /** Where the node answers, as in NODES: `host:port`, or `host:port/peerPort`. The cluster remembers it. */
   address: string;
-  /** How much data the node can hold, in bytes of memory; 0: unknown. */
+  /** How much data the node can hold, in bytes of memory, or 0 if it is unknown. */
   capacity: number;
   /**
    * The applied index, if the replicated state records `store_id` for this node; otherwise 0. A peer that has
@@ -65,12 +65,12 @@ export interface PeerGreeting {
    * the cluster id is the same, so `recorded_at` means nothing to it.
    */
   recordedStores: string[];
-  /** The first epoch of its data (core/kv/epoch.ts); 0: it has none yet. Nodes with different origins refuse each other. */
+  /** The first epoch of its data (core/kv/epoch.ts), or 0 if it has none yet. Nodes with different origins refuse each other. */
   origin: number;
 }
 
 export interface PeerMessages {
-  /** Only in the first message. */
+  /** Only the first message has this field. */
   greeting?: PeerGreeting | undefined;
   messages: PeerMessage[];
 }
@@ -185,7 +185,7 @@ export interface HeartbeatTiming {
 
 export interface HeartbeatReply {
   round: number;
-  /** Up to this index, the log is durable and verified against this leader; 0: nothing is verified yet. */
+  /** Up to this index, the log is durable and verified against this leader, or 0 if nothing is verified yet. */
   matchIndex: number;
   /** A copy of `HeartbeatTiming.sent_at_us`, from which the leader computes the round trip. */
   sentAtUs?: number | undefined;

@@ -54,11 +54,11 @@ export enum RequestKind {
    * tells how far it is, unless others follow anyway. A node ignores GRANT and CANCEL until it has sent a message for `id`.
    */
   REQUEST_KIND_GRANT = 7,
-  /** REQUEST_KIND_CANCEL - Ends request `id` early. If its result is not sent yet, that is `cancelled`. There is no other reply. */
+  /** REQUEST_KIND_CANCEL - Ends request `id` early. If its result is not sent yet, it gets the error `cancelled`. There is no other reply. */
   REQUEST_KIND_CANCEL = 8,
   /**
    * REQUEST_KIND_LEADER_READ - A request that only the leader can answer, such as one that keeps a lease alive. The leader answers it, after a majority has
-   * confirmed that it leads. It does not go through the log, and can be repeated without harm.
+   * confirmed that it leads. It does not go through the log, and can be retried without harm.
    */
   REQUEST_KIND_LEADER_READ = 9,
   /**
@@ -70,7 +70,7 @@ export enum RequestKind {
   REQUEST_KIND_WATCH = 10,
   /**
    * REQUEST_KIND_LOGIN - Logs a user in. The leader checks the password, which may take seconds if many wait. It needs
-   * no session, and can be repeated without harm. A token in the request is ignored.
+   * no session, and can be retried without harm. A token in the request is ignored.
    */
   REQUEST_KIND_LOGIN = 11,
   /**
@@ -85,12 +85,12 @@ export enum Outcome {
   OUTCOME_UNSPECIFIED = 0,
   /** OUTCOME_OK - Success. `payload` is the response of the method, if the request has one. Its header has only the revision. */
   OUTCOME_OK = 1,
-  /** OUTCOME_NOT_DONE - The request was not carried out, and will not be. The caller can repeat it. */
+  /** OUTCOME_NOT_DONE - The request was not carried out, and will not be. The caller can retry it. */
   OUTCOME_NOT_DONE = 2,
-  /** OUTCOME_REFUSED - The request is invalid or not allowed. Repeating it does not help. */
+  /** OUTCOME_REFUSED - The request is invalid or not allowed. A retry does not help. */
   OUTCOME_REFUSED = 3,
   /**
-   * OUTCOME_UNKNOWN - It is unknown whether the request was carried out. If the caller repeats it with the same session and
+   * OUTCOME_UNKNOWN - It is unknown whether the request was carried out. If the caller retries it with the same session and
    * sequence number, it is carried out only once.
    */
   OUTCOME_UNKNOWN = 4,
@@ -108,25 +108,22 @@ export enum NodeRole {
 }
 
 export interface SessionRequests {
-  /** Only in the first message. */
+  /** Only the first message has this field. */
   greeting?: Greeting | undefined;
   requests: Request[];
 }
 
 export interface Greeting {
-  /** The lowest protocol version that the caller supports. Older releases call this field `protocol`. */
+  /** The lowest protocol version that the caller supports. */
   protocolMin: number;
   kind: PeerKind;
   /** The id of the cluster that the caller expects; empty: any. */
   clusterId: string;
   /** A name for logs. */
   name: string;
-  /**
-   * The highest protocol version that the caller supports; absent: the same as `protocol_min`. Both sides
-   * use the highest version that both support.
-   */
+  /** The highest protocol version that the caller supports. Both sides use the highest version that both support. */
   protocolMax: number;
-  /** The release of the caller's program, such as `0.1.0`; empty: unknown. */
+  /** The release of the caller's program, such as `0.1.0`, or empty if it is unknown. */
   release: string;
   /** The caller understands `Reply.same_data`. */
   takesSameData?: boolean | undefined;
@@ -140,7 +137,7 @@ export interface Request {
   /** Chosen by the caller. It must be unique among the unanswered requests of the stream. */
   id: number;
   kind: RequestKind;
-  /** The number of a method of proto/etcd or extensions.proto (core/api/methods.ts); 0: there is no payload. */
+  /** The number of a method of proto/etcd or extensions.proto (core/api/methods.ts), or 0 if there is no payload. */
   method: number;
   /**
    * For writes: the session, the sequence number of the write (from 1), and the lowest sequence number
@@ -149,7 +146,7 @@ export interface Request {
   session: number;
   sequence: number;
   lowestAwaited: number;
-  /** The time limit in milliseconds, at most 600,000 (ten minutes); 0: the default of the receiver. */
+  /** The timeout in milliseconds, at most 600,000 (ten minutes). With 0, the default of the receiver applies. */
   timeoutMs: number;
   /**
    * For reads: the answer must include this revision. For a watch, if not 0: the node does not ask the leader, and a watch
@@ -164,7 +161,7 @@ export interface Request {
    * too slowly then loses its connection. Proxies pass it on, so it limits what is on the way from node to caller.
    */
   credit: number;
-  /** Who sends the request; absent: nobody who is known. */
+  /** The sender of the request. It is absent for an anonymous one. */
   caller?: Caller | undefined;
   /** The caller is that of the request before this one in the same message. */
   sameCaller?: boolean | undefined;
@@ -191,10 +188,10 @@ export interface Caller {
 }
 
 export interface SessionReplies {
-  /** Only in the first message. */
+  /** Only the first message has this field. */
   welcome?: Welcome | undefined;
   replies: Reply[];
-  /** Only to proxies. */
+  /** Only proxies get the state of the node. */
   state?: NodeState | undefined;
 }
 
@@ -226,7 +223,7 @@ export interface Reply {
   /** For errors: a fixed code such as `no-leader`, and a message that says what to do. */
   code: string;
   message: string;
-  /** For OPEN_SESSION. */
+  /** The id of the session that OPEN_SESSION has opened. */
   session: number;
   /** The id of the node that answered, and whether it first asked for the commit index. */
   servedBy: number;
@@ -236,7 +233,7 @@ export interface Reply {
    * revision.
    */
   more: boolean;
-  /** With the code `not-leader`: the id of the leader; 0: unknown. */
+  /** With the code `not-leader`: the id of the leader, or 0 if it is unknown. */
   leader: number;
   /**
    * How many messages of the answer came before this reply. 0 begins the answer, or begins it again: then discard what
@@ -250,12 +247,12 @@ export interface Reply {
   position: Uint8Array;
   /**
    * `payload` and `position` are those of the reply before this one in the same message. So a change is sent once for
-   * many watches. Only to callers that have set `Greeting.takes_same_data`.
+   * many watches. Only callers that have set `Greeting.takes_same_data` get such replies.
    */
   sameData?: boolean | undefined;
   /**
    * The request was carried out, but pairs that it has read are missing in `payload`: they are too large for a message, or the
-   * write was repeated. Ranges at the revision of the response can read them, and at the one before.
+   * write was a retry. Ranges at the revision of the response can read them, and at the one before.
    */
   readGone?: boolean | undefined;
   /** The encoded response. It must stay the last field here, so that a long one can be sent without a copy. */
@@ -268,7 +265,7 @@ export interface NodeState {
   name: string;
   role: NodeRole;
   term: number;
-  /** The id of the leader that this node knows; 0: none. */
+  /** The id of the leader that this node knows, or 0 if there is none. */
   leader: number;
   lastIndex: number;
   commitIndex: number;
@@ -276,7 +273,7 @@ export interface NodeState {
   snapshotIndex: number;
   revision: number;
   /**
-   * A fixed code such as `disk-full` if the node has a problem; empty: it is healthy. Routing, readiness,
+   * A fixed code such as `disk-full` if the node has a problem, or empty if it is healthy. Routing, readiness,
    * metrics, commands and the dashboard all use this field.
    */
   problem: string;
@@ -286,10 +283,7 @@ export interface NodeState {
   dataDirectory: string;
   processId: number;
   voters: number;
-  /**
-   * The release of the node's program. Empty: an older release that does not report it. Then the following
-   * version fields count as 1.
-   */
+  /** The release of the node's program, and the protocol versions that it supports. */
   release: string;
   protocolMin: number;
   protocolMax: number;
@@ -305,11 +299,11 @@ export interface NodeState {
   members: string;
   /**
    * Approximately how much memory the data takes, and the limit from which on writes that add data are refused. Both
-   * in bytes. Limit 0: there is none yet, or an older release does not report it.
+   * in bytes. The limit is 0 while there is none yet.
    */
   dataBytes: number;
   dataLimitBytes: number;
-  /** Requests need a user. Absent: the node does not know it yet. */
+  /** Requests need a user. It is absent if the node does not know it yet. */
   authEnabled?: boolean | undefined;
   /**
    * Present while the state of this node differs from that of another one, and no majority agrees with this node.
@@ -318,11 +312,11 @@ export interface NodeState {
   stateDifference?: string | undefined;
   /** Present while this node cannot connect to some of its peers, and has found out why. */
   connectionProblems?: ConnectionProblems | undefined;
-  /** How long an election may take, in milliseconds. A proxy waits three times as long for a leader before it lets its clients go. */
+  /** How long an election may take, in milliseconds. A proxy waits three times as long for a leader before it sends its clients to another proxy. */
   electionTimeoutMs?: number | undefined;
-  /** Absent for members of etcd. */
+  /** Members of etcd do not report this. */
   timeout?: LeaderTimeout | undefined;
-  /** The first epoch of its data (core/kv/epoch.ts); 0: it has none yet. It tells a wiped cluster from the earlier one with the same id. */
+  /** The first epoch of its data (core/kv/epoch.ts), or 0 if it has none yet. It tells a wiped cluster from the earlier one with the same id. */
   origin?: number | undefined;
 }
 
@@ -336,7 +330,7 @@ export interface ConnectionProblem {
   node: number;
   /** The address, what happens there, and what to do. */
   text: string;
-  /** False: a host or a process that is down looks the same. */
+  /** True if the setup is wrong. False if a host or a process that is down would look the same. */
   isMistake: boolean;
 }
 

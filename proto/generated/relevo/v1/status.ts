@@ -19,9 +19,9 @@ export interface NodeStatus {
   /** follower, pre-candidate, candidate, leader or learner. */
   role: string;
   term: number;
-  /** The vote in this term; 0: none. */
+  /** The vote in this term, or 0 if there is none. */
   votedFor: number;
-  /** The leader of this term, if the node knows it; 0: none. */
+  /** The leader of this term, if the node knows it, or 0 if there is none. */
   leader: number;
   /** Only while the node asks for votes. */
   election?: ElectionStatus | undefined;
@@ -32,7 +32,7 @@ export interface NodeStatus {
   durableIndex: number;
   commitIndex: number;
   appliedIndex: number;
-  /** The newest snapshot; absent: none. */
+  /** The newest snapshot, or absent if there is none. */
   snapshot?: SnapshotStatus | undefined;
   timers: TimerStatus[];
   /** The newest entries, ascending. */
@@ -42,11 +42,11 @@ export interface NodeStatus {
   voters: number[];
   learners: number[];
   store?: StoreStatus | undefined;
-  /** Why the node has stopped writing; empty: it works. */
+  /** Why the node has stopped writing, or empty if it works. */
   failure: string;
-  /** The node that gets the leadership in a transfer; 0: no transfer is in progress. */
+  /** The node that gets the leadership in a transfer, or 0 if no transfer is in progress. */
   transferTo: number;
-  /** Absent for members of etcd. */
+  /** Members of etcd do not report this. */
   timeout?: LeaderTimeout | undefined;
 }
 
@@ -54,7 +54,7 @@ export interface NodeStatus {
 export interface LeaderTimeout {
   /** From the leader's last message until the node suspects it. With fixed timers: the longest election timeout. */
   ms: number;
-  /** With fixed timers: the shortest election timeout; the other fields are then 0. 0: the timeout adapts. */
+  /** With fixed timers: the shortest election timeout; the other fields are then 0. It is 0 if the timeout adapts. */
   fixedMsMin: number;
   /** The time until the next heartbeat, as the leader has announced it. */
   heartbeatMs: number;
@@ -81,10 +81,10 @@ export interface SnapshotStatus {
 }
 
 export interface TimerStatus {
-  /** election, suspicion (in its place, while the timeout adapts), lost-leader, heartbeat, transfer or read-question. */
+  /** election, lost-leader, heartbeat, transfer or read-index-retry. */
   name: string;
   leftMs: number;
-  /** The longest time to which the timer is set; 0: unknown. */
+  /** The longest time to which the timer is set, or 0 if it is unknown. */
   spanMs: number;
 }
 
@@ -114,7 +114,7 @@ export interface PeerStatus {
 /** Measurements. Counts without another comment are since the last report. */
 export interface CountersStatus {
   syncs: number;
-  /** The average duration of a sync, in ms; 0: there was none. */
+  /** The average duration of a sync, in ms, or 0 if there was none. */
   syncMs: number;
   /** Since the start of the node: elections that it started, and reads that it answered. */
   elections: number;
@@ -181,7 +181,7 @@ export interface RoleChange {
   /** As in NodeStatus. */
   role: string;
   term: number;
-  /** 0: the node knows no leader. */
+  /** It is 0 if the node knows no leader. */
   leader: number;
 }
 
@@ -202,7 +202,7 @@ export interface ClusterStatus {
   /** Messages in flight. Only simulated clusters know them. */
   flights: FlightStatus[];
   proxies: ProxyStatus[];
-  /** The first violated property, with the reason; absent: all properties hold. */
+  /** The first violated property, with the reason, or absent if all properties hold. */
   broken?: Phrase | undefined;
   /** How often the properties were checked; 0: never. */
   examined: number;
@@ -214,7 +214,7 @@ export interface ClusterStatus {
   conditions?: SimulatedConditions | undefined;
   /**
    * True if the members are those of an etcd cluster. Their statuses have only role, term, leader,
-   * commit_index and applied_index. Links and figures are unknown, and no property is checked.
+   * commit_index and applied_index. Links and counters are unknown, and no property is checked.
    */
   overEtcd?: boolean | undefined;
   /** The proxy's wall clock at this moment, in ms since 1970; absent in simulated clusters. */
@@ -251,13 +251,13 @@ export interface MemberStatus {
   name: string;
   /** up, down, paused or silent (no messages from the node, and no supervisor that knows its process). */
   state: string;
-  /** The last known status; absent: there was none yet. */
+  /** The last known status, or absent if there was none yet. */
   status?: NodeStatus | undefined;
   /** The age of the status, in ms. */
   seenMsAgo: number;
   /** Only for running nodes. */
   counters?: CountersStatus | undefined;
-  /** Describes the problem of the node; empty: no problem is known. */
+  /** Describes the problem of the node, or empty if no problem is known. */
   problem: string;
   /** Only in running clusters: the address for proxies, and the size of the data with its limit (0: unknown). */
   address?: string | undefined;
@@ -300,14 +300,14 @@ export interface FlightStatus {
 export interface ProxyStatus {
   name: string;
   up: boolean;
-  /** The leader that the proxy knows; 0: none. */
+  /** The leader that the proxy knows, or 0 if there is none. */
   leader: number;
   /** The number of requests that wait for a leader. */
   queued: number;
   /** Answered since the start of the proxy. */
   reads: number;
   writes: number;
-  /** Absent: the proxy has measured none. */
+  /** It is absent if the proxy has measured none. */
   lastFailover?: Failover | undefined;
 }
 
@@ -326,7 +326,7 @@ export interface Failover {
   detectionMs: number;
   /** From then until a node reported the new leader. */
   electionMs: number;
-  /** From then until the first write was answered. Absent: no write waited, or none was answered. */
+  /** From then until the first write was answered. It is absent if no write waited, or none was answered. */
   resumptionMs?: number | undefined;
   /** The time since the end of the election. */
   agoMs: number;

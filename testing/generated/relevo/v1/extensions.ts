@@ -138,7 +138,7 @@ export interface DescribeClusterResponse {
   /** Ascending by id. */
   members: MemberDescription[];
   alarms: AlarmMember[];
-  /** 0: there was no compaction. */
+  /** It is 0 if there was no compaction. */
   compactRevision: number;
   appliedIndex: number;
   /** Approximately how much memory the data takes. */
@@ -149,9 +149,9 @@ export interface MemberDescription {
   id: number;
   /** Empty until the node has started. */
   name: string;
-  /** As in NODES; empty: unknown. */
+  /** As in NODES, or empty if it is unknown. */
   address: string;
-  /** As they were given through etcd's API; empty: none were. */
+  /** As they were given through etcd's API, or empty if none were. */
   peerUrls: string[];
   /** It does not vote until an operator promotes it. */
   isLearner: boolean;
@@ -180,7 +180,10 @@ export interface Position {
   revision: number;
   /** The key to continue with. A range with an order or filters: the key of the last pair that was sent. */
   nextKey: Uint8Array;
-  /** The rest is only for ranges, but a watch has its sub-revision in `counted`. */
+  /**
+   * The number of messages that a range has sent. Only ranges use this field and the next three, except that a watch
+   * keeps its sub-revision in `counted`.
+   */
   messages: number;
   /** Pairs sent, and keys counted, which may be more (`limit`, `count_only`). */
   sent: number;
@@ -190,7 +193,7 @@ export interface Position {
     | { $case: "count"; value: number }
     | undefined;
   /**
-   * A revision that the cluster had reached, and the epoch that made it (core/kv/epoch.ts); 0: unknown. A cluster with another history
+   * A revision that the cluster had reached, and the epoch that made it (core/kv/epoch.ts), or 0 if it is unknown. A cluster with another history
    * refuses the request with `cluster-replaced`. A new watch may have a position with only these two fields.
    */
   seenRevision: number;
@@ -1540,7 +1543,7 @@ export const Position: MessageFns<Position> = {
 export type ExtensionsService = typeof ExtensionsService;
 export const ExtensionsService = {
   /**
-   * Opens a session. A write with the metadata `relevo-request-id: SESSION:SEQUENCE` can be repeated safely: it is
+   * Opens a session. A write with the metadata `relevo-request-id: SESSION:SEQUENCE` can be retried safely: it is
    * applied at most once, through every proxy and over every failover. The sequence is 1 for the first write, then one
    * more for each write. The responses to the last 100 numbers are kept.
    */
@@ -1654,7 +1657,7 @@ export const ExtensionsService = {
 
 export interface ExtensionsServer extends UntypedServiceImplementation {
   /**
-   * Opens a session. A write with the metadata `relevo-request-id: SESSION:SEQUENCE` can be repeated safely: it is
+   * Opens a session. A write with the metadata `relevo-request-id: SESSION:SEQUENCE` can be retried safely: it is
    * applied at most once, through every proxy and over every failover. The sequence is 1 for the first write, then one
    * more for each write. The responses to the last 100 numbers are kept.
    */
@@ -1684,7 +1687,7 @@ export interface ExtensionsServer extends UntypedServiceImplementation {
 
 export interface ExtensionsClient extends Client {
   /**
-   * Opens a session. A write with the metadata `relevo-request-id: SESSION:SEQUENCE` can be repeated safely: it is
+   * Opens a session. A write with the metadata `relevo-request-id: SESSION:SEQUENCE` can be retried safely: it is
    * applied at most once, through every proxy and over every failover. The sequence is 1 for the first write, then one
    * more for each write. The responses to the last 100 numbers are kept.
    */

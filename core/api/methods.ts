@@ -46,11 +46,11 @@ interface Row<Request> {
 }
 
 const ROWS = {
-  Range: { number: 1, route: routeOfRange, http: ['kv/range'] },
+  Range: { number: 1, route: routeRange, http: ['kv/range'] },
   RangeStream: { number: 2, route: 'proxy' },
   Put: { number: 3, route: 'write', http: ['kv/put'] },
   DeleteRange: { number: 4, route: 'write', http: ['kv/deleterange'] },
-  Txn: { number: 5, route: routeOfTxn, http: ['kv/txn'] },
+  Txn: { number: 5, route: routeTxn, http: ['kv/txn'] },
   Compact: { number: 6, route: 'write', http: ['kv/compaction'] },
   Watch: { number: 7, route: 'watch', http: ['watch'] },
 
@@ -137,7 +137,7 @@ function clusterRead(number: number, path: string) {
   return { number, route: 'proxy', overEtcd: 'leaderRead', http: [path] } as const;
 }
 
-function routeOfRange({ serializable }: Partial<Pick<RangeRequest, 'serializable'>>): Route {
+function routeRange({ serializable }: Partial<Pick<RangeRequest, 'serializable'>>): Route {
   return serializable === true ? 'staleRead' : 'read';
 }
 
@@ -153,7 +153,7 @@ interface Step {
 }
 
 /** A transaction with nothing but ranges is a read. It may be stale if it has ranges, and all of them allow that. */
-function routeOfTxn(txn: Branches): Route {
+function routeTxn(txn: Branches): Route {
   let route: Route | null = null;
   const pending = [txn];
   for (const { success = [], failure = [] } of pending) {
@@ -161,7 +161,7 @@ function routeOfTxn(txn: Branches): Route {
       if (requestTxn !== undefined) pending.push(requestTxn);
       else if (requestRange === undefined) return 'write';
       else if (route !== 'read')
-        route = routeOfRange({ serializable: requestRange.serializable === true });
+        route = routeRange({ serializable: requestRange.serializable === true });
     }
   }
   return route ?? 'read';

@@ -87,7 +87,7 @@ export function* withPairs(
     method.response,
     outline,
   );
-  const steps = stepsOf({
+  const steps = flattenSteps({
     request: { [requestField]: decode<unknown>(method.request, request) },
     response: { [responseField]: message },
   });
@@ -98,13 +98,13 @@ export function* withPairs(
 }
 
 /** Lists the operations of nested transactions in the order of their execution. Returns null if a result is missing. */
-function stepsOf(step: Step): Step[] | null {
+function flattenSteps(step: Step): Step[] | null {
   const [txn, result] = [step.request.requestTxn, step.response.responseTxn];
   if (txn === undefined || result === undefined) return [step];
-  const taken = result.succeeded ? txn.success : txn.failure;
-  if (taken.length !== result.responses.length) return null;
-  const inner = taken.map((request, at) =>
-    stepsOf({ request, response: result.responses[at] ?? {} }),
+  const branch = result.succeeded ? txn.success : txn.failure;
+  if (branch.length !== result.responses.length) return null;
+  const inner = branch.map((request, at) =>
+    flattenSteps({ request, response: result.responses[at] ?? {} }),
   );
   return inner.every((steps) => steps !== null) ? inner.flat() : null;
 }
@@ -129,7 +129,7 @@ function* complete({ request, response }: Step, at: number, history: History): R
   }
 }
 
-type Found = Pick<RangeResponse<Uint8Array>, 'kvs' | 'more' | 'count'>;
+type RangeResult = Pick<RangeResponse<Uint8Array>, 'kvs' | 'more' | 'count'>;
 
 /** Reads the keys as each step has seen them. All changes of the steps have one revision, and a key changes only once. */
 class History {
@@ -142,14 +142,14 @@ class History {
   readonly #serializable: boolean;
 
   constructor(steps: readonly Step[], revision: number, serializable: boolean) {
-    this.#changes = steps.map(changeOf);
+    this.#changes = steps.map(changedKeys);
     this.#puts = steps.map(({ request }) => request.requestPut?.key);
     this.#before = this.#changes.some((keys) => keys !== null) ? revision - 1 : revision;
     this.#after = revision;
     this.#serializable = serializable;
   }
 
-  *range(at: number, range: RangeRequest): Reads<Found> {
+  *range(at: number, range: RangeRequest): Reads<RangeResult> {
     const touches = (keys: Keys | null): boolean => keys !== null && overlap(keys, range);
     if (range.revision > 0) return yield* this.#read(range, range.revision);
     if (!this.#changes.slice(0, at).some(touches)) return yield* this.#read(range, this.#before);
@@ -161,8 +161,8 @@ class History {
       if (key === undefined || !includes(keys, key)) continue;
       pairs.push(...(yield* this.#read({ key }, this.#after)).kvs);
     }
-    return selected(
-      pairs.sort((one, other) => copies.compare(one.key, other.key)),
+    return selectPairs(
+      pairs.sort((left, right) => copies.compare(left.key, right.key)),
       range,
     );
   }
@@ -173,7 +173,7 @@ class History {
     const earlier = this.#changes
       .slice(0, at)
       .filter((each): each is Keys => each !== null && overlap(each, keys))
-      .sort((one, other) => (one.key < other.key ? 1 : -1));
+      .sort((left, right) => (left.key < right.key ? 1 : -1));
     if (earlier.length === 0) return kvs;
     // The pairs are in order too. So a change that ends before one pair is not compared with the following ones.
     return kvs.filter((pair) => {
@@ -190,7 +190,7 @@ class History {
     });
   }
 
-  *#read(range: Encodable<RangeRequest<Uint8Array>>, revision: number): Reads<Found> {
+  *#read(range: Encodable<RangeRequest<Uint8Array>>, revision: number): Reads<RangeResult> {
     const serializable = this.#serializable;
     return decodeViews(
       RangeResponse,
@@ -199,7 +199,7 @@ class History {
   }
 }
 
-function changeOf({ request: { requestPut, requestDeleteRange }, response }: Step): Keys | null {
+function changedKeys({ request: { requestPut, requestDeleteRange }, response }: Step): Keys | null {
   if (requestPut) return { key: requestPut.key, rangeEnd: '' };
   return (response.responseDeleteRange?.deleted ?? 0) > 0 ? (requestDeleteRange ?? null) : null;
 }
@@ -210,19 +210,19 @@ function includes({ key, rangeEnd }: Keys, wanted: string): boolean {
     : key <= wanted && (rangeEnd === '\0' || wanted < rangeEnd);
 }
 
-const overlap = (one: Keys, other: Keys): boolean =>
-  includes(one, other.key) || includes(other, one.key);
+const overlap = (left: Keys, right: Keys): boolean =>
+  includes(left, right.key) || includes(right, left.key);
 
-const ORDERS: Readonly<Record<number, (one: Pair, other: Pair) => number>> = {
-  [SortTarget.KEY]: (one, other) => copies.compare(one.key, other.key),
-  [SortTarget.VERSION]: (one, other) => one.version - other.version,
-  [SortTarget.CREATE]: (one, other) => one.createRevision - other.createRevision,
-  [SortTarget.MOD]: (one, other) => one.modRevision - other.modRevision,
-  [SortTarget.VALUE]: (one, other) => copies.compare(one.value, other.value),
+const ORDERS: Readonly<Record<number, (left: Pair, right: Pair) => number>> = {
+  [SortTarget.KEY]: (left, right) => copies.compare(left.key, right.key),
+  [SortTarget.VERSION]: (left, right) => left.version - right.version,
+  [SortTarget.CREATE]: (left, right) => left.createRevision - right.createRevision,
+  [SortTarget.MOD]: (left, right) => left.modRevision - right.modRevision,
+  [SortTarget.VALUE]: (left, right) => copies.compare(left.value, right.value),
 };
 
 /** What a node answers if the range has these pairs, which are in the order of their keys (core/kv/ranges/range-selection.ts). */
-function selected(pairs: readonly Pair[], range: RangeRequest): Found {
+function selectPairs(pairs: readonly Pair[], range: RangeRequest): RangeResult {
   if (range.countOnly) return { kvs: [], more: false, count: pairs.length };
   const { sortOrder, sortTarget, minModRevision, minCreateRevision } = range;
   const limit = range.limit > 0 ? range.limit : Infinity;
@@ -238,12 +238,16 @@ function selected(pairs: readonly Pair[], range: RangeRequest): Found {
       createRevision <= (range.maxCreateRevision || Infinity),
   );
   const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
-  found.sort((one, other) => sign * (ORDERS[sortTarget]?.(one, other) ?? 0));
-  const shown = (pair: Pair): Pair =>
+  found.sort((left, right) => sign * (ORDERS[sortTarget]?.(left, right) ?? 0));
+  const applyKeysOnly = (pair: Pair): Pair =>
     range.keysOnly
       ? { ...pair, value: NO_VALUE, lease: sortTarget === SortTarget.VALUE ? pair.lease : 0 }
       : pair;
-  return { kvs: found.slice(0, limit).map(shown), more: found.length > limit, count: pairs.length };
+  return {
+    kvs: found.slice(0, limit).map(applyKeysOnly),
+    more: found.length > limit,
+    count: pairs.length,
+  };
 }
 
 const NO_VALUE = new Uint8Array(0);

@@ -1,6 +1,6 @@
 /** Files of a real etcd are read in core/kv/etcd-snapshot. `npm run proof -- etcd-move` lets etcd check the written ones. */
 import fc from 'fast-check';
-import { checksumOf, Meta, PageType, viewOf } from './format.js';
+import { computeChecksum, Meta, PageType, viewOf } from './format.js';
 import { DatabaseDamaged, PAGE_BYTES } from './index.js';
 import { contentsOf, written, type Contents } from './testing/files.js';
 
@@ -81,7 +81,7 @@ describe('a damaged file is refused', () => {
     const file = whole.slice();
     const meta = file.subarray(PAGE_BYTES);
     viewOf(meta).setBigUint64(Meta.pages, 2n ** 60n, true);
-    viewOf(meta).setBigUint64(Meta.checksum, checksumOf(meta), true);
+    viewOf(meta).setBigUint64(Meta.checksum, computeChecksum(meta), true);
     expect(() => contentsOf(file)).toThrow(/it has \d+ of/);
   });
 });

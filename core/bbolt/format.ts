@@ -47,7 +47,7 @@ export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** Computes the checksum of a meta page, which is the 64-bit FNV-1a hash of its fields. */
-export function checksumOf(metaPage: Uint8Array): bigint {
+export function computeChecksum(metaPage: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of metaPage.subarray(Meta.magic, Meta.checksum)) {
     hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);

@@ -6,7 +6,7 @@
 import {
   BUCKET_BYTES,
   BUCKET_FLAG,
-  checksumOf,
+  computeChecksum,
   ELEMENT_BYTES,
   HEADER_BYTES,
   Branch,
@@ -61,32 +61,32 @@ export class DatabaseReader {
   readonly #file: FileBytes;
   readonly #meta: MetaPage;
   /** One bit for each page that was read. */
-  readonly #seen: Uint8Array;
+  readonly #visited: Uint8Array;
 
   constructor(file: FileBytes) {
-    const first = metaAt(file, 0);
-    const second = metaAt(file, first.pageBytes);
+    const first = readMeta(file, 0);
+    const second = readMeta(file, first.pageBytes);
     this.#file = file;
     this.#meta = second.transaction > first.transaction ? second : first;
     const { pages, pageBytes } = this.#meta;
     if (pages * pageBytes > file.size) {
       throw new DatabaseDamaged(`it has ${file.size} of ${pages * pageBytes} bytes`);
     }
-    this.#seen = new Uint8Array(Math.ceil(pages / 8));
+    this.#visited = new Uint8Array(Math.ceil(pages / 8));
   }
 
   /** The name and the entries of each bucket, in order. Each can be read only once. */
   *buckets(): Generator<[name: Uint8Array, entries: Iterable<StoredEntry>], void> {
-    for (const bucket of inOrder(this.#entries(this.#node(this.#meta.root), 0))) {
+    for (const bucket of checkOrder(this.#entries(this.#node(this.#meta.root), 0))) {
       if (!bucket.isBucket || bucket.value.length < BUCKET_BYTES) {
         throw new DatabaseDamaged(`the entry at byte ${bucket.offset} is not a bucket`);
       }
-      yield [bucket.key, inOrder(this.#entriesOf(bucket))];
+      yield [bucket.key, checkOrder(this.#bucketEntries(bucket))];
     }
   }
 
-  *#entriesOf({ key, value, offset }: StoredEntry): Generator<StoredEntry, void> {
-    const root = numberAt(viewOf(value), 0);
+  *#bucketEntries({ key, value, offset }: StoredEntry): Generator<StoredEntry, void> {
+    const root = readUint64(viewOf(value), 0);
     const inline = offset + key.length + BUCKET_BYTES;
     const node =
       root === 0 ? new Node(this.#file, inline, value.length - BUCKET_BYTES) : this.#node(root);
@@ -107,7 +107,8 @@ export class DatabaseReader {
     const { pages, pageBytes } = this.#meta;
     if (id < 2 || id >= pages) throw new DatabaseDamaged(`it has no page ${id} for a tree`);
     const header = viewOf(this.#file.read(id * pageBytes, HEADER_BYTES));
-    if (numberAt(header, Header.id) !== id) throw new DatabaseDamaged(`page ${id} has another id`);
+    if (readUint64(header, Header.id) !== id)
+      throw new DatabaseDamaged(`page ${id} has another id`);
     const end = id + 1 + header.getUint32(Header.furtherPages, true);
     if (end > pages) throw new DatabaseDamaged(`page ${id} is longer than the file`);
     for (let page = id; page < end; page++) this.#visit(page);
@@ -116,9 +117,9 @@ export class DatabaseReader {
 
   #visit(page: number): void {
     const [at, bit] = [Math.floor(page / 8), 1 << (page % 8)];
-    const bits = this.#seen[at] as number;
+    const bits = this.#visited[at] as number;
     if ((bits & bit) !== 0) throw new DatabaseDamaged(`page ${page} is used twice`);
-    this.#seen[at] = bits | bit;
+    this.#visited[at] = bits | bit;
   }
 }
 
@@ -147,7 +148,7 @@ class Node {
     const elements = this.#elements;
     if (elements.byteLength === 0) throw this.damaged('has no children');
     for (let at = 0; at < elements.byteLength; at += ELEMENT_BYTES) {
-      yield numberAt(elements, at + Branch.child);
+      yield readUint64(elements, at + Branch.child);
     }
   }
 
@@ -196,7 +197,7 @@ interface MetaPage {
  * Reads and verifies a meta page. If it is damaged, bbolt uses the other one. This reader throws, because that would
  * silently lose the last writes.
  */
-function metaAt(file: FileBytes, offset: number): MetaPage {
+function readMeta(file: FileBytes, offset: number): MetaPage {
   if (offset + Meta.end > file.size) throw new DatabaseDamaged('it ends within its first pages');
   const page = file.read(offset, Meta.end);
   const view = viewOf(page);
@@ -204,25 +205,25 @@ function metaAt(file: FileBytes, offset: number): MetaPage {
   const isValid =
     view.getUint32(Meta.magic, true) === MAGIC &&
     view.getUint32(Meta.version, true) === VERSION &&
-    view.getBigUint64(Meta.checksum, true) === checksumOf(page) &&
+    view.getBigUint64(Meta.checksum, true) === computeChecksum(page) &&
     pageBytes >= PAGE_BYTES_MIN &&
     pageBytes <= PAGE_BYTES_MAX;
   if (!isValid) throw new DatabaseDamaged(`the meta page at byte ${offset} is not valid`);
   const transaction = view.getBigUint64(Meta.transaction, true);
   return {
     pageBytes,
-    root: numberAt(view, Meta.root),
-    pages: numberAt(view, Meta.pages),
+    root: readUint64(view, Meta.root),
+    pages: readUint64(view, Meta.pages),
     transaction,
   };
 }
 
 /** Reads a 64-bit number. One above 2^53 is rounded, which is harmless: no later check accepts it. */
-const numberAt = (view: DataView, at: number): number =>
+const readUint64 = (view: DataView, at: number): number =>
   view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 
 /** Passes the entries on, and throws if their keys are not ascending. */
-function* inOrder(entries: Iterable<StoredEntry>): Generator<StoredEntry, void> {
+function* checkOrder(entries: Iterable<StoredEntry>): Generator<StoredEntry, void> {
   let last: Uint8Array | null = null;
   for (const entry of entries) {
     if (last !== null && !isBefore(last, entry.key)) {
@@ -233,8 +234,8 @@ function* inOrder(entries: Iterable<StoredEntry>): Generator<StoredEntry, void> 
   }
 }
 
-function isBefore(one: Uint8Array, other: Uint8Array): boolean {
+function isBefore(left: Uint8Array, right: Uint8Array): boolean {
   let at = 0;
-  while (at < one.length && one[at] === other[at]) at++;
-  return (one[at] ?? -1) < (other[at] ?? -1);
+  while (at < left.length && left[at] === right[at]) at++;
+  return (left[at] ?? -1) < (right[at] ?? -1);
 }

@@ -1,12 +1,12 @@
 /**
  * Writes a bbolt file, to export the data as a snapshot of etcd. `format.ts` describes the layout. The file is streamed
  * from its first byte to its last, with only one node in memory for each level of a tree. The first page must name the
- * size of the file. So the entries are read twice: `layoutOf` only counts pages, and `pagesOf` fills them.
+ * size of the file. So the entries are read twice: `computeLayout` only counts pages, and `writePages` fills them.
  */
 import {
   BUCKET_BYTES,
   BUCKET_FLAG,
-  checksumOf,
+  computeChecksum,
   ELEMENT_BYTES,
   HEADER_BYTES,
   Branch,
@@ -59,9 +59,9 @@ export const entryOf = (key: Uint8Array, value: Uint8Array): NewEntry => ({ key,
  * Computes the root page and the number of pages. The buckets must be sorted by name. It yields after each node, so
  * that the caller can pause.
  */
-export function* layoutOf(buckets: readonly NewBucket[]): Generator<undefined, Layout> {
+export function* computeLayout(buckets: readonly NewBucket[]): Generator<undefined, Layout> {
   let layout = { root: 0, pages: 0 };
-  for (const { id, pages } of nodesOf(buckets)) {
+  for (const { id, pages } of buildNodes(buckets)) {
     layout = { root: id, pages: id + pages };
     yield;
   }
@@ -69,26 +69,26 @@ export function* layoutOf(buckets: readonly NewBucket[]): Generator<undefined, L
 }
 
 /** Yields the bytes of the file, one node at a time. */
-export function* pagesOf(
+export function* writePages(
   buckets: readonly NewBucket[],
   layout: Layout,
 ): Generator<Uint8Array, void> {
   yield metaPage(0, layout);
   yield metaPage(1, layout);
   yield newPage(FREELIST_PAGE, 1, PageType.freelist, 0);
-  for (const node of nodesOf(buckets)) {
+  for (const node of buildNodes(buckets)) {
     yield node.kind === 'leaf' ? leafPage(node) : branchPage(node);
   }
 }
 
 /** Yields all nodes in the order of their pages. Children come before their parent, so the root is the last. */
-function* nodesOf(buckets: readonly NewBucket[]): Generator<Node, void> {
+function* buildNodes(buckets: readonly NewBucket[]): Generator<Node, void> {
   const roots: NewEntry[] = [];
   let firstPage = FREELIST_PAGE + 1;
   for (const bucket of buckets) {
     const tree = new Tree(firstPage, 0);
     const value = new Uint8Array(BUCKET_BYTES);
-    setNumber(viewOf(value), 0, yield* tree.build(bucket.entries()));
+    writeUint64(viewOf(value), 0, yield* tree.build(bucket.entries()));
     roots.push(entryOf(bucket.name, value));
     firstPage = tree.nextPage;
   }
@@ -97,7 +97,7 @@ function* nodesOf(buckets: readonly NewBucket[]): Generator<Node, void> {
 
 const pagesFor = (bytes: number): number => Math.ceil(bytes / PAGE_BYTES);
 
-const bytesOfBranch = (children: readonly Child[]): number =>
+const branchBytes = (children: readonly Child[]): number =>
   children.reduce((bytes, { key }) => bytes + ELEMENT_BYTES + key.length, HEADER_BYTES);
 
 /** Builds one B+tree from the leaves up, from sorted entries. */
@@ -142,7 +142,7 @@ class Tree {
   }
 
   #addBranch(children: readonly Child[], level: number): Generator<Node, void> {
-    const [id, pages] = [this.nextPage, pagesFor(bytesOfBranch(children))];
+    const [id, pages] = [this.nextPage, pagesFor(branchBytes(children))];
     return this.#add({ kind: 'branch', id, pages, children }, (children[0] as Child).key, level);
   }
 
@@ -155,7 +155,7 @@ class Tree {
     yield node;
     const siblings = (this.#levels[level] ??= []);
     siblings.push({ key, id: node.id });
-    if (siblings.length < 2 * CHILDREN_MIN || bytesOfBranch(siblings) <= PAGE_BYTES) return;
+    if (siblings.length < 2 * CHILDREN_MIN || branchBytes(siblings) <= PAGE_BYTES) return;
     yield* this.#addBranch(siblings.splice(0, siblings.length - CHILDREN_MIN), level + 1);
   }
 }
@@ -187,7 +187,7 @@ function branchPage({ id, pages, children }: Extract<Node, { kind: 'branch' }>):
   for (const child of children) {
     view.setUint32(element + Branch.keyDistance, data - element, true);
     view.setUint32(element + Branch.keyBytes, child.key.length, true);
-    setNumber(view, element + Branch.child, child.id);
+    writeUint64(view, element + Branch.child, child.id);
     page.set(child.key, data);
     element += ELEMENT_BYTES;
     data += child.key.length;
@@ -201,24 +201,24 @@ function metaPage(id: number, { root, pages }: Layout): Uint8Array {
   view.setUint32(Meta.magic, MAGIC, true);
   view.setUint32(Meta.version, VERSION, true);
   view.setUint32(Meta.pageBytes, PAGE_BYTES, true);
-  setNumber(view, Meta.root, root);
-  setNumber(view, Meta.freelist, FREELIST_PAGE);
-  setNumber(view, Meta.pages, pages);
-  setNumber(view, Meta.transaction, id);
-  view.setBigUint64(Meta.checksum, checksumOf(page), true);
+  writeUint64(view, Meta.root, root);
+  writeUint64(view, Meta.freelist, FREELIST_PAGE);
+  writeUint64(view, Meta.pages, pages);
+  writeUint64(view, Meta.transaction, id);
+  view.setBigUint64(Meta.checksum, computeChecksum(page), true);
   return page;
 }
 
 function newPage(id: number, pages: number, type: number, elements: number): Uint8Array {
   const page = new Uint8Array(pages * PAGE_BYTES);
   const view = viewOf(page);
-  setNumber(view, Header.id, id);
+  writeUint64(view, Header.id, id);
   view.setUint16(Header.type, type, true);
   view.setUint16(Header.elements, elements, true);
   view.setUint32(Header.furtherPages, pages - 1, true);
   return page;
 }
 
-function setNumber(view: DataView, at: number, value: number): void {
+function writeUint64(view: DataView, at: number, value: number): void {
   view.setBigUint64(at, BigInt(value), true);
 }

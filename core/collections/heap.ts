@@ -10,7 +10,7 @@ export interface HeapEntry<Item> {
   /** It counts the insertions, and decides between equal keys. */
   readonly order: number;
   /** The index in the array, or -1 after the entry was removed. */
-  place: number;
+  index: number;
 }
 
 export class Heap<Item> {
@@ -28,22 +28,22 @@ export class Heap<Item> {
 
   /** Inserts an item in O(log n) time. */
   add(key: number, item: Item): HeapEntry<Item> {
-    const entry = { key, item, order: ++this.#lastOrder, place: this.#entries.length };
+    const entry = { key, item, order: ++this.#lastOrder, index: this.#entries.length };
     this.#entries.push(entry);
-    this.#rise(entry);
+    this.#siftUp(entry);
     return entry;
   }
 
   /** Does nothing if the entry was removed before. */
   remove(entry: HeapEntry<Item>): void {
-    const { place } = entry;
-    if (place < 0) return;
-    entry.place = -1;
+    const { index } = entry;
+    if (index < 0) return;
+    entry.index = -1;
     const last = this.#entries.pop();
     if (last === undefined || last === entry) return;
-    this.#put(last, place);
-    this.#rise(last);
-    this.#sink(last);
+    this.#put(last, index);
+    this.#siftUp(last);
+    this.#siftDown(last);
   }
 
   /** Removes the items for which `keeps` returns false, and returns them in order. */
@@ -53,31 +53,31 @@ export class Heap<Item> {
     return removed.sort((a, b) => (isBefore(a, b) ? -1 : 1)).map(({ item }) => item);
   }
 
-  #put(entry: HeapEntry<Item>, place: number): void {
-    this.#entries[place] = entry;
-    entry.place = place;
+  #put(entry: HeapEntry<Item>, index: number): void {
+    this.#entries[index] = entry;
+    entry.index = index;
   }
 
-  #rise(entry: HeapEntry<Item>): void {
-    while (entry.place > 0) {
-      const { place } = entry;
-      const above = this.#entries[(place - 1) >> 1] as HeapEntry<Item>;
-      if (!isBefore(entry, above)) return;
-      this.#put(entry, above.place);
-      this.#put(above, place);
+  #siftUp(entry: HeapEntry<Item>): void {
+    while (entry.index > 0) {
+      const { index } = entry;
+      const parent = this.#entries[(index - 1) >> 1] as HeapEntry<Item>;
+      if (!isBefore(entry, parent)) return;
+      this.#put(entry, parent.index);
+      this.#put(parent, index);
     }
   }
 
-  #sink(entry: HeapEntry<Item>): void {
+  #siftDown(entry: HeapEntry<Item>): void {
     for (;;) {
-      const { place } = entry;
-      const left = this.#entries[2 * place + 1];
-      const right = this.#entries[2 * place + 2];
-      const below =
+      const { index } = entry;
+      const left = this.#entries[2 * index + 1];
+      const right = this.#entries[2 * index + 2];
+      const child =
         right !== undefined && left !== undefined && isBefore(right, left) ? right : left;
-      if (below === undefined || !isBefore(below, entry)) return;
-      this.#put(entry, below.place);
-      this.#put(below, place);
+      if (child === undefined || !isBefore(child, entry)) return;
+      this.#put(entry, child.index);
+      this.#put(child, index);
     }
   }
 }

@@ -26,15 +26,15 @@ export class IdMap<Value> {
   size = 0;
 
   get(id: number): Value | undefined {
-    return this.#values[this.#placeOf(id)];
+    return this.#values[this.#findSlot(id)];
   }
 
   has(id: number): boolean {
-    return this.#ids[this.#placeOf(id)] === id;
+    return this.#ids[this.#findSlot(id)] === id;
   }
 
   set(id: number, value: Value): void {
-    const at = this.#placeOf(id);
+    const at = this.#findSlot(id);
     if (this.#ids[at] === FREE) {
       // Linear probing is fast only while at least half of the slots are free.
       if (2 * this.size >= this.#ids.length) {
@@ -52,12 +52,12 @@ export class IdMap<Value> {
     const ids = this.#ids;
     const values = this.#values;
     const mask = ids.length - 1;
-    let gap = this.#placeOf(id);
+    let gap = this.#findSlot(id);
     if (ids[gap] === FREE) return false;
     // Entries after the gap that belong before it move into it. Otherwise `get` would no longer find them.
     for (let at = (gap + 1) & mask; ids[at] !== FREE; at = (at + 1) & mask) {
       const other = ids[at] ?? FREE;
-      if (((at - this.#homeOf(other)) & mask) < ((at - gap) & mask)) continue;
+      if (((at - this.#hash(other)) & mask) < ((at - gap) & mask)) continue;
       ids[gap] = other;
       values[gap] = values[at];
       gap = at;
@@ -76,17 +76,17 @@ export class IdMap<Value> {
 
   /** Iterates in ascending order of ids. Entries that are removed during the iteration are skipped. */
   *[Symbol.iterator](): Generator<[id: number, value: Value]> {
-    for (const id of this.#sorted()) {
+    for (const id of this.#sortedIds()) {
       if (this.has(id)) yield [id, this.get(id) as Value];
     }
   }
 
   /** All values, in ascending order of their ids. */
   values(): Value[] {
-    return this.#sorted().map((id) => this.get(id) as Value);
+    return this.#sortedIds().map((id) => this.get(id) as Value);
   }
 
-  #sorted(): number[] {
+  #sortedIds(): number[] {
     const sorted: number[] = [];
     if (this.size === 0) return sorted;
     for (let at = 0; at < this.#ids.length; at += 1) {
@@ -97,10 +97,10 @@ export class IdMap<Value> {
   }
 
   /** Returns the slot of the id, or the free slot where it would be stored. */
-  #placeOf(id: number): number {
+  #findSlot(id: number): number {
     const ids = this.#ids;
     const mask = ids.length - 1;
-    let at = this.#homeOf(id);
+    let at = this.#hash(id);
     for (let found = ids[at]; found !== id && found !== FREE; found = ids[at]) at = (at + 1) & mask;
     return at;
   }
@@ -109,7 +109,7 @@ export class IdMap<Value> {
    * Returns the slot where the search for an id begins. It uses the upper bits of the product, because they are mixed
    * best.
    */
-  #homeOf(id: number): number {
+  #hash(id: number): number {
     return Math.imul(id, SPREAD) >>> (32 - this.#bits);
   }
 

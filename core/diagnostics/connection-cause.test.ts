@@ -1,4 +1,4 @@
-import { causeOf, type Destination } from './connection-cause.js';
+import { explainFailedConnection, type Destination } from './connection-cause.js';
 import { isPublicAddress } from './public-address.js';
 
 const PEER: Destination = { kind: 'node', host: '172.31.0.12', port: 16787, otherPort: 6787 };
@@ -35,7 +35,7 @@ test.each([
   ],
   [PROXY, 'refused', null, false, /Start the proxy.* PROXY_HOST/],
 ] as const)('%j is %s, and its other port %s', (to, state, other, isMistake, text) => {
-  expect(causeOf(to, state, other)).toEqual({
+  expect(explainFailedConnection(to, state, other)).toEqual({
     isMistake,
     text: expect.stringMatching(text) as string,
   });

@@ -33,7 +33,7 @@ const LISTENING = { node: 'HOST and PORT', proxy: 'PROXY_HOST and PROXY_PORT' } 
  * Returns the most likely cause. `state` is the result for `port`. `other` is the result for `otherPort`, or null if
  * that was not tried.
  */
-export function causeOf(
+export function explainFailedConnection(
   to: Destination,
   state: Exclude<PortState, 'open'>,
   other: PortState | null,
@@ -44,42 +44,42 @@ export function causeOf(
     const text = `the name ${host} does not resolve. Check it in ${SETTING[kind]}, and check the name server`;
     return { text, isMistake: false };
   }
-  if (state === 'refused') return refusal(to, address, other);
+  if (state === 'refused') return explainRefusal(to, address, other);
   if (other === 'open' || other === 'refused') {
     const text =
       `${address} does not answer, but port ${otherPort} of that host does. A firewall or security group drops ` +
       `TCP port ${port}: allow it`;
     return { text, isMistake: true };
   }
-  const seen =
+  const symptom =
     state === 'silent' ? `${address} does not answer` : `there is no route to ${address}`;
   if (isPublicAddress(host)) {
     const text =
-      `${seen}. ${host} is a public address: use the private one in ${SETTING[kind]}. If you mean the public one, ` +
+      `${symptom}. ${host} is a public address: use the private one in ${SETTING[kind]}. If you mean the public one, ` +
       `allow TCP port ${port} in its firewall or security group`;
     return { text, isMistake: true };
   }
   const ports = otherPort === null ? `port ${port}` : `ports ${port} and ${otherPort}`;
   const text =
-    `${seen}. Its host is down, a firewall or security group drops TCP ${ports}, or the address in ` +
+    `${symptom}. Its host is down, a firewall or security group drops TCP ${ports}, or the address in ` +
     `${SETTING[kind]} is wrong`;
   return { text, isMistake: false };
 }
 
-function refusal(
+function explainRefusal(
   { kind, otherPort }: Destination,
   address: string,
   other: PortState | null,
 ): Cause {
-  const seen = `nothing listens at ${address} (connection refused)`;
+  const symptom = `nothing listens at ${address} (connection refused)`;
   if (other === 'open') {
     const text =
-      `${seen}, but the node runs: its port ${otherPort} is open. Remove PORT from its settings, or use the same ` +
+      `${symptom}, but the node runs: its port ${otherPort} is open. Remove PORT from its settings, or use the same ` +
       'NODES on all hosts';
     return { text, isMistake: true };
   }
   const text =
-    `${seen}. Start the ${kind} there; if it does not start, its log says why. If it runs, compare its ` +
+    `${symptom}. Start the ${kind} there; if it does not start, its log says why. If it runs, compare its ` +
     `${LISTENING[kind]} with this address`;
   return { text, isMistake: false };
 }

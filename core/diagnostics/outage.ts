@@ -15,7 +15,7 @@ export interface DialFailure {
 }
 
 /** Hosts start one after another. After this time, a missing one is worth a warning. */
-const PATIENCE_MS = 60_000;
+const WARN_AFTER_MS = 60_000;
 const REPEAT_MS = 600_000;
 const TEXTS_MAX = 8;
 
@@ -45,7 +45,7 @@ export class Outage {
   /** Records a cause that a probe of the port has found. Returns the level at which to log it, or null if no line is due. */
   found(cause: Cause, now: number): 'info' | 'warn' | null {
     this.#failuresAtOpening = null;
-    return this.#note(cause, now);
+    return this.#recordCause(cause, now);
   }
 
   /**
@@ -60,15 +60,15 @@ export class Outage {
       return null;
     }
     const isLogged = failure.isRejection && !this.#logged.has(failure.message);
-    const level = this.#note({ text: failure.message, isMistake: true }, now);
+    const level = this.#recordCause({ text: failure.message, isMistake: true }, now);
     return isLogged ? null : level;
   }
 
-  #note(cause: Cause, now: number): 'info' | 'warn' | null {
+  #recordCause(cause: Cause, now: number): 'info' | 'warn' | null {
     this.#cause = cause;
     const isNew = !this.#logged.has(cause.text) && this.#logged.size < TEXTS_MAX;
     if (isNew) this.#logged.add(cause.text);
-    if (!cause.isMistake && now - this.#since < PATIENCE_MS) return isNew ? 'info' : null;
+    if (!cause.isMistake && now - this.#since < WARN_AFTER_MS) return isNew ? 'info' : null;
     if (!isNew && this.#warnedAt !== null && now - this.#warnedAt < REPEAT_MS) return null;
     this.#warnedAt = now;
     return 'warn';

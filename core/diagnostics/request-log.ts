@@ -51,6 +51,6 @@ export const SECRET_SESSIONS_FROM = 2 ** 52;
  */
 export function loggedRequestId(session: number, sequence: number): string | undefined {
   if (session === 0 || sequence === 0) return undefined;
-  const shown = session < SECRET_SESSIONS_FROM ? session : `...${String(session).slice(-4)}`;
-  return `${shown}:${sequence}`;
+  const printable = session < SECRET_SESSIONS_FROM ? session : `...${String(session).slice(-4)}`;
+  return `${printable}:${sequence}`;
 }

@@ -32,10 +32,10 @@ const MEAN_WEIGHT = 1 / 32;
 const MEAN_SAMPLE_MS_MAX = 200;
 /** After this time without a long delay, the next wrong suspicion counts as the first. */
 const CALM_MS = 600_000;
-const SETTLE_MS = 2_000;
+const BURST_MS = 2_000;
 const ROUND_TRIP_GROWTH_MAX = 1.25;
 
-export function noDelays(): Delays {
+export function newDelays(): Delays {
   return {
     marginMs: MARGIN_MS_MIN,
     roundTripMs: 0,
@@ -75,7 +75,7 @@ export function observe(
 }
 
 /** Records that a suspected peer was only late, by `lateMs`. Each such mistake keeps the margin high for longer. */
-export function observeMistake(
+export function observeWrongSuspicion(
   delays: Delays,
   lateMs: number,
   now: number,
@@ -92,8 +92,8 @@ export function observeMistake(
  * Ignores the delays of the next moments. After an election or an outage, all waiting messages arrive at once, and the
  * delays that this causes do not last.
  */
-export function settle(delays: Delays, now: number): void {
-  delays.settledAt = now + SETTLE_MS;
+export function ignoreBurst(delays: Delays, now: number): void {
+  delays.settledAt = now + BURST_MS;
 }
 
 function remember(delays: Delays, now: number): void {

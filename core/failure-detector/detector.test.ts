@@ -1,9 +1,9 @@
 import {
-  acquit,
+  clearSuspicion,
   check,
   DETECTOR_RULES,
   forget,
-  hear,
+  recordMessage,
   newDetector,
   nextRoundTrip,
 } from './index.js';
@@ -18,8 +18,8 @@ class Watch {
   }
 
   heartbeat(): void {
-    acquit(this.detector, this.now, DETECTOR_RULES);
-    hear(this.detector, 100, this.now, DETECTOR_RULES);
+    clearSuspicion(this.detector, this.now, DETECTOR_RULES);
+    recordMessage(this.detector, 100, this.now, DETECTOR_RULES);
   }
 
   /** Makes every check in time. Returns after which time the peer was suspected; null: it was not. */
@@ -63,7 +63,7 @@ test('other messages count as signs of life while the heartbeat waits behind the
   const watch = new Watch();
   for (let message = 0; message < 100; message += 1) {
     expect(watch.silence(30)).toBeNull();
-    hear(watch.detector, null, watch.now, DETECTOR_RULES);
+    recordMessage(watch.detector, null, watch.now, DETECTOR_RULES);
   }
   expect(watch.detector.peakMs).toBeLessThanOrEqual(30);
 });

@@ -6,7 +6,14 @@
  * The margin is not one timer, but several checks in a row. After a pause of this process, only one of them is due. So
  * the messages that arrived during the pause are read before the last check.
  */
-import { MARGIN_MS_MIN, noDelays, observe, observeMistake, settle, type Delays } from './delays.js';
+import {
+  MARGIN_MS_MIN,
+  newDelays,
+  observe,
+  observeWrongSuspicion,
+  ignoreBurst,
+  type Delays,
+} from './delays.js';
 import type { DetectorRules } from './rules.js';
 
 /** The state is plain data, so that Raft can copy it with its own. All times are in ms. */
@@ -33,7 +40,7 @@ const CHECKS = 4;
 
 export function newDetector(intervalMs: number): Detector {
   return {
-    ...noDelays(),
+    ...newDelays(),
     intervalMs,
     expectedAt: 0,
     lateSince: 0,
@@ -49,14 +56,14 @@ export function newDetector(intervalMs: number): Detector {
  * Records a message of the peer, and starts watching it. For a heartbeat, `nextInMs` is the time until the next one.
  * For other messages it is null.
  */
-export function hear(
+export function recordMessage(
   detector: Detector,
   nextInMs: number | null,
   now: number,
   rules: DetectorRules,
 ): void {
   if (detector.checkAt !== null && now > detector.lateSince) {
-    excuse(detector, now - detector.checkAt, rules);
+    discountOwnPause(detector, now - detector.checkAt, rules);
     observe(detector, now - detector.lateSince, detector.excusedMs, now, rules);
   }
   if (nextInMs !== null) {
@@ -73,8 +80,8 @@ export function hear(
 export function check(detector: Detector, now: number, rules: DetectorRules): boolean {
   const { checkAt } = detector;
   if (checkAt === null || now < checkAt) return false;
-  const marginMs = marginOf(detector);
-  excuse(detector, now - checkAt, rules);
+  const marginMs = currentMarginMs(detector);
+  discountOwnPause(detector, now - checkAt, rules);
   const since = detector.lateSince + detector.excusedMs;
   const leftMs = since + marginMs - now;
   if (leftMs >= 1) {
@@ -90,22 +97,22 @@ export function check(detector: Detector, now: number, rules: DetectorRules): bo
  * Halves the margin until the peer's next message, because another process suspects it too (Lifeguard: Dadgar and
  * others, 2018). Otherwise a failover would always wait for the node with the longest timeout.
  */
-export function confirm(detector: Detector, now: number): void {
+export function confirmSuspicion(detector: Detector, now: number): void {
   if (detector.checkAt === null || detector.isConfirmed) return;
   detector.isConfirmed = true;
   detector.checkAt = Math.min(detector.checkAt, Math.max(now, detector.lateSince));
 }
 
 /** Ends a suspicion, because the peer has sent a message. If the peer was only late, the margin grows. */
-export function acquit(detector: Detector, now: number, rules: DetectorRules): void {
+export function clearSuspicion(detector: Detector, now: number, rules: DetectorRules): void {
   if (detector.suspectedSince === null) return;
   const lateMs = now - detector.suspectedSince;
   detector.suspectedSince = null;
   if (rules.isDelay(lateMs)) {
     detector.wrongSuspicions += 1;
-    observeMistake(detector, lateMs, now, rules);
+    observeWrongSuspicion(detector, lateMs, now, rules);
   } else {
-    settle(detector, now);
+    ignoreBurst(detector, now);
   }
 }
 
@@ -119,10 +126,10 @@ export function forget(detector: Detector): void {
   detector.suspectedSince = null;
 }
 
-function marginOf({ marginMs, isConfirmed }: Detector): number {
+function currentMarginMs({ marginMs, isConfirmed }: Detector): number {
   return isConfirmed ? Math.max(MARGIN_MS_MIN, marginMs / 2) : marginMs;
 }
 
-function excuse(detector: Detector, lateMs: number, rules: DetectorRules): void {
+function discountOwnPause(detector: Detector, lateMs: number, rules: DetectorRules): void {
   if (lateMs > 0) detector.excusedMs += rules.excusedMs(lateMs);
 }

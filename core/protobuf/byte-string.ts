@@ -9,7 +9,7 @@ export interface ByteCopies {
   /** Writes the text from `start` on. `bytes` must have room for all of it. */
   write(bytes: Uint8Array, start: number, text: string): void;
   /** Returns a negative number if `left` sorts before `right`, 0 if they are equal, and otherwise a positive number. */
-  compare(one: Uint8Array, other: Uint8Array): number;
+  compare(left: Uint8Array, right: Uint8Array): number;
   /** Returns the first index of this byte from `start` on, or -1 if there is none. */
   indexOf(bytes: Uint8Array, byte: number, start: number): number;
 }
@@ -30,11 +30,11 @@ export const PORTABLE_COPIES: ByteCopies = {
   write(bytes, start, text) {
     for (let at = 0; at < text.length; at++) bytes[start + at] = text.charCodeAt(at);
   },
-  compare(one, other) {
-    const common = Math.min(one.length, other.length);
+  compare(left, right) {
+    const common = Math.min(left.length, right.length);
     let at = 0;
-    while (at < common && one[at] === other[at]) at++;
-    return at < common ? (one[at] as number) - (other[at] as number) : one.length - other.length;
+    while (at < common && left[at] === right[at]) at++;
+    return at < common ? (left[at] as number) - (right[at] as number) : left.length - right.length;
   },
   indexOf: (bytes, byte, start) => bytes.indexOf(byte, start),
 };

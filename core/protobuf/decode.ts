@@ -170,7 +170,7 @@ export class MessageReader {
     if (wireType !== (isDelimited ? DELIMITED : VARINT)) {
       throw new MalformedMessage(`its field ${field.protoName} has wire type ${wireType}`);
     }
-    if (!isDelimited) return numberOf(kind, this.varint());
+    if (!isDelimited) return convertNumber(kind, this.varint());
     const fieldEnd = this.#fieldEnd(end);
     if (field.type !== null) {
       this.#partsLeft -= PARTS_OF_MESSAGE - 1;
@@ -184,7 +184,7 @@ export class MessageReader {
     this.at = fieldEnd;
     if (kind === 'bytes' && !this.#makesViews) return copies.read(this.#bytes, start, fieldEnd);
     const view = this.#bytes.subarray(start, fieldEnd);
-    return kind === 'bytes' ? view : textOf(view, field);
+    return kind === 'bytes' ? view : decodeText(view, field);
   }
 
   /** Reads the length of a field, and returns the offset of its end. */
@@ -228,7 +228,7 @@ function chooseOneof(message: Properties, type: MessageType, chosen: Field): voi
   for (const { oneof, name } of type.fields) if (oneof === chosen.oneof) message[name] = undefined;
 }
 
-function textOf(bytes: Uint8Array, { protoName }: Field): string {
+function decodeText(bytes: Uint8Array, { protoName }: Field): string {
   try {
     return UTF8.decode(bytes);
   } catch {
@@ -240,7 +240,7 @@ const isNumber = ({ kind }: Field): boolean =>
   kind !== 'bytes' && kind !== 'string' && kind !== 'message';
 
 /** Converts a varint to the type of its field. `ScalarKind` says which numbers are clamped. */
-function numberOf(kind: Field['kind'], value: Int64): Int64 | boolean {
+function convertNumber(kind: Field['kind'], value: Int64): Int64 | boolean {
   if (kind === 'bool') return value !== 0;
   if (kind === 'enum' || kind === 'uint32') {
     const low = typeof value === 'number' ? value : Number(BigInt.asUintN(32, value));

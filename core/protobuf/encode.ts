@@ -57,7 +57,7 @@ class Writer {
       if (field.isRepeated) {
         const list = value as readonly unknown[];
         if (list.length > 1) this.#reserve(list);
-        for (let place = list.length - 1; place >= 0; place--) this.#field(field, list[place]);
+        for (let index = list.length - 1; index >= 0; index--) this.#field(field, list[index]);
       } else if (field.oneof !== '' || field.type !== null) this.#field(field, value);
       else if (value && (value as { length?: number }).length !== 0) this.#field(field, value);
     }

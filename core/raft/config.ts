@@ -78,7 +78,7 @@ export interface RaftStart {
 }
 
 /** Fills in the defaults. Throws a RangeError if the heartbeat and the election timeouts are not in rising order. */
-export function settings(config: RaftConfig): Settings {
+export function applyDefaults(config: RaftConfig): Settings {
   const { electionTimeoutMsMin: min, electionTimeoutMsMax: max, heartbeatMs } = config;
   if (!(heartbeatMs > 0 && heartbeatMs < min && min <= max)) {
     throw new RangeError(

@@ -3,14 +3,14 @@
  * its first argument. So a change of role only changes fields. `state.ts` describes the same state as plain data, which
  * can be copied.
  */
-import { settings, type RaftConfig, type Settings } from './config.js';
+import { applyDefaults, type RaftConfig, type Settings } from './config.js';
 import { RaftLog } from './log.js';
 import type { Rules } from './rules.js';
-import { copyOfScalars, type Outbox, type Scalars, type RaftState } from './state.js';
+import { copyCommonState, type Outbox, type CommonState, type RaftState } from './state.js';
 import type { Effect, Entry, LogIndex, NodeId, Term, Vote, VoteAnswer } from './types.js';
 import type { Phrase } from '../events/phrase.js';
 
-export interface Core extends Scalars {
+export interface RunningState extends CommonState {
   readonly id: NodeId;
   readonly config: Settings;
   readonly rules: Rules;
@@ -32,12 +32,12 @@ export interface Core extends Scalars {
 }
 
 /** Builds the running state from plain data. Later steps do not change `state`. */
-export function coreOf(config: RaftConfig, state: RaftState): Core {
+export function loadState(config: RaftConfig, state: RaftState): RunningState {
   const { outbox, log, memberships, random } = state;
   const { current, durable, writing, held } = outbox;
-  const complete = settings(config);
+  const complete = applyDefaults(config);
   return {
-    ...copyOfScalars(state),
+    ...copyCommonState(state),
     id: config.id,
     config: complete,
     rules: complete.rules,
@@ -54,11 +54,11 @@ export function coreOf(config: RaftConfig, state: RaftState): Core {
 }
 
 /** Returns a copy as plain data. The model checker uses it to try different events on the same state. */
-export function stateOf(core: Core): RaftState {
-  const { vote, outbox, log, random } = core;
+export function dumpState(raft: RunningState): RaftState {
+  const { vote, outbox, log, random } = raft;
   const { durable, writing, held } = outbox;
   return {
-    ...copyOfScalars(core),
+    ...copyCommonState(raft),
     random,
     outbox: { current: vote, durable, writing, held: held.slice() },
     log: log.dump(),
@@ -67,14 +67,14 @@ export function stateOf(core: Core): RaftState {
 }
 
 /** Reports why the node made a decision. The logs and the dashboard show this, and the algorithm never reads it. */
-export function decide(core: Core, phrase: Phrase, vote?: VoteAnswer): void {
-  core.effects.push(
+export function explain(raft: RunningState, phrase: Phrase, vote?: VoteAnswer): void {
+  raft.effects.push(
     vote === undefined ? { type: 'decision', phrase } : { type: 'decision', phrase, vote },
   );
 }
 
 /** Appends to the log in memory and on disk. A membership applies from here on (dissertation, 4.1). */
-export function append(core: Core, entries: readonly Entry[]): void {
-  if (core.log.append(entries)) core.membershipChanged = true;
-  core.effects.push({ type: 'append-log', entries });
+export function append(raft: RunningState, entries: readonly Entry[]): void {
+  if (raft.log.append(entries)) raft.membershipChanged = true;
+  raft.effects.push({ type: 'append-log', entries });
 }

@@ -2,7 +2,7 @@
  * Computes when a node starts an election. All these times are random, because nodes that campaign at the same moment split
  * the vote. A hint is a sign that the leader has failed, and starts a pre-vote before the election timer expires. Times are in ms.
  */
-import type { Core } from './core.js';
+import type { RunningState } from './core.js';
 import { draw } from './random.js';
 
 const DOUBLINGS_MAX = 4;
@@ -13,7 +13,7 @@ const NEXT_PAUSE_MS_MIN = 20;
  * A factor for the election timeouts, at least 1. With adaptive timers, a timeout is never shorter than the delay that
  * the failure detector tolerates. So the same settings work on a slow network.
  */
-export function stretch({ detector, config }: Core): number {
+export function timeoutFactor({ detector, config }: RunningState): number {
   return detector === null ? 1 : Math.max(1, detector.marginMs / config.electionTimeoutMsMin);
 }
 
@@ -21,16 +21,17 @@ export function stretch({ detector, config }: Core): number {
  * Restarts the election timer. The timeout is random, so that usually one node wins before another one starts (paper,
  * 5.2).
  */
-export function armElection(core: Core): void {
-  const { electionTimeoutMsMin: min, electionTimeoutMsMax: max } = core.config;
-  core.timers.electionDue = core.now + draw(core, min, max) * stretch(core) * backOff(core);
+export function resetElectionTimer(raft: RunningState): void {
+  const { electionTimeoutMsMin: min, electionTimeoutMsMax: max } = raft.config;
+  raft.timers.electionDue =
+    raft.now + draw(raft, min, max) * timeoutFactor(raft) * backoffFactor(raft);
 }
 
 /**
  * With adaptive timers, each further term that times out without a leader doubles the timeout. Otherwise no election would end if
  * votes take longer to reach the disks than the timeout.
  */
-export function backOff({ detector, leader, term, log }: Core): number {
+export function backoffFactor({ detector, leader, term, log }: RunningState): number {
   if (detector === null || leader !== null) return 1;
   return 1 << Math.min(DOUBLINGS_MAX, detector.timeouts, Math.max(0, term - log.lastTerm - 1));
 }
@@ -39,14 +40,14 @@ export function backOff({ detector, leader, term, log }: Core): number {
  * When the first pre-vote after a lost connection is due. All followers lose it at the same moment, so each waits for a
  * random time.
  */
-export function firstHintDue(core: Core): number {
-  return core.now + draw(core, 0, FIRST_PAUSE_MS_MAX) * core.config.hintPauses;
+export function firstHintDue(raft: RunningState): number {
+  return raft.now + draw(raft, 0, FIRST_PAUSE_MS_MAX) * raft.config.hintPauses;
 }
 
 /** When the pre-vote is retried. The random pause is longer than a round trip, so that the replies can arrive first. */
-export function nextHintDue(core: Core): number {
-  const { detector, config, now } = core;
+export function nextHintDue(raft: RunningState): number {
+  const { detector, config, now } = raft;
   const slowMs = detector === null ? 0 : detector.roundTripMs + detector.meanMs;
   const pauseMs = NEXT_PAUSE_MS_MIN + slowMs;
-  return now + draw(core, pauseMs, 3 * pauseMs) * config.hintPauses;
+  return now + draw(raft, pauseMs, 3 * pauseMs) * config.hintPauses;
 }

@@ -8,5 +8,5 @@ export type { RaftConfig, RaftStart } from './config.js';
 export { allMembers, isMember } from './membership.js';
 export { isQuorum, quorumSize } from './quorum.js';
 export { Raft } from './raft.js';
-export { RULES, type LastHeard, type Rules } from './rules.js';
+export { RULES, type LastContact, type Rules } from './rules.js';
 export type { RaftState } from './state.js';

@@ -64,7 +64,7 @@ export function newLeadership(heartbeatDue: number, uncommittedBytes: number): L
 }
 
 /** Returns null if the node is not another member. */
-export function progressOf(leadership: Leadership, node: NodeId): Progress | null {
+export function findProgress(leadership: Leadership, node: NodeId): Progress | null {
   for (const peer of leadership.peers) if (peer.node === node) return peer;
   return null;
 }
@@ -104,7 +104,7 @@ export interface Progress {
   /** When `matchIndex` last changed, or the first batch in flight was sent. */
   movedAt: number;
   /** When the last message of this term arrived, in milliseconds. */
-  lastHeard: number;
+  lastContactAt: number;
   /** For how much of the time since then the leader itself did not run, in milliseconds. Only with adaptive timers. */
   excusedMs: number;
   /** The round trip of a heartbeat. It is 0 until it is measured, which only adaptive timers do. */
@@ -129,7 +129,7 @@ export function newProgress(node: NodeId, lastIndex: LogIndex, now: number): Pro
     inflight: [],
     probedAt: null,
     movedAt: now,
-    lastHeard: now,
+    lastContactAt: now,
     excusedMs: 0,
     roundTripMs: 0,
     gone: false,

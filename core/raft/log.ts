@@ -59,7 +59,7 @@ export class RaftLog {
   private readonly entries: (Entry | EntrySource)[];
 
   constructor(state: LogState, memberships: readonly MembershipStep[]) {
-    const newest = newestOf(memberships);
+    const newest = newestMembership(memberships);
     this.memberships = memberships;
     this.membership = newest.membership;
     this.membershipIndex = newest.index;
@@ -87,7 +87,7 @@ export class RaftLog {
   membershipAt(index: number): MembershipStep {
     let at = this.memberships.length - 1;
     while (at > 0 && (this.memberships[at]?.index ?? 0) > index) at -= 1;
-    return this.memberships[at] ?? newestOf(this.memberships);
+    return this.memberships[at] ?? newestMembership(this.memberships);
   }
 
   /** Returns the term of an entry, or null if the entry was compacted or does not exist yet. */
@@ -111,8 +111,8 @@ export class RaftLog {
 
   /** The entry must be in memory. */
   private at(index: number): Entry {
-    const held = this.entries[index - this.base.index - 1] as Entry | EntrySource;
-    return 'body' in held ? held : held.entryAt(logIndex(index));
+    const stored = this.entries[index - this.base.index - 1] as Entry | EntrySource;
+    return 'body' in stored ? stored : stored.entryAt(logIndex(index));
   }
 
   /** The entries from `from` on, up to `maxBytes` in total, but at least one if there is one. */
@@ -191,7 +191,7 @@ export class RaftLog {
   }
 
   private setMemberships(memberships: readonly MembershipStep[]): void {
-    const { membership, index } = newestOf(memberships);
+    const { membership, index } = newestMembership(memberships);
     this.memberships = memberships;
     this.membership = membership;
     this.membershipIndex = index;
@@ -227,7 +227,7 @@ export class RaftLog {
   }
 }
 
-function newestOf(memberships: readonly MembershipStep[]): MembershipStep {
+function newestMembership(memberships: readonly MembershipStep[]): MembershipStep {
   const newest = memberships.at(-1);
   if (newest === undefined) throw new RangeError('a log has at least its first membership');
   return newest;

@@ -1,5 +1,5 @@
 import { nodeId, term, type MembershipChange } from './index.js';
-import { changed } from './membership.js';
+import { applyChange } from './membership.js';
 import { at, entriesOf, members, Solo } from './testing/solo.js';
 
 const change = (node: Solo, type: MembershipChange['type'], of: number) =>
@@ -84,11 +84,11 @@ describe('rule 36: one change at a time, after a commit of the term', () => {
     ['promote', 9, 'add it as a learner first'],
     ['remove', 9, 'not a member'],
   ] as const)('%s %d is refused: %s', (type, of, reason) => {
-    expect(changed(members([1, 2, 3], [4]), { type, node: nodeId(of) })).toContain(reason);
+    expect(applyChange(members([1, 2, 3], [4]), { type, node: nodeId(of) })).toContain(reason);
   });
 
   test('the last voter stays', () => {
-    const reason = changed(members([1], [2]), { type: 'remove', node: nodeId(1) });
+    const reason = applyChange(members([1], [2]), { type: 'remove', node: nodeId(1) });
     expect(reason).toContain('promote another one first');
   });
 });
@@ -341,6 +341,6 @@ test('the number of members has a limit', () => {
       Array.from({ length: count }, (_, at) => at + 2),
     );
   const addition = { type: 'add-learner', node: nodeId(999) } as const;
-  expect(changed(withLearners(254), addition)).toMatchObject({ learners: { length: 255 } });
-  expect(changed(withLearners(255), addition)).toContain('256 members');
+  expect(applyChange(withLearners(254), addition)).toMatchObject({ learners: { length: 255 } });
+  expect(applyChange(withLearners(255), addition)).toContain('256 members');
 });

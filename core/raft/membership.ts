@@ -6,7 +6,7 @@
  * copies the log.
  */
 import type { Membership, MembershipChange, NodeId } from './types.js';
-import { mark } from './descriptions.js';
+import { formatNode } from './descriptions.js';
 
 /** The header of a snapshot names all members, and its reader has a limit. */
 const MEMBERS_MAX = 256;
@@ -30,9 +30,9 @@ const without = (nodes: readonly NodeId[], node: NodeId): NodeId[] =>
   nodes.filter((other) => other !== node);
 
 /** Returns the membership after the change, or the reason why the change is not possible. */
-export function changed(before: Membership, change: MembershipChange): Membership | string {
+export function applyChange(before: Membership, change: MembershipChange): Membership | string {
   const { node } = change;
-  const name = mark(node);
+  const name = formatNode(node);
   switch (change.type) {
     case 'add-learner':
       if (isMember(before, node)) return `${name} is a member already`;

@@ -1,5 +1,5 @@
 import { logIndex, term, type SnapshotMeta, type Entry, type Message } from './index.js';
-import { messageFlaw } from './message-flaw.js';
+import { validateMessage } from './message-flaw.js';
 import { at, command, entriesOf, leaderOfThree, members } from './testing/solo.js';
 import { toEnglish } from '../events/phrase.js';
 
@@ -88,11 +88,11 @@ describe('messages that no peer can have meant', () => {
   test.each(SOUND.map((message) => [message.type, message] as const))(
     '%s: any number in it out of range is named as a flaw',
     (_, message) => {
-      expect(messageFlaw(message)).toBeNull();
+      expect(validateMessage(message)).toBeNull();
       const paths = numbersIn(message);
       const passed = paths.flatMap((path) =>
         outOfRange(path)
-          .filter((number) => messageFlaw(withNumber(message, path, number)) === null)
+          .filter((number) => validateMessage(withNumber(message, path, number)) === null)
           .map((number) => `${path.join('.')} = ${String(number)}`),
       );
       expect(paths).toContainEqual(['term']);
@@ -102,7 +102,7 @@ describe('messages that no peer can have meant', () => {
 
   test('a read index that is not told is none', () => {
     const answer: Message = { type: 'read-index-reply', term: term(4), id: 7, index: null };
-    expect(messageFlaw(answer)).toBeNull();
+    expect(validateMessage(answer)).toBeNull();
   });
 
   test.each<[string, Partial<typeof appending> & { entries?: readonly Entry[] }]>([
@@ -121,17 +121,17 @@ describe('messages that no peer can have meant', () => {
       },
     ],
   ])('append-request: %s', (_, change) => {
-    expect(messageFlaw({ ...appending, ...change })).not.toBeNull();
+    expect(validateMessage({ ...appending, ...change })).not.toBeNull();
   });
 
   test('append-request: its term may be that of what comes before, and of its last entry', () => {
-    expect(messageFlaw({ ...appending, previous: at(3, 4), entries: [] })).toBeNull();
-    expect(messageFlaw({ ...appending, entries: entriesOf([2, 4, 4], 4) })).toBeNull();
+    expect(validateMessage({ ...appending, previous: at(3, 4), entries: [] })).toBeNull();
+    expect(validateMessage({ ...appending, entries: entriesOf([2, 4, 4], 4) })).toBeNull();
   });
 
   test('snapshot-chunk: one byte past the end, or of a later term than its own', () => {
-    expect(messageFlaw({ ...chunk, offset: 91 })).not.toBeNull();
-    expect(messageFlaw({ ...chunk, snapshot: { ...snapshot, term: term(5) } })).not.toBeNull();
+    expect(validateMessage({ ...chunk, offset: 91 })).not.toBeNull();
+    expect(validateMessage({ ...chunk, snapshot: { ...snapshot, term: term(5) } })).not.toBeNull();
   });
 
   test('a node disregards them, whoever sends them, and what comes from itself; it says why', () => {

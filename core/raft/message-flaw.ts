@@ -28,11 +28,11 @@ const isTiming = ({ intervalMs, sentAtUs, roundTripUs }: HeartbeatTiming): boole
   [intervalMs, sentAtUs, roundTripUs].every(isCount) && intervalMs <= INTERVAL_MS_MAX;
 
 /** Returns what is wrong with the message, as text for the log, or null if it is valid. */
-export function messageFlaw(message: Message): string | null {
+export function validateMessage(message: Message): string | null {
   if (!isTerm(message.term)) return `term ${message.term} is out of range`;
   switch (message.type) {
     case 'append-request':
-      return appendFlaw(message);
+      return validateAppend(message);
     case 'pre-vote-request':
     case 'vote-request':
       return isPosition(message.last) ? null : 'last position out of range';
@@ -52,7 +52,7 @@ export function messageFlaw(message: Message): string | null {
       if (!isCount(message.id)) return 'request id out of range';
       return message.index === null || isCount(message.index) ? null : 'index out of range';
     case 'snapshot-chunk':
-      return chunkFlaw(message);
+      return validateChunk(message);
     case 'snapshot-reply':
       return isCount(message.index) && isCount(message.offset) ? null : 'number out of range';
     case 'pre-vote-reply':
@@ -63,7 +63,7 @@ export function messageFlaw(message: Message): string | null {
   }
 }
 
-function appendFlaw({
+function validateAppend({
   term,
   previous,
   entries,
@@ -78,7 +78,7 @@ function appendFlaw({
     expected += 1;
     if (entry.index !== expected) return `entry ${entry.index} out of order`;
     if (entry.term !== newest) {
-      if (!isCount(entry.term) || entry.term < newest) return termFlaw(entry);
+      if (!isCount(entry.term) || entry.term < newest) return describeWrongTerm(entry);
       newest = entry.term;
     }
     if (entry.body.kind === 'membership' && !isMembership(entry.body.membership)) {
@@ -88,10 +88,15 @@ function appendFlaw({
   return newest <= term ? null : `its last entry is of term ${newest}, later than its own`;
 }
 
-const termFlaw = ({ index, term }: Entry): string =>
+const describeWrongTerm = ({ index, term }: Entry): string =>
   `entry ${index} has term ${term}, out of order`;
 
-function chunkFlaw({ term, snapshot, offset, data }: MessageOf<'snapshot-chunk'>): string | null {
+function validateChunk({
+  term,
+  snapshot,
+  offset,
+  data,
+}: MessageOf<'snapshot-chunk'>): string | null {
   if (!isPosition(snapshot) || !isCount(snapshot.size) || !isCount(offset)) {
     return 'number out of range';
   }

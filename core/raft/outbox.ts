@@ -7,41 +7,41 @@
  * because they are of no use any more.
  */
 import { InvariantBroken } from './invariants.js';
-import type { Core } from './core.js';
+import type { RunningState } from './core.js';
 import { logIndex, type LogPosition, type Message, type NodeId, type Vote } from './types.js';
 
 /** Replaces the term and the vote, and keeps `lost`. `persistVote` writes the record. */
-export function setVote(core: Core, vote: Omit<Vote, 'lost'>): void {
-  const { lost } = core.vote;
-  if (vote.term !== core.term) {
-    core.outbox.held = [];
+export function setVote(raft: RunningState, vote: Omit<Vote, 'lost'>): void {
+  const { lost } = raft.vote;
+  if (vote.term !== raft.term) {
+    raft.outbox.held = [];
     // The leader of another term may have another log.
-    core.verifiedIndex = core.acknowledgedIndex = logIndex(0);
+    raft.verifiedIndex = raft.acknowledgedIndex = logIndex(0);
   }
-  core.vote = lost === undefined ? vote : { ...vote, lost };
-  core.term = vote.term;
+  raft.vote = lost === undefined ? vote : { ...vote, lost };
+  raft.term = vote.term;
 }
 
 /** Records the newest acknowledged entry that the disk has lost (`Vote.lost`). Null removes the record. */
-export function setLost(core: Core, lost: LogPosition | null): void {
-  const { lost: _, ...vote } = core.vote;
-  core.vote = lost === null ? vote : { ...vote, lost };
+export function setLost(raft: RunningState, lost: LogPosition | null): void {
+  const { lost: _, ...vote } = raft.vote;
+  raft.vote = lost === null ? vote : { ...vote, lost };
 }
 
 /** Removes the record of lost entries as soon as the durable log is as up-to-date as the last of them. */
-export function regainEntries(core: Core): void {
-  const { log, rules, vote } = core;
+export function clearLostIfRestored(raft: RunningState): void {
+  const { log, rules, vote } = raft;
   const { durableIndex: index } = log;
   const term = log.termAt(index);
   if (vote.lost === undefined || term === null) return;
-  if (rules.isUpToDate({ index, term }, vote.lost)) setLost(core, null);
+  if (rules.isUpToDate({ index, term }, vote.lost)) setLost(raft, null);
 }
 
 /** Sends the message as soon as the vote record that it needs is durable. */
-export function send(core: Core, to: NodeId, message: Message): void {
-  const { outbox, rules, vote } = core;
-  if (rules.mayLeave(needed(message, vote), outbox.durable)) {
-    core.effects.push({ type: 'send', to, message });
+export function send(raft: RunningState, to: NodeId, message: Message): void {
+  const { outbox, rules, vote } = raft;
+  if (rules.maySend(requiredRecord(message, vote), outbox.durable)) {
+    raft.effects.push({ type: 'send', to, message });
     return;
   }
   // Only the newest message of each type for each node is kept, because it contains all that matters. So the list can't
@@ -51,16 +51,16 @@ export function send(core: Core, to: NodeId, message: Message): void {
 }
 
 /** The record that must be durable before the message may be sent. */
-function needed(message: Message, current: Vote): Vote {
-  const names =
+function requiredRecord(message: Message, current: Vote): Vote {
+  const carriesVote =
     message.type === 'vote-request' || (message.type === 'vote-reply' && message.granted);
-  const vote = { term: message.term, votedFor: names ? current.votedFor : null };
-  const tellsLoss = message.type === 'append-reply' && !message.success && message.lost === true;
-  return tellsLoss && current.lost !== undefined ? { ...vote, lost: current.lost } : vote;
+  const vote = { term: message.term, votedFor: carriesVote ? current.votedFor : null };
+  const reportsLoss = message.type === 'append-reply' && !message.success && message.lost === true;
+  return reportsLoss && current.lost !== undefined ? { ...vote, lost: current.lost } : vote;
 }
 
 /** Drops waiting vote requests, so that they are not sent after the election is over. */
-export function dropVoteRequests({ outbox }: Core): void {
+export function dropVoteRequests({ outbox }: RunningState): void {
   if (outbox.held.length === 0) return;
   outbox.held = outbox.held.filter(
     ({ message }) => message.type !== 'vote-request' && message.type !== 'pre-vote-request',
@@ -68,21 +68,21 @@ export function dropVoteRequests({ outbox }: Core): void {
 }
 
 /** Requests a write of the newest record, unless it is on disk or a write is in progress. */
-export function persistVote({ outbox, vote, effects }: Core): void {
+export function persistVote({ outbox, vote, effects }: RunningState): void {
   if (outbox.writing !== null || isSame(vote, outbox.durable)) return;
   outbox.writing = vote;
   effects.push({ type: 'persist-vote', vote });
 }
 
-const isSame = (one: Vote, other: Vote): boolean =>
-  one.term === other.term &&
-  one.votedFor === other.votedFor &&
-  one.lost?.index === other.lost?.index &&
-  one.lost?.term === other.lost?.term;
+const isSame = (left: Vote, right: Vote): boolean =>
+  left.term === right.term &&
+  left.votedFor === right.votedFor &&
+  left.lost?.index === right.lost?.index &&
+  left.lost?.term === right.lost?.term;
 
 /** A record is on disk. Sends the messages that waited for it. */
-export function voteBecameDurable(core: Core, vote: Vote): void {
-  const { outbox } = core;
+export function voteBecameDurable(raft: RunningState, vote: Vote): void {
+  const { outbox } = raft;
   const { writing, held } = outbox;
   if (writing?.term !== vote.term || writing.votedFor !== vote.votedFor) {
     throw new InvariantBroken(
@@ -93,5 +93,5 @@ export function voteBecameDurable(core: Core, vote: Vote): void {
   outbox.writing = null;
   outbox.durable = vote;
   outbox.held = [];
-  for (const { to, message } of held) send(core, to, message);
+  for (const { to, message } of held) send(raft, to, message);
 }

@@ -2,47 +2,49 @@
  * How a leader appends new entries to its log: commands, snapshot markers and membership changes. This is the first
  * step of every write. `replication.ts` then sends the entries and commits them.
  */
-import { append, type Core } from './core.js';
-import { progressOf, newProgress, type Leadership } from './leadership.js';
+import { append, type RunningState } from './core.js';
+import { findProgress, newProgress, type Leadership } from './leadership.js';
 import { entryBytes } from './log.js';
-import { changed } from './membership.js';
+import { applyChange } from './membership.js';
 import { replicateToAll } from './replication.js';
 import type { Entry, EntryBody, MembershipChange } from './types.js';
 import { logIndex } from './types.js';
-import { mark } from './descriptions.js';
+import { formatNode } from './descriptions.js';
 
 /** A learner with more missing entries than this would delay commits if it became a voter (dissertation, 4.2.1). */
 const PROMOTION_LAG_MAX = 1000;
 
 /** Gives each other member a `Progress`, after an election or a membership change. Members that remain keep theirs. */
-export function syncPeers(core: Core, leadership: Leadership): void {
-  const { voters, learners } = core.log.membership;
+export function syncPeers(raft: RunningState, leadership: Leadership): void {
+  const { voters, learners } = raft.log.membership;
   leadership.peers = [...voters, ...learners]
-    .filter((node) => node !== core.id)
-    .map((node) => progressOf(leadership, node) ?? newProgress(node, core.log.lastIndex, core.now));
+    .filter((node) => node !== raft.id)
+    .map(
+      (node) => findProgress(leadership, node) ?? newProgress(node, raft.log.lastIndex, raft.now),
+    );
 }
 
 /**
  * Appends the bodies, or emits `proposal-refused`. An appended entry may still be lost if the leader changes before its
  * commit.
  */
-export function propose(core: Core, bodies: readonly EntryBody[]): void {
-  const { leadership, leader, config } = core;
+export function propose(raft: RunningState, bodies: readonly EntryBody[]): void {
+  const { leadership, leader, config } = raft;
   if (leadership === null) {
-    core.effects.push({ type: 'proposal-refused', reason: 'not-leader', leader });
+    raft.effects.push({ type: 'proposal-refused', reason: 'not-leader', leader });
     return;
   }
   // The target of a transfer must catch up with this log, so the log must not grow.
-  if (!core.rules.mayPropose(leadership.transfer !== null)) {
-    core.effects.push({ type: 'proposal-refused', reason: 'transferring', leader });
+  if (!raft.rules.mayPropose(leadership.transfer !== null)) {
+    raft.effects.push({ type: 'proposal-refused', reason: 'transferring', leader });
     return;
   }
   // Without a quorum nothing is committed, and the log would fill the memory.
   if (leadership.uncommittedBytes > config.maxUncommittedBytes) {
-    core.effects.push({ type: 'proposal-refused', reason: 'too-many-uncommitted', leader });
+    raft.effects.push({ type: 'proposal-refused', reason: 'too-many-uncommitted', leader });
     return;
   }
-  if (bodies.length > 0) appendBodies(core, leadership, bodies);
+  if (bodies.length > 0) appendBodies(raft, leadership, bodies);
 }
 
 /**
@@ -50,11 +52,11 @@ export function propose(core: Core, bodies: readonly EntryBody[]): void {
  * not for two in a row (dissertation, 10.2.1).
  */
 export function appendBodies(
-  core: Core,
+  raft: RunningState,
   leadership: Leadership,
   bodies: readonly EntryBody[],
 ): void {
-  const { term, log } = core;
+  const { term, log } = raft;
   let index: number = log.lastIndex;
   if (index + bodies.length >= Number.MAX_SAFE_INTEGER) {
     throw new RangeError('the log has reached index 2^53: start a new cluster from its data');
@@ -68,51 +70,51 @@ export function appendBodies(
     entries.push(entry);
   }
   leadership.uncommittedBytes += bytes;
-  append(core, entries);
-  if (core.membershipChanged) syncPeers(core, leadership);
+  append(raft, entries);
+  if (raft.membershipChanged) syncPeers(raft, leadership);
   // These entries carry the commit index. The delay begins again when a follower has acknowledged them.
   leadership.announceDue = null;
-  replicateToAll(core, leadership);
+  replicateToAll(raft, leadership);
 }
 
 /** Changes the membership by one server (dissertation, 4.1), or emits the reason why it cannot. */
-export function changeMembership(core: Core, change: MembershipChange): void {
-  const { leadership } = core;
+export function changeMembership(raft: RunningState, change: MembershipChange): void {
+  const { leadership } = raft;
   if (leadership === null) {
-    core.effects.push({ type: 'change-refused', reason: 'this node does not lead' });
+    raft.effects.push({ type: 'change-refused', reason: 'this node does not lead' });
     return;
   }
-  const reason = changeBlockedReason(core, leadership, change);
-  const membership = reason ?? changed(core.log.membership, change);
+  const reason = changeBlockedReason(raft, leadership, change);
+  const membership = reason ?? applyChange(raft.log.membership, change);
   if (typeof membership === 'string') {
-    core.effects.push({ type: 'change-refused', reason: membership });
+    raft.effects.push({ type: 'change-refused', reason: membership });
   } else {
-    appendBodies(core, leadership, [{ kind: 'membership', membership }]);
+    appendBodies(raft, leadership, [{ kind: 'membership', membership }]);
   }
 }
 
 /** Why this leader cannot make the change yet, although it may be able to in a moment. Null if it can. */
 export function changeBlockedReason(
-  core: Core,
+  raft: RunningState,
   leadership: Leadership,
   change: MembershipChange,
 ): string | null {
-  const { commitIndex, log, rules } = core;
+  const { commitIndex, log, rules } = raft;
   if (leadership.transfer !== null)
     return 'the leadership is being transferred: ask the next leader';
   // Two uncommitted changes could have majorities that do not overlap. An earlier leader may have left such a change on
   // another node. It can no longer win once this leader has committed an entry of its own term.
   const pending = log.membershipIndex > commitIndex;
-  if (!rules.mayChangeMembership(pending, log.termAt(commitIndex) === core.term)) {
+  if (!rules.mayChangeMembership(pending, log.termAt(commitIndex) === raft.term)) {
     return pending
       ? `the change at entry ${log.membershipIndex} is not committed yet`
       : 'the leader has not yet committed an entry of its own term';
   }
-  const learner = change.type === 'promote' ? progressOf(leadership, change.node) : null;
+  const learner = change.type === 'promote' ? findProgress(leadership, change.node) : null;
   // A voter without a log would not vote. A quorum that needs its vote could not elect a leader.
-  if (learner?.matchIndex === 0) return `${mark(learner.node)} has no entries yet`;
+  if (learner?.matchIndex === 0) return `${formatNode(learner.node)} has no entries yet`;
   if (learner !== null && learner.matchIndex + PROMOTION_LAG_MAX < log.lastIndex) {
-    return `${mark(learner.node)} has ${learner.matchIndex} of ${log.lastIndex} entries`;
+    return `${formatNode(learner.node)} has ${learner.matchIndex} of ${log.lastIndex} entries`;
   }
   return null;
 }

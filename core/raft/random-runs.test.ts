@@ -51,7 +51,7 @@ describe('random runs with crashes, partitions, loss, duplication and reordering
 
 /** Each rule broken, and what shows it: proof that the runs above would find such a bug. */
 const BROKEN: Record<string, Partial<Rules>> = {
-  'rules 2, 5: messages leave before the vote record is durable': { mayLeave: () => true },
+  'rules 2, 5: messages leave before the vote record is durable': { maySend: () => true },
   'rules 1, 3: a vote is given again in the same term': { mayVote: () => true },
   'rule 6: logs are compared by index alone': {
     isUpToDate: (candidate, mine) => candidate.index >= mine.index,

@@ -7,90 +7,90 @@
  * which asks the leader for the index.
  */
 import { sendCommit, sendHeartbeat } from './announcement.js';
-import { decide, type Core } from './core.js';
-import { stretch } from './election-timers.js';
-import { progressOf, type PendingRead, type ReadRounds } from './leadership.js';
+import { explain, type RunningState } from './core.js';
+import { timeoutFactor } from './election-timers.js';
+import { findProgress, type PendingRead, type ReadRounds } from './leadership.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import { noteRequest } from './suspicion.js';
 import type { LogIndex, NodeId, MessageOf } from './types.js';
-import { mark } from './descriptions.js';
+import { formatNode } from './descriptions.js';
 import { phrase } from '../events/phrase.js';
 
 /** Handles a read on the leader itself (`from` is null), or the ReadIndex request of a follower. */
-export function takeRead(core: Core, ask: PendingRead): void {
-  const { leadership } = core;
+export function onLeaderRead(raft: RunningState, read: PendingRead): void {
+  const { leadership } = raft;
   if (leadership === null) return;
-  noteRequest(core);
+  noteRequest(raft);
   const { reads } = leadership;
-  if (mayAnswer(core) && isConfirmed(core, ask, [])) {
-    answer(core, ask, core.commitIndex);
+  if (mayAnswer(raft) && isConfirmed(raft, read, [])) {
+    answer(raft, read, raft.commitIndex);
     return;
   }
   // A newer request of the same follower also covers its older one.
-  if (ask.from !== null) reads.waiting = reads.waiting.filter((other) => other.from !== ask.from);
-  if (reads.waiting.length === 0 && !mayAnswer(core)) {
-    decide(core, phrase('reads-delayed'));
+  if (read.from !== null) reads.waiting = reads.waiting.filter((other) => other.from !== read.from);
+  if (reads.waiting.length === 0 && !mayAnswer(raft)) {
+    explain(raft, phrase('reads-delayed'));
   }
-  reads.waiting.push(ask);
-  startRound(core, reads);
+  reads.waiting.push(read);
+  startRound(raft, reads);
 }
 
 /** Rule 28: before the first commit of its term, a leader may not know that older entries are committed. */
-function mayAnswer(core: Core): boolean {
-  return core.rules.mayAnswerReads(core.log.termAt(core.commitIndex), core.term);
+function mayAnswer(raft: RunningState): boolean {
+  return raft.rules.mayAnswerReads(raft.log.termAt(raft.commitIndex), raft.term);
 }
 
 /** Continues the reads that waited for the first commit of this term. */
-export function releaseReads(core: Core): void {
-  const reads = core.leadership?.reads;
-  if (reads === undefined || !mayAnswer(core)) return;
+export function releaseReads(raft: RunningState): void {
+  const reads = raft.leadership?.reads;
+  if (reads === undefined || !mayAnswer(raft)) return;
   const waiting = reads.waiting;
   reads.waiting = [];
-  for (const ask of waiting) takeRead(core, ask);
+  for (const read of waiting) onLeaderRead(raft, read);
 }
 
 /** Starts a round if none is in progress. Reads that arrive during a round share the next one. */
-function startRound(core: Core, reads: ReadRounds): void {
-  if (reads.current !== null || reads.waiting.length === 0 || !mayAnswer(core)) return;
-  reads.newest = core.rules.nextRound(reads.newest);
+function startRound(raft: RunningState, reads: ReadRounds): void {
+  if (reads.current !== null || reads.waiting.length === 0 || !mayAnswer(raft)) return;
+  reads.newest = raft.rules.nextRound(reads.newest);
   reads.current = {
     number: reads.newest,
-    index: core.commitIndex,
+    index: raft.commitIndex,
     confirmed: [],
     reads: reads.waiting,
   };
   reads.waiting = [];
-  for (const peer of core.leadership?.peers ?? []) {
-    if (isVoter(core.log.membership, peer.node)) sendHeartbeat(core, peer);
+  for (const peer of raft.leadership?.peers ?? []) {
+    if (isVoter(raft.log.membership, peer.node)) sendHeartbeat(raft, peer);
   }
 }
 
 /** Counts the reply to a heartbeat. A reply of an older round proves nothing, because it may be older than the reads. */
-export function confirmRound(core: Core, from: NodeId, round: number): void {
-  const current = core.leadership?.reads.current;
-  if (!current || round < current.number || !isVoter(core.log.membership, from)) return;
-  current.confirmed = core.rules.countVote(current.confirmed, from);
-  settleRound(core);
+export function confirmRound(raft: RunningState, from: NodeId, round: number): void {
+  const current = raft.leadership?.reads.current;
+  if (!current || round < current.number || !isVoter(raft.log.membership, from)) return;
+  current.confirmed = raft.rules.countVote(current.confirmed, from);
+  answerConfirmedReads(raft);
 }
 
 /**
  * Answers the confirmed reads of the current round. Each heartbeat calls this too, because a membership change may have
  * made the quorum smaller.
  */
-export function settleRound(core: Core): void {
-  const reads = core.leadership?.reads;
+export function answerConfirmedReads(raft: RunningState): void {
+  const reads = raft.leadership?.reads;
   const current = reads?.current;
   if (!reads || !current) return;
   const open: PendingRead[] = [];
-  for (const ask of current.reads) {
-    if (isConfirmed(core, ask, current.confirmed)) answer(core, ask, current.index);
-    else open.push(ask);
+  for (const read of current.reads) {
+    if (isConfirmed(raft, read, current.confirmed)) answer(raft, read, current.index);
+    else open.push(read);
   }
   current.reads = open;
   if (open.length > 0) return;
   reads.current = null;
-  startRound(core, reads);
+  startRound(raft, reads);
 }
 
 /**
@@ -103,31 +103,35 @@ export function settleRound(core: Core): void {
  * This is enough: a leader of a later term would need the vote of a node in this quorum, given before the read arrived,
  * and none of them had given one.
  */
-function isConfirmed(core: Core, ask: PendingRead, confirmed: readonly NodeId[]): boolean {
-  if (core.rules.trustsClock(core.leadership?.peers ?? [], core.now)) return true;
+function isConfirmed(raft: RunningState, read: PendingRead, confirmed: readonly NodeId[]): boolean {
+  if (raft.rules.trustsClock(raft.leadership?.peers ?? [], raft.now)) return true;
   let count = confirmed.length;
-  if (isVoter(core.log.membership, core.id)) count += 1;
-  if (ask.from !== null && isVoter(core.log.membership, ask.from) && !confirmed.includes(ask.from))
+  if (isVoter(raft.log.membership, raft.id)) count += 1;
+  if (
+    read.from !== null &&
+    isVoter(raft.log.membership, read.from) &&
+    !confirmed.includes(read.from)
+  )
     count += 1;
-  return core.rules.confirmsRead(count, core.log.membership.voters.length);
+  return raft.rules.confirmsRead(count, raft.log.membership.voters.length);
 }
 
-function answer(core: Core, { from, id }: PendingRead, index: LogIndex): void {
+function answer(raft: RunningState, { from, id }: PendingRead, index: LogIndex): void {
   if (from === null) {
-    core.effects.push({ type: 'read-ready', id, index });
+    raft.effects.push({ type: 'read-ready', id, index });
     return;
   }
   // The follower answers the read only after it has applied this index, so it must know that it is committed.
-  const peer = core.leadership === null ? null : progressOf(core.leadership, from);
-  if (peer !== null) sendCommit(core, peer);
-  send(core, from, { type: 'read-index-reply', term: core.term, id, index });
+  const peer = raft.leadership === null ? null : findProgress(raft.leadership, from);
+  if (peer !== null) sendCommit(raft, peer);
+  send(raft, from, { type: 'read-index-reply', term: raft.term, id, index });
 }
 
 /** Leadership has ended. The reads fail, and may be sent to another node. */
-export function failPendingReads(core: Core, reads: ReadRounds): void {
+export function failPendingReads(raft: RunningState, reads: ReadRounds): void {
   for (const { from, id } of [...(reads.current?.reads ?? []), ...reads.waiting]) {
-    if (from === null) core.effects.push({ type: 'read-failed', id, reason: 'leader-changed' });
-    else send(core, from, { type: 'read-index-reply', term: core.term, id, index: null });
+    if (from === null) raft.effects.push({ type: 'read-failed', id, reason: 'leader-changed' });
+    else send(raft, from, { type: 'read-index-reply', term: raft.term, id, index: null });
   }
 }
 
@@ -135,32 +139,32 @@ export function failPendingReads(core: Core, reads: ReadRounds): void {
  * Handles a read on a follower. One ReadIndex request serves all reads that arrived while the previous one was in
  * progress.
  */
-export function requestReadIndex(core: Core, read: number): void {
-  const { readIndexRequests } = core;
-  if (core.leader === null) {
-    core.effects.push({ type: 'read-failed', id: read, reason: 'no-leader' });
+export function requestReadIndex(raft: RunningState, read: number): void {
+  const { readIndexRequests } = raft;
+  if (raft.leader === null) {
+    raft.effects.push({ type: 'read-failed', id: read, reason: 'no-leader' });
     return;
   }
   readIndexRequests.waiting.push(read);
-  if (readIndexRequests.open.length === 0) sendQuestion(core);
+  if (readIndexRequests.open.length === 0) sendReadIndexRequest(raft);
 }
 
 /** Every ReadIndex request has its own id, even if it repeats an earlier one (rule 29). */
-function sendQuestion(core: Core): void {
-  const { readIndexRequests, leader, term } = core;
+function sendReadIndexRequest(raft: RunningState): void {
+  const { readIndexRequests, leader, term } = raft;
   if (leader === null) return;
-  if (readIndexRequests.open.length === 0) readIndexRequests.silentSince = core.now;
+  if (readIndexRequests.open.length === 0) readIndexRequests.silentSince = raft.now;
   const id = readIndexRequests.nextId;
-  readIndexRequests.nextId = core.rules.nextReadIndexId(id);
+  readIndexRequests.nextId = raft.rules.nextReadIndexId(id);
   readIndexRequests.open.push({ id, reads: readIndexRequests.waiting });
   readIndexRequests.waiting = [];
-  readIndexRequests.sentAt = core.now;
-  send(core, leader, { type: 'read-index-request', term, id });
+  readIndexRequests.sentAt = raft.now;
+  send(raft, leader, { type: 'read-index-request', term, id });
 }
 
 /** When the follower retries its ReadIndex request. Returns Infinity if no request is open. */
-export function repeatDue(core: Core): number {
-  const { readIndexRequests, config } = core;
+export function readIndexRetryDue(raft: RunningState): number {
+  const { readIndexRequests, config } = raft;
   return readIndexRequests.open.length === 0
     ? Infinity
     : readIndexRequests.sentAt + config.heartbeatMs;
@@ -171,46 +175,49 @@ export function repeatDue(core: Core): number {
  * arrive here but ours do not reach it, no reply will ever come. So after an election timeout the reads fail, and the
  * caller may ask again.
  */
-export function retryReadIndex(core: Core): void {
-  if (core.now < repeatDue(core)) return;
-  const timeoutMs = core.config.electionTimeoutMsMax * stretch(core);
-  if (core.now - core.readIndexRequests.silentSince >= timeoutMs) {
-    const leader = core.leader === null ? 'the leader' : mark(core.leader);
-    decide(core, phrase('reads-cancelled', { leader }));
-    failReads(core, 'leader-changed');
+export function retryReadIndex(raft: RunningState): void {
+  if (raft.now < readIndexRetryDue(raft)) return;
+  const timeoutMs = raft.config.electionTimeoutMsMax * timeoutFactor(raft);
+  if (raft.now - raft.readIndexRequests.silentSince >= timeoutMs) {
+    const leader = raft.leader === null ? 'the leader' : formatNode(raft.leader);
+    explain(raft, phrase('reads-cancelled', { leader }));
+    failReads(raft, 'leader-changed');
   } else {
-    sendQuestion(core);
+    sendReadIndexRequest(raft);
   }
 }
 
 /** A reply is valid for every read that arrived before the request was sent. */
-export function onReadIndexReply(core: Core, { id, index }: MessageOf<'read-index-reply'>): void {
-  const { readIndexRequests } = core;
+export function onReadIndexReply(
+  raft: RunningState,
+  { id, index }: MessageOf<'read-index-reply'>,
+): void {
+  const { readIndexRequests } = raft;
   if (id >= readIndexRequests.nextId) return;
-  const answered = readIndexRequests.open.filter((question) => question.id <= id);
+  const answered = readIndexRequests.open.filter((request) => request.id <= id);
   if (answered.length === 0) return;
-  readIndexRequests.silentSince = core.now;
-  readIndexRequests.open = readIndexRequests.open.filter((question) => question.id > id);
+  readIndexRequests.silentSince = raft.now;
+  readIndexRequests.open = readIndexRequests.open.filter((request) => request.id > id);
   for (const { reads } of answered) {
     for (const read of reads) {
       if (index === null)
-        core.effects.push({ type: 'read-failed', id: read, reason: 'leader-changed' });
-      else core.effects.push({ type: 'read-ready', id: read, index });
+        raft.effects.push({ type: 'read-failed', id: read, reason: 'leader-changed' });
+      else raft.effects.push({ type: 'read-ready', id: read, index });
     }
   }
   if (readIndexRequests.open.length === 0 && readIndexRequests.waiting.length > 0)
-    sendQuestion(core);
+    sendReadIndexRequest(raft);
 }
 
 /** Fails all reads of a follower, because the leader that it asked will not answer. The caller may retry them. */
-export function failReads(core: Core, reason: 'no-leader' | 'leader-changed'): void {
-  const { readIndexRequests } = core;
+export function failReads(raft: RunningState, reason: 'no-leader' | 'leader-changed'): void {
+  const { readIndexRequests } = raft;
   if (readIndexRequests.open.length === 0 && readIndexRequests.waiting.length === 0) return;
   const reads = [
-    ...readIndexRequests.open.flatMap((question) => question.reads),
+    ...readIndexRequests.open.flatMap((request) => request.reads),
     ...readIndexRequests.waiting,
   ];
   readIndexRequests.open = [];
   readIndexRequests.waiting = [];
-  for (const id of reads) core.effects.push({ type: 'read-failed', id, reason });
+  for (const id of reads) raft.effects.push({ type: 'read-failed', id, reason });
 }

@@ -7,9 +7,9 @@
  * (dissertation, 10.2.2).
  */
 import { sendCommit } from './announcement.js';
-import { decide, type Core } from './core.js';
+import { explain, type RunningState } from './core.js';
 import type { Leadership, Progress } from './leadership.js';
-import { progressOf, acknowledge, becomeProbe, becomeReplicate } from './leadership.js';
+import { findProgress, acknowledge, becomeProbe, becomeReplicate } from './leadership.js';
 import { send } from './outbox.js';
 import { quorumValue } from './quorum.js';
 import { releaseReads } from './read-index.js';
@@ -17,33 +17,33 @@ import { resendChunk, sendSnapshot } from './snapshot-transfer.js';
 import { marginMs } from './suspicion.js';
 import { askTransferee } from './transfer.js';
 import { logIndex, type LogIndex, type MessageOf } from './types.js';
-import { place } from './descriptions.js';
+import { describePosition } from './descriptions.js';
 import { phrase } from '../events/phrase.js';
 
-export function replicateToAll(core: Core, leadership: Leadership): void {
-  for (const peer of leadership.peers) replicate(core, peer);
+export function replicateToAll(raft: RunningState, leadership: Leadership): void {
+  for (const peer of leadership.peers) replicate(raft, peer);
 }
 
 /**
  * Sends one probe, or batches until `maxInflightBatches` are unacknowledged. The limit keeps a slow follower from
  * filling the buffers.
  */
-export function replicate(core: Core, peer: Progress): void {
+export function replicate(raft: RunningState, peer: Progress): void {
   if (peer.state === 'probe') {
     if (peer.probedAt !== null) return;
-    peer.probedAt = core.now;
-    sendBatch(core, peer);
+    peer.probedAt = raft.now;
+    sendBatch(raft, peer);
     return;
   }
-  const { maxInflightBatches } = core.config;
+  const { maxInflightBatches } = raft.config;
   while (
     peer.state === 'replicate' &&
     peer.inflight.length < maxInflightBatches &&
-    peer.nextIndex <= core.log.lastIndex
+    peer.nextIndex <= raft.log.lastIndex
   ) {
-    const last = sendBatch(core, peer);
+    const last = sendBatch(raft, peer);
     if (last === null) return;
-    if (peer.inflight.length === 0) peer.movedAt = core.now;
+    if (peer.inflight.length === 0) peer.movedAt = raft.now;
     peer.inflight.push(last);
     peer.nextIndex = logIndex(last + 1);
   }
@@ -53,26 +53,26 @@ export function replicate(core: Core, peer: Progress): void {
  * Sends the entries from `nextIndex` on, and returns their last index. If they were compacted, it starts a snapshot
  * transfer and returns null (rule 22).
  */
-function sendBatch(core: Core, peer: Progress): LogIndex | null {
-  const { log, commitIndex } = core;
+function sendBatch(raft: RunningState, peer: Progress): LogIndex | null {
+  const { log, commitIndex } = raft;
   const previous = logIndex(peer.nextIndex - 1);
   const previousTerm = log.termAt(previous);
   if (previousTerm === null) {
-    sendSnapshot(core, peer);
+    sendSnapshot(raft, peer);
     return null;
   }
-  const entries = log.batch(peer.nextIndex, core.config.maxBatchBytes);
+  const entries = log.batch(peer.nextIndex, raft.config.maxBatchBytes);
   const last = logIndex(previous + entries.length);
-  const told = commitIndex < last ? commitIndex : last;
-  if (told > peer.commitSent) peer.commitSent = told;
+  const sentCommit = commitIndex < last ? commitIndex : last;
+  if (sentCommit > peer.commitSent) peer.commitSent = sentCommit;
   // The follower has acknowledged this entry before. With the flag, it can notice that its disk has lost the entry.
   const isConfirmed = peer.state === 'probe' && previous > 0 && previous <= peer.matchIndex;
-  send(core, peer.node, {
+  send(raft, peer.node, {
     type: 'append-request',
-    term: core.term,
+    term: raft.term,
     previous: { index: previous, term: previousTerm },
     entries,
-    commitIndex: told,
+    commitIndex: sentCommit,
     ...(isConfirmed && { confirmed: true }),
   });
   return last;
@@ -81,10 +81,10 @@ function sendBatch(core: Core, peer: Progress): LogIndex | null {
 type AppendReply = MessageOf<'append-reply'>;
 
 /** Advances the follower's progress after a success. After a refusal, it probes at an earlier index. */
-export function onAppendReply(core: Core, peer: Progress, reply: AppendReply): void {
+export function onAppendReply(raft: RunningState, peer: Progress, reply: AppendReply): void {
   if (reply.success) {
     peer.awaitsCommit = reply.awaitsCommit === true;
-    onAcknowledged(core, peer, reply.matchIndex, true);
+    onAcknowledged(raft, peer, reply.matchIndex, true);
     return;
   }
   const { refusedIndex, hint } = reply;
@@ -97,18 +97,20 @@ export function onAppendReply(core: Core, peer: Progress, reply: AppendReply): v
     refusedIndex <= peer.matchIndex ||
     (peer.state === 'probe' && !answersProbe);
   if (stale) return;
-  becomeProbe(peer, nextProbe(core, refusedIndex, hint.index, hint.term) + 1);
-  decide(
-    core,
+  becomeProbe(peer, nextProbe(raft, refusedIndex, hint.index, hint.term) + 1);
+  explain(
+    raft,
     phrase('probing', {
       node: peer.node,
       refusedIndex,
       Hint:
-        hint.index === 0 ? phrase('has-no-entry') : phrase('has-entry', { Position: place(hint) }),
+        hint.index === 0
+          ? phrase('has-no-entry')
+          : phrase('has-entry', { Position: describePosition(hint) }),
       nextIndex: peer.nextIndex,
     }),
   );
-  replicate(core, peer);
+  replicate(raft, peer);
 }
 
 /**
@@ -116,52 +118,52 @@ export function onAppendReply(core: Core, peer: Progress, reply: AppendReply): v
  * cannot have entries of a later term than the hint's at these positions, so whole terms are skipped.
  */
 function nextProbe(
-  core: Core,
+  raft: RunningState,
   refused: LogIndex,
   hint: LogIndex,
   hintTerm: AppendReply['term'],
 ): number {
   const upTo = Math.min(hint, refused - 1);
-  if (upTo < core.log.base.index) return upTo;
-  return core.log.newestAtMost(logIndex(upTo), hintTerm).index;
+  if (upTo < raft.log.base.index) return upTo;
+  return raft.log.newestAtMost(logIndex(upTo), hintTerm).index;
 }
 
 /** The follower's log is durable and equal to the leader's up to `matchIndex`. */
 export function onAcknowledged(
-  core: Core,
+  raft: RunningState,
   peer: Progress,
   matchIndex: LogIndex,
   answersProbe: boolean,
 ): void {
-  const match = core.rules.nextMatch(peer.matchIndex, matchIndex);
-  const moved = acknowledge(peer, match, core.now);
+  const match = raft.rules.nextMatch(peer.matchIndex, matchIndex);
+  const moved = acknowledge(peer, match, raft.now);
   const agreed = moved || (answersProbe && matchIndex >= peer.nextIndex - 1);
   if (peer.state === 'probe' && agreed) becomeReplicate(peer);
-  if (peer.state === 'snapshot' && peer.matchIndex >= core.log.base.index) becomeReplicate(peer);
-  if (moved && match > core.commitIndex) advanceCommit(core);
-  replicate(core, peer);
-  announce(core, peer);
-  if (moved) askTransferee(core, peer);
+  if (peer.state === 'snapshot' && peer.matchIndex >= raft.log.base.index) becomeReplicate(peer);
+  if (moved && match > raft.commitIndex) advanceCommit(raft);
+  replicate(raft, peer);
+  scheduleCommitUpdate(raft, peer);
+  if (moved) askTransferee(raft, peer);
 }
 
 /**
  * Repairs lost messages: a heartbeat reply shows that a probe, a batch, a chunk, or the reply to one of them was lost.
  */
-export function onHeartbeatMatch(core: Core, peer: Progress, matchIndex: LogIndex): void {
-  const { heartbeatMs } = core.config;
-  const before = core.now - marginMs(core);
-  if (matchIndex > peer.matchIndex) onAcknowledged(core, peer, matchIndex, false);
+export function onHeartbeatMatch(raft: RunningState, peer: Progress, matchIndex: LogIndex): void {
+  const { heartbeatMs } = raft.config;
+  const before = raft.now - marginMs(raft);
+  if (matchIndex > peer.matchIndex) onAcknowledged(raft, peer, matchIndex, false);
   if (peer.state === 'snapshot') {
-    resendChunk(core, peer);
+    resendChunk(raft, peer);
   } else if (peer.state === 'probe') {
     if (peer.probedAt !== null && before - peer.probedAt < heartbeatMs) return;
     peer.probedAt = null;
-    replicate(core, peer);
+    replicate(raft, peer);
   } else if (before - peer.movedAt >= 2 * heartbeatMs) {
     // A smaller `matchIndex` than before: the follower restarted. It accepts no commit index before a probe.
     if (peer.inflight.length === 0 && matchIndex >= peer.matchIndex) return;
     becomeProbe(peer, peer.matchIndex + 1);
-    replicate(core, peer);
+    replicate(raft, peer);
   }
 }
 
@@ -169,50 +171,50 @@ export function onHeartbeatMatch(core: Core, peer: Progress, matchIndex: LogInde
  * Commits the highest index that a quorum of voters has on disk, and all entries before it, if the entry there is of
  * the current term (paper, 5.4.2). A leader that is no longer a voter does not count itself.
  */
-export function advanceCommit(core: Core): void {
-  const { leadership, log, rules, commitIndex: before } = core;
+export function advanceCommit(raft: RunningState): void {
+  const { leadership, log, rules, commitIndex: before } = raft;
   if (leadership === null) return;
   const matches: number[] = [];
-  for (const voter of core.log.membership.voters) {
-    if (voter === core.id) matches.push(rules.ownMatch(log.durableIndex, log.lastIndex));
-    else matches.push(progressOf(leadership, voter)?.matchIndex ?? 0);
+  for (const voter of raft.log.membership.voters) {
+    if (voter === raft.id) matches.push(rules.ownMatch(log.durableIndex, log.lastIndex));
+    else matches.push(findProgress(leadership, voter)?.matchIndex ?? 0);
   }
   const index = logIndex(quorumValue(matches));
   if (index <= before) return;
   const entryTerm = log.termAt(index);
   // An entry of an older term can still be overwritten although a majority has it: a node whose last entry has a later
   // term could win an election without it (paper, figure 8).
-  if (!rules.mayCommitByCount(entryTerm, core.term)) {
-    decide(core, phrase('commit-delayed', { index, term: String(entryTerm), ownTerm: core.term }));
+  if (!rules.mayCommitByCount(entryTerm, raft.term)) {
+    explain(raft, phrase('commit-delayed', { index, term: String(entryTerm), ownTerm: raft.term }));
     return;
   }
-  const first = log.termAt(before) !== core.term;
-  core.commitIndex = index;
-  if (first) decide(core, phrase('first-commit', { index }));
+  const isFirstOfTerm = log.termAt(before) !== raft.term;
+  raft.commitIndex = index;
+  if (isFirstOfTerm) explain(raft, phrase('first-commit', { index }));
   leadership.uncommittedBytes -= log.bytesBetween(before, index);
-  if (first) releaseReads(core);
-  for (const peer of leadership.peers) announce(core, peer);
+  if (isFirstOfTerm) releaseReads(raft);
+  for (const peer of leadership.peers) scheduleCommitUpdate(raft, peer);
 }
 
 /**
  * Schedules sending the commit index to an idle follower. Entries that are proposed during the short delay carry the
  * index, which saves a message. A follower that has asked for it gets it at once.
  */
-function announce(core: Core, peer: Progress): void {
-  const { leadership, config } = core;
-  if (leadership === null || !isIdle(core, peer)) return;
-  if (config.commitDelayMs === 0 || peer.awaitsCommit) sendCommit(core, peer);
-  else leadership.announceDue ??= core.now + config.commitDelayMs;
+function scheduleCommitUpdate(raft: RunningState, peer: Progress): void {
+  const { leadership, config } = raft;
+  if (leadership === null || !isIdle(raft, peer)) return;
+  if (config.commitDelayMs === 0 || peer.awaitsCommit) sendCommit(raft, peer);
+  else leadership.announceDue ??= raft.now + config.commitDelayMs;
 }
 
 /** Sends the commit index to all idle followers when the delay is over. */
-export function tellCommitIndex(core: Core, leadership: Leadership): void {
-  if (leadership.announceDue === null || core.now < leadership.announceDue) return;
+export function sendDelayedCommit(raft: RunningState, leadership: Leadership): void {
+  if (leadership.announceDue === null || raft.now < leadership.announceDue) return;
   leadership.announceDue = null;
-  for (const peer of leadership.peers) if (isIdle(core, peer)) sendCommit(core, peer);
+  for (const peer of leadership.peers) if (isIdle(raft, peer)) sendCommit(raft, peer);
 }
 
 /** True if no batch is in flight or about to be sent. Then no other message carries the commit index soon. */
-function isIdle(core: Core, { inflight, nextIndex }: Progress): boolean {
-  return inflight.length === 0 && nextIndex > core.log.lastIndex;
+function isIdle(raft: RunningState, { inflight, nextIndex }: Progress): boolean {
+  return inflight.length === 0 && nextIndex > raft.log.lastIndex;
 }

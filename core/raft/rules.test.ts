@@ -26,7 +26,7 @@ test('rules 13, 34: logs, and a snapshot, agree by the term at the index, not by
 
 test('rules 29, 31: questions have numbers of their own, and no clock confirms a read', () => {
   expect(RULES.nextReadIndexId(8)).toBe(9);
-  expect(RULES.trustsClock([{ node: nodeId(2), lastHeard: 10 }], 10)).toBe(false);
+  expect(RULES.trustsClock([{ node: nodeId(2), lastContactAt: 10 }], 10)).toBe(false);
 });
 
 test('rule 37: a membership that is cut is undone', () => {

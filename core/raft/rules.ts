@@ -17,25 +17,25 @@ export interface LeaderContact {
 }
 
 /** A follower, and when its last message of this term arrived, in milliseconds. */
-export interface LastHeard {
+export interface LastContact {
   readonly node: NodeId;
-  readonly lastHeard: number;
+  readonly lastContactAt: number;
 }
 
 export interface Rules {
   /** Rules 2, 5: a message may be sent once the vote record that it needs is durable. */
-  readonly mayLeave: (needed: Vote, durable: Vote) => boolean;
+  readonly maySend: (needed: Vote, durable: Vote) => boolean;
   /** Rule 3: after a restart, the term and the vote are those on disk. */
   readonly voteAtStart: (recovered: Vote) => Vote;
   /** Rules 1, 3, 4: one vote per term, and the same answer to the same candidate. */
   readonly mayVote: (vote: Vote, candidate: NodeId) => boolean;
   /** Rule 6 (paper, 5.4.1): the log with the later last term is newer; with equal terms, the longer log. */
-  readonly isUpToDate: (candidate: LogPosition, mine: LogPosition) => boolean;
+  readonly isUpToDate: (candidate: LogPosition, local: LogPosition) => boolean;
   /**
    * Rule 6 for a node that lost the end of its log. It votes as if its log still ended at the last entry that it had
    * confirmed. Otherwise a candidate could win that lacks entries which were committed with this node's confirmation.
    */
-  readonly votesAs: (mine: LogPosition, lost: LogPosition | null) => LogPosition;
+  readonly votesAs: (local: LogPosition, lost: LogPosition | null) => LogPosition;
   /** Rule 7: each voter counts once, even if its reply arrives several times. */
   readonly countVote: (granted: readonly NodeId[], voter: NodeId) => readonly NodeId[];
   /** A quorum is a strict majority of the voters, so that any two quorums overlap. */
@@ -45,15 +45,15 @@ export interface Rules {
   /** Rule 11: no campaign while a snapshot is being installed, because it will change the log and the membership. */
   readonly mayCampaign: (voter: boolean, muted: boolean, installing: boolean) => boolean;
   /** Rule 8: requests from the leader of an older term are refused. The refusal carries the newer term. */
-  readonly obeys: (leaders: Term, current: Term) => boolean;
+  readonly obeys: (fromLeader: Term, current: Term) => boolean;
   /** Rules 7, 21: replies from an older term are ignored. */
   readonly isOfThisTerm: (reply: Term, current: Term) => boolean;
   /** Rule 13 (paper, 5.3): two logs agree up to an index if their entries there have the same term. */
-  readonly agrees: (mine: Term | null, leaders: Term) => boolean;
+  readonly agrees: (local: Term | null, fromLeader: Term) => boolean;
   /** Rule 14: two entries conflict only if their terms differ. */
-  readonly conflicts: (mine: Term, leaders: Term) => boolean;
+  readonly conflicts: (local: Term, fromLeader: Term) => boolean;
   /** Rule 16: a follower commits up to the leader's commit index, but only where its log is verified. */
-  readonly followerCommit: (leaders: LogIndex, verified: LogIndex) => LogIndex;
+  readonly followerCommit: (fromLeader: LogIndex, verified: LogIndex) => LogIndex;
   /** Rule 17: a heartbeat carries no commit index beyond the entries that the follower is known to have. */
   readonly heartbeatCommit: (match: LogIndex, commit: LogIndex) => LogIndex;
   /** Rule 18 (paper, 5.4.2): only entries of the current term are committed by counting replicas. */
@@ -73,13 +73,13 @@ export interface Rules {
   /** Rule 29: each ReadIndex request of a follower has its own number, even if it repeats an earlier one. */
   readonly nextReadIndexId: (previous: number) => number;
   /** Rule 31: a leader never relies on a clock to know that it still leads: clocks drift, and processes pause. */
-  readonly trustsClock: (peers: readonly LastHeard[], now: number) => boolean;
+  readonly trustsClock: (peers: readonly LastContact[], now: number) => boolean;
   /** Rule 31: a leader may answer a read only after a quorum has confirmed that it still leads. */
   readonly confirmsRead: (confirmations: number, voters: number) => boolean;
   /** Rule 35: everything in the snapshot is committed here already. */
   readonly isOldSnapshot: (snapshot: LogIndex, commit: LogIndex) => boolean;
   /** Rule 34: the log contains everything in a snapshot if its entry at the snapshot's index has the same term. */
-  readonly holdsSnapshot: (mine: Term | null, snapshot: Term) => boolean;
+  readonly holdsSnapshot: (local: Term | null, snapshot: Term) => boolean;
   /** Rule 36: one uncommitted change at a time, and none before the first commit of this term. */
   readonly mayChangeMembership: (pending: boolean, committedInTerm: boolean) => boolean;
   /** Rule 37: if the entry of a membership is truncated, that membership no longer applies. */
@@ -90,18 +90,18 @@ export interface Rules {
 
 const smaller = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
 
-const isUpToDate = (candidate: LogPosition, mine: LogPosition): boolean =>
-  candidate.term > mine.term || (candidate.term === mine.term && candidate.index >= mine.index);
+const isUpToDate = (candidate: LogPosition, local: LogPosition): boolean =>
+  candidate.term > local.term || (candidate.term === local.term && candidate.index >= local.index);
 
 export const RULES: Rules = Object.freeze<Rules>({
-  mayLeave: (needed, durable) =>
+  maySend: (needed, durable) =>
     durable.term === needed.term &&
     (needed.votedFor === null || durable.votedFor === needed.votedFor) &&
     (needed.lost === undefined || durable.lost !== undefined),
   voteAtStart: (recovered) => recovered,
   mayVote: (vote, candidate) => vote.votedFor === null || vote.votedFor === candidate,
   isUpToDate,
-  votesAs: (mine, lost) => (lost === null || isUpToDate(mine, lost) ? mine : lost),
+  votesAs: (local, lost) => (lost === null || isUpToDate(local, lost) ? local : lost),
   countVote: (granted, voter) => (granted.includes(voter) ? granted : [...granted, voter]),
   isQuorum,
   isSticky: (contact, candidate, timeoutMs) =>
@@ -112,10 +112,10 @@ export const RULES: Rules = Object.freeze<Rules>({
       contact.silenceMs !== null &&
       contact.silenceMs < timeoutMs),
   mayCampaign: (voter, muted, installing) => voter && !muted && !installing,
-  obeys: (leaders, current) => leaders >= current,
+  obeys: (fromLeader, current) => fromLeader >= current,
   isOfThisTerm: (reply, current) => reply === current,
-  agrees: (mine, leaders) => mine === leaders,
-  conflicts: (mine, leaders) => mine !== leaders,
+  agrees: (local, fromLeader) => local === fromLeader,
+  conflicts: (local, fromLeader) => local !== fromLeader,
   followerCommit: smaller,
   heartbeatCommit: smaller,
   mayCommitByCount: (entry, current) => entry === current,
@@ -129,7 +129,7 @@ export const RULES: Rules = Object.freeze<Rules>({
   trustsClock: () => false,
   confirmsRead: isQuorum,
   isOldSnapshot: (snapshot, commit) => snapshot <= commit,
-  holdsSnapshot: (mine, snapshot) => mine === snapshot,
+  holdsSnapshot: (local, snapshot) => local === snapshot,
   mayChangeMembership: (pending, committedInTerm) => !pending && committedInTerm,
   undoesCutMembership: () => true,
   mayPropose: (transferring) => !transferring,

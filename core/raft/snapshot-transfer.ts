@@ -4,9 +4,9 @@
  * leader's side from `sendSnapshot` on. Raft only tracks offsets: the driver reads and writes the file.
  */
 import { InvariantBroken } from './invariants.js';
-import { decide, type Core } from './core.js';
-import { progressOf, becomeSnapshot, type Progress } from './leadership.js';
-import { regainEntries, send } from './outbox.js';
+import { explain, type RunningState } from './core.js';
+import { findProgress, becomeSnapshot, type Progress } from './leadership.js';
+import { clearLostIfRestored, send } from './outbox.js';
 import { marginMs } from './suspicion.js';
 import type { LogIndex, MessageOf, NodeId, SnapshotMeta } from './types.js';
 import { logIndex } from './types.js';
@@ -15,7 +15,7 @@ import { phrase } from '../events/phrase.js';
 type Chunk = MessageOf<'snapshot-chunk'>;
 
 /** True from the arrival of the last chunk until the driver reports that the snapshot is installed. */
-export function isInstalling({ incomingSnapshot }: Core): boolean {
+export function isInstalling({ incomingSnapshot }: RunningState): boolean {
   if (incomingSnapshot === null) return false;
   return (incomingSnapshot.storing ?? incomingSnapshot.stored) === incomingSnapshot.snapshot.size;
 }
@@ -24,110 +24,119 @@ export function isInstalling({ incomingSnapshot }: Core): boolean {
  * Stores a chunk from the leader of this term. If it is not the expected one, the reply names the offset that this node
  * needs.
  */
-export function onSnapshotChunk(core: Core, { snapshot, offset, data }: Chunk): void {
-  if (isInstalling(core)) return;
-  if (isKnown(core, snapshot)) {
-    core.incomingSnapshot = null;
-    if (core.log.durableIndex >= snapshot.index) reply(core, snapshot, snapshot.size, true);
+export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: Chunk): void {
+  if (isInstalling(raft)) return;
+  if (isKnown(raft, snapshot)) {
+    raft.incomingSnapshot = null;
+    if (raft.log.durableIndex >= snapshot.index) reply(raft, snapshot, snapshot.size, true);
     return;
   }
-  const incomingSnapshot = incomingSnapshotOf(core, snapshot);
+  const incomingSnapshot = startOrResumeReceiving(raft, snapshot);
   if (incomingSnapshot.storing !== null) return;
   const end = offset + data.length;
   if (offset !== incomingSnapshot.stored || end > snapshot.size || data.length === 0) {
-    reply(core, snapshot, incomingSnapshot.stored, false);
+    reply(raft, snapshot, incomingSnapshot.stored, false);
     return;
   }
   incomingSnapshot.storing = end;
-  core.effects.push({ type: 'store-snapshot', snapshot, offset, data });
+  raft.effects.push({ type: 'store-snapshot', snapshot, offset, data });
 }
 
 /**
  * True if this node already has everything in the snapshot: it is committed (rule 35), or the log has an entry of the
  * same index and term. Then the entries up to there are the same, and are committed (paper, figure 13, step 6).
  */
-function isKnown(core: Core, { index, term }: SnapshotMeta): boolean {
-  if (core.rules.isOldSnapshot(index, core.commitIndex)) return true;
-  if (!core.rules.holdsSnapshot(core.log.termAt(index), term)) return false;
-  if (core.verifiedIndex < index) core.verifiedIndex = index;
-  if (core.commitIndex < index) core.commitIndex = index;
+function isKnown(raft: RunningState, { index, term }: SnapshotMeta): boolean {
+  if (raft.rules.isOldSnapshot(index, raft.commitIndex)) return true;
+  if (!raft.rules.holdsSnapshot(raft.log.termAt(index), term)) return false;
+  if (raft.verifiedIndex < index) raft.verifiedIndex = index;
+  if (raft.commitIndex < index) raft.commitIndex = index;
   return true;
 }
 
 /** All nodes write the same bytes for the same snapshot, so another leader can continue an interrupted transfer. */
-function incomingSnapshotOf(
-  core: Core,
+function startOrResumeReceiving(
+  raft: RunningState,
   snapshot: SnapshotMeta,
-): NonNullable<Core['incomingSnapshot']> {
-  const { incomingSnapshot } = core;
+): NonNullable<RunningState['incomingSnapshot']> {
+  const { incomingSnapshot } = raft;
   const same =
     incomingSnapshot?.snapshot.index === snapshot.index &&
     incomingSnapshot.snapshot.term === snapshot.term &&
     incomingSnapshot.snapshot.size === snapshot.size;
   if (same) return incomingSnapshot;
-  decide(
-    core,
+  explain(
+    raft,
     phrase('receiving-snapshot', {
       index: snapshot.index,
       bytes: snapshot.size,
-      lastIndex: core.log.lastIndex,
+      lastIndex: raft.log.lastIndex,
     }),
   );
-  return (core.incomingSnapshot = { snapshot, stored: 0, storing: null });
+  return (raft.incomingSnapshot = { snapshot, stored: 0, storing: null });
 }
 
 /**
  * Asks for the next chunk, after the driver has stored one. `offset` is 0 if the stored bytes failed verification and
  * were removed.
  */
-export function onSnapshotStored(core: Core, index: LogIndex, offset: number): void {
-  const { incomingSnapshot } = core;
+export function onSnapshotStored(raft: RunningState, index: LogIndex, offset: number): void {
+  const { incomingSnapshot } = raft;
   if (incomingSnapshot === null || incomingSnapshot.snapshot.index !== index) return;
   incomingSnapshot.stored = offset;
   incomingSnapshot.storing = null;
-  reply(core, incomingSnapshot.snapshot, offset, false);
+  reply(raft, incomingSnapshot.snapshot, offset, false);
 }
 
 /** The snapshot replaces the whole log, including entries after it that conflict (rule 34). */
-export function onSnapshotInstalled(core: Core, snapshot: SnapshotMeta): void {
+export function onSnapshotInstalled(raft: RunningState, snapshot: SnapshotMeta): void {
   const { index, term } = snapshot;
-  if (index <= core.commitIndex) {
+  if (index <= raft.commitIndex) {
     throw new InvariantBroken(
-      `snapshot ${index} was installed, and entries to ${core.commitIndex} are ` +
+      `snapshot ${index} was installed, and entries to ${raft.commitIndex} are ` +
         'committed: an older state took the place of a newer one',
     );
   }
-  core.log.reset({ index, term }, snapshot.membership);
-  core.membershipChanged = true;
-  core.installed = true;
-  core.incomingSnapshot = null;
-  core.snapshot = snapshot;
-  core.verifiedIndex = core.acknowledgedIndex = index;
-  core.commitIndex = core.reported.commitIndex = index;
-  core.muted = false;
-  regainEntries(core);
-  decide(core, phrase('snapshot-received', { index }));
-  reply(core, snapshot, snapshot.size, true);
+  raft.log.reset({ index, term }, snapshot.membership);
+  raft.membershipChanged = true;
+  raft.installed = true;
+  raft.incomingSnapshot = null;
+  raft.snapshot = snapshot;
+  raft.verifiedIndex = raft.acknowledgedIndex = index;
+  raft.commitIndex = raft.reported.commitIndex = index;
+  raft.muted = false;
+  clearLostIfRestored(raft);
+  explain(raft, phrase('snapshot-received', { index }));
+  reply(raft, snapshot, snapshot.size, true);
 }
 
 /** This node's own snapshot is complete. Entries that it covers may be removed from memory. */
-export function onSnapshotSaved(core: Core, snapshot: SnapshotMeta, keepAfter: LogIndex): void {
-  if (snapshot.index > core.commitIndex) {
+export function onSnapshotSaved(
+  raft: RunningState,
+  snapshot: SnapshotMeta,
+  keepAfter: LogIndex,
+): void {
+  if (snapshot.index > raft.commitIndex) {
     throw new InvariantBroken(
-      `snapshot ${snapshot.index} was saved, and only entries to ${core.commitIndex} are committed`,
+      `snapshot ${snapshot.index} was saved, and only entries to ${raft.commitIndex} are committed`,
     );
   }
-  if (core.snapshot === null || snapshot.index > core.snapshot.index) {
-    core.snapshot = snapshot;
+  if (raft.snapshot === null || snapshot.index > raft.snapshot.index) {
+    raft.snapshot = snapshot;
   }
-  core.log.dropTo(logIndex(Math.min(keepAfter, core.snapshot.index, core.log.durableIndex)));
+  raft.log.dropTo(logIndex(Math.min(keepAfter, raft.snapshot.index, raft.log.durableIndex)));
 }
 
-function reply(core: Core, { index }: SnapshotMeta, offset: number, installed: boolean): void {
-  if (core.leader === null || core.leader === core.id) return;
-  send(core, core.leader, {
+function reply(
+  raft: RunningState,
+  { index }: SnapshotMeta,
+  offset: number,
+  installed: boolean,
+): void {
+  if (raft.leader === null || raft.leader === raft.id) return;
+  send(raft, raft.leader, {
     type: 'snapshot-reply',
-    term: core.term,
+    term: raft.term,
     index,
     offset,
     installed,
@@ -135,32 +144,32 @@ function reply(core: Core, { index }: SnapshotMeta, offset: number, installed: b
 }
 
 /** Starts sending the newest snapshot to a follower whose next entry is no longer in memory. */
-export function sendSnapshot(core: Core, peer: Progress): void {
-  const { snapshot } = core;
-  if (snapshot === null || snapshot.index < core.log.base.index) {
+export function sendSnapshot(raft: RunningState, peer: Progress): void {
+  const { snapshot } = raft;
+  if (snapshot === null || snapshot.index < raft.log.base.index) {
     throw new InvariantBroken(
-      `the log begins after entry ${core.log.base.index}, and no snapshot covers it: ` +
+      `the log begins after entry ${raft.log.base.index}, and no snapshot covers it: ` +
         'look for one in the data directory',
     );
   }
-  decide(
-    core,
+  explain(
+    raft,
     phrase('sending-snapshot', {
       index: snapshot.index,
       node: peer.node,
       nextIndex: peer.nextIndex,
     }),
   );
-  becomeSnapshot(peer, snapshot, core.now);
-  sendChunk(core, peer);
+  becomeSnapshot(peer, snapshot, raft.now);
+  sendChunk(raft, peer);
 }
 
 /** The driver reads the chunk and sends it as a `snapshot-chunk` of this term. */
-function sendChunk(core: Core, { node, sending }: Progress): void {
+function sendChunk(raft: RunningState, { node, sending }: Progress): void {
   if (sending === null) return;
-  sending.sentAt = core.now;
+  sending.sentAt = raft.now;
   const { snapshot, offset } = sending;
-  core.effects.push({ type: 'send-snapshot', to: node, term: core.term, snapshot, offset });
+  raft.effects.push({ type: 'send-snapshot', to: node, term: raft.term, snapshot, offset });
 }
 
 /** A chunk is sent again after this number of heartbeats without a reply. The time doubles each time, up to a limit. */
@@ -171,30 +180,31 @@ const RESEND_DOUBLINGS_MAX = 4;
  * Sends a chunk again if no reply has arrived for long enough. The waiting time grows, because on a slow link the reply
  * may only be late. The transfer keeps its snapshot: if it changed to each newer one, it might never end.
  */
-export function resendChunk(core: Core, peer: Progress): void {
+export function resendChunk(raft: RunningState, peer: Progress): void {
   const { sending } = peer;
   if (sending === null) return;
-  const patience = RESEND_HEARTBEATS * 2 ** Math.min(sending.resent, RESEND_DOUBLINGS_MAX);
-  if (core.now - sending.sentAt < patience * (core.config.heartbeatMs + marginMs(core))) return;
+  const timeoutHeartbeats = RESEND_HEARTBEATS * 2 ** Math.min(sending.resent, RESEND_DOUBLINGS_MAX);
+  if (raft.now - sending.sentAt < timeoutHeartbeats * (raft.config.heartbeatMs + marginMs(raft)))
+    return;
   sending.resent += 1;
-  sendChunk(core, peer);
+  sendChunk(raft, peer);
 }
 
 /** The driver no longer has the file of that snapshot. The transfer starts again with the newest one. */
-export function onSnapshotGone(core: Core, to: NodeId, index: LogIndex): void {
-  const peer = core.leadership === null ? null : progressOf(core.leadership, to);
+export function onSnapshotGone(raft: RunningState, to: NodeId, index: LogIndex): void {
+  const peer = raft.leadership === null ? null : findProgress(raft.leadership, to);
   if (peer?.sending?.snapshot.index !== index) return;
-  if (core.snapshot !== null && core.snapshot.index > index) sendSnapshot(core, peer);
+  if (raft.snapshot !== null && raft.snapshot.index > index) sendSnapshot(raft, peer);
 }
 
 /** A snapshot is no longer kept for a follower that was silent for this number of election timeouts. */
 const ABSENT_TIMEOUTS = 10;
 
 /** The snapshots that are being sent to followers. The driver must keep them. */
-export function snapshotsInUse({ leadership, now, config }: Core): LogIndex[] {
+export function snapshotsInUse({ leadership, now, config }: RunningState): LogIndex[] {
   const absentMs = ABSENT_TIMEOUTS * config.electionTimeoutMsMax;
-  return (leadership?.peers ?? []).flatMap(({ sending, lastHeard }) =>
-    sending === null || now - lastHeard >= absentMs ? [] : [sending.snapshot.index],
+  return (leadership?.peers ?? []).flatMap(({ sending, lastContactAt }) =>
+    sending === null || now - lastContactAt >= absentMs ? [] : [sending.snapshot.index],
   );
 }
 
@@ -203,7 +213,7 @@ export function snapshotsInUse({ leadership, now, config }: Core): LogIndex[] {
  * answer, because otherwise every later chunk would be sent twice.
  */
 export function onSnapshotOffset(
-  core: Core,
+  raft: RunningState,
   peer: Progress,
   { index, offset }: MessageOf<'snapshot-reply'>,
 ): void {
@@ -212,5 +222,5 @@ export function onSnapshotOffset(
   if (offset === sending.offset || offset >= sending.snapshot.size) return;
   sending.offset = offset;
   sending.resent = 0;
-  sendChunk(core, peer);
+  sendChunk(raft, peer);
 }

@@ -23,7 +23,7 @@ export interface Timers {
   /** How many pre-votes this hint has started. */
   hintAttempts: number;
   /** When the last message of a leader arrived. Null if none has arrived since this process started. */
-  leaderHeardAt: number | null;
+  leaderContactAt: number | null;
   /** The connection to the current leader is lost, or the leader is suspected. */
   leaderLost: boolean;
 }
@@ -92,7 +92,7 @@ export interface Outbox {
 }
 
 /** The fields that `RaftState` and `RunningState` have in common. */
-export interface Scalars {
+export interface CommonState {
   now: number;
   /** False until the first step, which brings the first `now` and starts the timers. */
   started: boolean;
@@ -124,7 +124,7 @@ export interface Scalars {
 }
 
 /** The whole state. JSON can represent it, except for the bytes in messages that wait. */
-export interface RaftState extends Readonly<Scalars> {
+export interface RaftState extends Readonly<CommonState> {
   readonly random: number;
   /** `current` is the newest term and vote, which may not be on disk yet. */
   readonly outbox: Readonly<Outbox> & { readonly current: Vote };
@@ -132,7 +132,7 @@ export interface RaftState extends Readonly<Scalars> {
   readonly memberships: readonly MembershipStep[];
 }
 
-export function copyOfScalars(source: Readonly<Scalars>): Scalars {
+export function copyCommonState(source: Readonly<CommonState>): CommonState {
   return {
     now: source.now,
     started: source.started,
@@ -174,10 +174,10 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
   const entered: Vote = last.term > vote.term ? { term: last.term, votedFor: null } : rest;
   const isLost = lost !== null && votesAs(last, lost) === lost;
   const current = isLost ? { ...entered, lost } : entered;
-  const reached = snapshot?.index ?? base.index;
-  const memberships: MembershipStep[] = [{ index: reached, membership }];
+  const snapshotIndex = snapshot?.index ?? base.index;
+  const memberships: MembershipStep[] = [{ index: snapshotIndex, membership }];
   for (const { index, body } of entries) {
-    if (body.kind !== 'membership' || index <= reached) continue;
+    if (body.kind !== 'membership' || index <= snapshotIndex) continue;
     memberships.push({ index, membership: body.membership });
   }
   return {
@@ -194,7 +194,7 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
       electionDue: 0,
       hintDue: null,
       hintAttempts: 0,
-      leaderHeardAt: null,
+      leaderContactAt: null,
       leaderLost: false,
     },
     detector:
@@ -232,10 +232,10 @@ function checkStart({ base, entries, snapshot, commitIndex }: RaftStart): void {
     index = entry.index;
     newest = entry.term;
   }
-  const reached = snapshot?.index ?? base.index;
-  if (base.index > reached || reached > commitIndex || commitIndex > index) {
+  const snapshotIndex = snapshot?.index ?? base.index;
+  if (base.index > snapshotIndex || snapshotIndex > commitIndex || commitIndex > index) {
     throw new RangeError(
-      `base ${base.index}, snapshot ${reached}, commit ${commitIndex} ` +
+      `base ${base.index}, snapshot ${snapshotIndex}, commit ${commitIndex} ` +
         `and last index ${index} must be in ascending order: recover the log again`,
     );
   }

@@ -2,12 +2,12 @@
  * The dispatcher of Raft. Every event enters through `step`, which passes it to the module of the right role. Handlers
  * change the state and collect effects. They do no I/O, so the same events always give the same result.
  */
-import { startElection, startPreVote, takeHint, tickHint } from './candidate.js';
+import { startElection, startPreVote, scheduleEarlyPreVote, tickHint } from './candidate.js';
 import { onPreVoteReply, onVoteRecordDurable, onVoteReply } from './candidate.js';
-import { decide, type Core } from './core.js';
-import { armElection, firstHintDue } from './election-timers.js';
+import { explain, type RunningState } from './core.js';
+import { resetElectionTimer, firstHintDue } from './election-timers.js';
 import { acknowledgeDurable, onLeaderRequest } from './follower.js';
-import { before, checkStep } from './invariants.js';
+import { captureBefore, checkStep } from './invariants.js';
 import {
   leaveIfRemoved,
   onDiskFailed,
@@ -16,10 +16,10 @@ import {
   onLeaderMessage,
   tickLeader,
 } from './leader.js';
-import { messageFlaw } from './message-flaw.js';
-import { persistVote, regainEntries, send, voteBecameDurable } from './outbox.js';
+import { validateMessage } from './message-flaw.js';
+import { persistVote, clearLostIfRestored, send, voteBecameDurable } from './outbox.js';
 import { changeMembership, propose } from './proposal.js';
-import { requestReadIndex, onReadIndexReply, retryReadIndex, takeRead } from './read-index.js';
+import { requestReadIndex, onReadIndexReply, retryReadIndex, onLeaderRead } from './read-index.js';
 import { advanceCommit } from './replication.js';
 import {
   onSnapshotInstalled,
@@ -29,11 +29,11 @@ import {
 } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
 import {
-  acquit,
+  clearSuspicion,
   forgetPeer,
   isWatching,
   noteRequest,
-  settle,
+  ignoreBurst,
   suspectsLeader,
   watchLeader,
 } from './suspicion.js';
@@ -43,30 +43,30 @@ import { onPreVoteRequest, onVoteRequest } from './voter.js';
 import { phrase } from '../events/phrase.js';
 
 /** Handles one event and returns the effects. Throws InvariantBroken. */
-export function step(core: Core, event: RaftEvent, now: number): Effect[] {
-  const was = before(core);
-  begin(core, now);
-  handle(core, event);
-  leaveIfRemoved(core);
-  finish(core);
-  checkStep(core, was);
-  return core.effects;
+export function step(raft: RunningState, event: RaftEvent, now: number): Effect[] {
+  const was = captureBefore(raft);
+  begin(raft, now);
+  handle(raft, event);
+  leaveIfRemoved(raft);
+  finish(raft);
+  checkStep(raft, was);
+  return raft.effects;
 }
 
 /** True if the log or a snapshot contains anything, or if the node has ever entered a term. */
-export function hasHistory({ log, term, snapshot }: Core): boolean {
+export function hasHistory({ log, term, snapshot }: RunningState): boolean {
   return log.lastIndex > 0 || term > 0 || snapshot !== null;
 }
 
-function begin(core: Core, now: number): void {
-  core.effects = [];
-  core.truncatedFrom = null;
-  core.membershipChanged = false;
-  core.installed = false;
-  if (now > core.now || !core.started) core.now = now;
-  if (!core.started) {
-    core.started = true;
-    armElection(core);
+function begin(raft: RunningState, now: number): void {
+  raft.effects = [];
+  raft.truncatedFrom = null;
+  raft.membershipChanged = false;
+  raft.installed = false;
+  if (now > raft.now || !raft.started) raft.now = now;
+  if (!raft.started) {
+    raft.started = true;
+    resetElectionTimer(raft);
   }
 }
 
@@ -74,18 +74,18 @@ function begin(core: Core, now: number): void {
  * Emits the effects for what this step has changed. Doing it once at the end lets a new term and a vote share one disk
  * write.
  */
-function finish(core: Core): void {
-  const { reported, effects, role, term, leader, commitIndex } = core;
-  persistVote(core);
+function finish(raft: RunningState): void {
+  const { reported, effects, role, term, leader, commitIndex } = raft;
+  persistVote(raft);
   if (commitIndex > reported.commitIndex) {
     reported.commitIndex = commitIndex;
     effects.push({ type: 'commit', index: commitIndex });
   }
-  if (core.membershipChanged) {
-    effects.push({ type: 'membership-changed', membership: core.log.membership });
+  if (raft.membershipChanged) {
+    effects.push({ type: 'membership-changed', membership: raft.log.membership });
   }
   if (role !== reported.role || term !== reported.term || leader !== reported.leader) {
-    if (term !== reported.term) settle(core);
+    if (term !== reported.term) ignoreBurst(raft);
     reported.role = role;
     reported.term = term;
     reported.leader = leader;
@@ -93,176 +93,177 @@ function finish(core: Core): void {
   }
 }
 
-function handle(core: Core, event: RaftEvent): void {
+function handle(raft: RunningState, event: RaftEvent): void {
   switch (event.type) {
     case 'tick':
-      tick(core);
+      tick(raft);
       break;
     case 'message':
-      onMessage(core, event.from, event.message);
+      onMessage(raft, event.from, event.message);
       break;
     case 'propose':
-      noteRequest(core);
-      propose(core, event.bodies);
+      noteRequest(raft);
+      propose(raft, event.bodies);
       break;
     case 'read':
-      if (core.leadership === null) requestReadIndex(core, event.id);
-      else takeRead(core, { from: null, id: event.id });
+      if (raft.leadership === null) requestReadIndex(raft, event.id);
+      else onLeaderRead(raft, { from: null, id: event.id });
       break;
     case 'transfer':
-      beginTransfer(core, event.to, false);
+      beginTransfer(raft, event.to, false);
       break;
     case 'change-membership':
-      changeMembership(core, event.change);
+      changeMembership(raft, event.change);
       break;
     case 'vote-durable':
-      onVoteDurable(core, event.vote);
+      onVoteDurable(raft, event.vote);
       break;
     case 'log-durable':
-      onLogDurable(core, event.last);
+      onLogDurable(raft, event.last);
       break;
     case 'connection-lost':
-      onConnectionLost(core, event.peer);
+      onConnectionLost(raft, event.peer);
       break;
     case 'receiving':
-      if (event.peer === core.leader && isWatching(core)) watchLeader(core, undefined);
+      if (event.peer === raft.leader && isWatching(raft)) watchLeader(raft, undefined);
       break;
     case 'snapshot-saved':
-      onSnapshotSaved(core, event.snapshot, event.keepAfter);
+      onSnapshotSaved(raft, event.snapshot, event.keepAfter);
       break;
     case 'snapshot-stored':
-      onSnapshotStored(core, event.index, event.offset);
+      onSnapshotStored(raft, event.index, event.offset);
       break;
     case 'snapshot-rejected':
-      onSnapshotStored(core, event.index, 0);
+      onSnapshotStored(raft, event.index, 0);
       break;
     case 'snapshot-installed':
-      onSnapshotInstalled(core, event.snapshot);
+      onSnapshotInstalled(raft, event.snapshot);
       break;
     case 'snapshot-gone':
-      onSnapshotGone(core, event.to, event.index);
+      onSnapshotGone(raft, event.to, event.index);
       break;
     case 'campaign':
-      if (core.role !== 'leader') startPreVote(core, false);
+      if (raft.role !== 'leader') startPreVote(raft, false);
       break;
     case 'peer-has-history':
-      if (!hasHistory(core)) mute(core);
+      if (!hasHistory(raft)) mute(raft);
       break;
     case 'disk-stalled':
-      onDiskStalled(core);
+      onDiskStalled(raft);
       break;
     case 'disk-failed':
-      onDiskFailed(core);
+      onDiskFailed(raft);
       break;
   }
 }
 
-function tick(core: Core): void {
-  if (core.leadership !== null) {
-    tickLeader(core, core.leadership);
+function tick(raft: RunningState): void {
+  if (raft.leadership !== null) {
+    tickLeader(raft, raft.leadership);
     return;
   }
-  if (suspectsLeader(core)) {
-    armElection(core);
+  if (suspectsLeader(raft)) {
+    resetElectionTimer(raft);
     // No random pause: unlike broken connections, suspicions do not begin at the same moment on all nodes.
-    takeHint(core, core.now);
+    scheduleEarlyPreVote(raft, raft.now);
   }
-  tickHint(core);
-  if (core.now >= core.timers.electionDue && !isWatching(core)) {
-    if (core.detector !== null) core.detector.timeouts += 1;
-    startPreVote(core, false);
+  tickHint(raft);
+  if (raft.now >= raft.timers.electionDue && !isWatching(raft)) {
+    if (raft.detector !== null) raft.detector.timeouts += 1;
+    startPreVote(raft, false);
   }
-  retryReadIndex(core);
+  retryReadIndex(raft);
 }
 
-function onVoteDurable(core: Core, vote: Vote): void {
-  voteBecameDurable(core, vote);
-  onVoteRecordDurable(core);
+function onVoteDurable(raft: RunningState, vote: Vote): void {
+  voteBecameDurable(raft, vote);
+  onVoteRecordDurable(raft);
 }
 
 /**
  * A report about entries that were truncated since then is ignored: the log has another term at its index (rule 23).
  */
-function onLogDurable(core: Core, { index, term }: LogPosition): void {
-  const { log, rules } = core;
+function onLogDurable(raft: RunningState, { index, term }: LogPosition): void {
+  const { log, rules } = raft;
   if (index > log.lastIndex || !rules.isStillThere(log.termAt(index), term)) return;
   log.markDurable(index);
   // These entries survive a restart, so a node that started without data may vote from now on.
-  core.muted = false;
-  regainEntries(core);
-  if (core.leadership === null) acknowledgeDurable(core);
-  else advanceCommit(core);
+  raft.muted = false;
+  clearLostIfRestored(raft);
+  if (raft.leadership === null) acknowledgeDurable(raft);
+  else advanceCommit(raft);
 }
 
-function onConnectionLost(core: Core, peer: NodeId): void {
-  forgetPeer(core, peer);
-  if (core.leadership !== null) onFollowerLost(core, core.leadership, peer);
-  else if (core.config.hints && core.role === 'follower' && core.leader === peer)
-    takeHint(core, firstHintDue(core));
+function onConnectionLost(raft: RunningState, peer: NodeId): void {
+  forgetPeer(raft, peer);
+  if (raft.leadership !== null) onFollowerLost(raft, raft.leadership, peer);
+  else if (raft.config.hints && raft.role === 'follower' && raft.leader === peer)
+    scheduleEarlyPreVote(raft, firstHintDue(raft));
 }
 
 /** Stops this node from voting and campaigning until it has entries (see `muted` in `state.ts`). */
-function mute(core: Core): void {
-  core.muted = true;
-  if (core.role !== 'follower') becomeFollower(core, core.term, null);
+function mute(raft: RunningState): void {
+  raft.muted = true;
+  if (raft.role !== 'follower') becomeFollower(raft, raft.term, null);
 }
 
-function onMessage(core: Core, from: NodeId, message: Message): void {
-  const flaw = from === core.id ? 'it has the id of this node as its sender' : messageFlaw(message);
+function onMessage(raft: RunningState, from: NodeId, message: Message): void {
+  const flaw =
+    from === raft.id ? 'it has the id of this node as its sender' : validateMessage(message);
   if (flaw !== null) {
-    decide(core, phrase('invalid-message', { type: message.type, node: from, flaw }));
+    explain(raft, phrase('invalid-message', { type: message.type, node: from, flaw }));
     return;
   }
-  acquit(core, from);
+  clearSuspicion(raft, from);
   switch (message.type) {
     case 'append-request':
     case 'heartbeat-request':
     case 'snapshot-chunk':
-      onLeaderRequest(core, from, message);
+      onLeaderRequest(raft, from, message);
       break;
     case 'pre-vote-request':
-      onPreVoteRequest(core, from, message);
+      onPreVoteRequest(raft, from, message);
       break;
     case 'vote-request':
-      onVoteRequest(core, from, message);
+      onVoteRequest(raft, from, message);
       break;
     case 'timeout-now':
-      onTimeoutNow(core, from, message.term);
+      onTimeoutNow(raft, from, message.term);
       break;
     default:
-      onReply(core, from, message);
+      onReply(raft, from, message);
   }
 }
 
 /** The leader transfers leadership to this node: no pre-vote, and stickiness does not apply (dissertation, 3.10). */
-function onTimeoutNow(core: Core, from: NodeId, term: Term): void {
-  if (term < core.term) return;
-  if (term > core.term) becomeFollower(core, term, from);
-  if (core.role === 'leader' || (core.leader !== null && core.leader !== from)) return;
-  startElection(core, false, true);
+function onTimeoutNow(raft: RunningState, from: NodeId, term: Term): void {
+  if (term < raft.term) return;
+  if (term > raft.term) becomeFollower(raft, term, from);
+  if (raft.role === 'leader' || (raft.leader !== null && raft.leader !== from)) return;
+  startElection(raft, false, true);
 }
 
 /** A reply with a higher term makes this node a follower. A reply with a lower term is too late (rules 8, 21). */
-function onReply(core: Core, from: NodeId, message: Message): void {
-  const { leadership, term, rules } = core;
+function onReply(raft: RunningState, from: NodeId, message: Message): void {
+  const { leadership, term, rules } = raft;
   if (message.term > term) {
-    decide(core, phrase('newer-term', { term: message.term, node: from, ownTerm: term }));
-    becomeFollower(core, message.term, null);
+    explain(raft, phrase('newer-term', { term: message.term, node: from, ownTerm: term }));
+    becomeFollower(raft, message.term, null);
   } else if (message.type === 'pre-vote-reply') {
     // The reply may come from an older term. What counts is the term that was proposed.
-    onPreVoteReply(core, from, message);
+    onPreVoteReply(raft, from, message);
   } else if (
     message.type === 'read-index-request' &&
     (leadership === null || message.term < term)
   ) {
-    send(core, from, { type: 'read-index-reply', term, id: message.id, index: null });
+    send(raft, from, { type: 'read-index-reply', term, id: message.id, index: null });
   } else if (!rules.isOfThisTerm(message.term, term)) {
     return;
   } else if (message.type === 'vote-reply') {
-    onVoteReply(core, from, message);
+    onVoteReply(raft, from, message);
   } else if (message.type === 'read-index-reply') {
-    if (from === core.leader) onReadIndexReply(core, message);
+    if (from === raft.leader) onReadIndexReply(raft, message);
   } else if (leadership !== null) {
-    onLeaderMessage(core, leadership, from, message);
+    onLeaderMessage(raft, leadership, from, message);
   }
 }

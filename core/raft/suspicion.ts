@@ -7,7 +7,7 @@
  * depend on it.
  */
 import * as detection from '../failure-detector/index.js';
-import type { Core } from './core.js';
+import type { RunningState } from './core.js';
 import type { Leadership, Progress } from './leadership.js';
 import type { Detection, HeartbeatTiming, NodeId } from './types.js';
 import { phrase, type Phrase } from '../events/phrase.js';
@@ -16,69 +16,69 @@ import { phrase, type Phrase } from '../events/phrase.js';
 const BUSY_FACTOR = 4;
 /** No network has a longer round trip. A longer measurement includes the pause of a process. */
 const ROUND_TRIP_MS_MAX = 1_000;
-const MICROSECONDS = 1_000;
+const US_PER_MS = 1_000;
 
 /**
  * True while the detector replaces the election timer. A leader with fixed timers announces no interval, so it is not
  * watched.
  */
-export function isWatching({ detector }: Core): boolean {
+export function isWatching({ detector }: RunningState): boolean {
   return detector !== null && detector.checkAt !== null;
 }
 
 /** By how much a message may be later than fixed timers expect, in ms. */
-export function marginMs({ detector }: Core): number {
+export function marginMs({ detector }: RunningState): number {
   return detector?.marginMs ?? 0;
 }
 
 /** Records a request of the current leader. Only a periodic heartbeat has `timing`. */
-export function watchLeader(core: Core, timing: HeartbeatTiming | undefined): void {
-  const { detector, now, config } = core;
+export function watchLeader(raft: RunningState, timing: HeartbeatTiming | undefined): void {
+  const { detector, now, config } = raft;
   if (detector === null) return;
   detector.timeouts = 0;
   if (timing === undefined && detector.checkAt === null) return;
-  detection.hear(detector, timing?.intervalMs ?? null, now, config.detectorRules);
+  detection.recordMessage(detector, timing?.intervalMs ?? null, now, config.detectorRules);
   if (timing !== undefined)
-    detector.roundTripMs = Math.min(ROUND_TRIP_MS_MAX, timing.roundTripUs / MICROSECONDS);
+    detector.roundTripMs = Math.min(ROUND_TRIP_MS_MAX, timing.roundTripUs / US_PER_MS);
 }
 
-export function stopWatching({ detector }: Core): void {
+export function stopWatching({ detector }: RunningState): void {
   if (detector !== null) detection.stopWatching(detector);
 }
 
 /** Ignores delays for a moment after a new term has begun, because all waiting requests then arrive at once. */
-export function settle({ detector, now }: Core): void {
-  if (detector !== null) detection.settle(detector, now);
+export function ignoreBurst({ detector, now }: RunningState): void {
+  if (detector !== null) detection.ignoreBurst(detector, now);
 }
 
 /** Shortens the margin, because another node has lost the leader too. */
-export function confirm({ detector, now }: Core): void {
-  if (detector !== null) detection.confirm(detector, now);
+export function confirmSuspicion({ detector, now }: RunningState): void {
+  if (detector !== null) detection.confirmSuspicion(detector, now);
 }
 
 /** Returns true once, when the leader becomes suspected. */
-export function suspectsLeader(core: Core): boolean {
-  const { detector, now, config } = core;
+export function suspectsLeader(raft: RunningState): boolean {
+  const { detector, now, config } = raft;
   if (detector === null || !detection.check(detector, now, config.detectorRules)) return false;
-  detector.suspect = core.leader;
+  detector.suspect = raft.leader;
   return true;
 }
 
 /** Ends the suspicion of `node`, from which a message has arrived. It need not be the leader any more. */
-export function acquit({ detector, now, config }: Core, node: NodeId): void {
-  if (detector?.suspect === node) detection.acquit(detector, now, config.detectorRules);
+export function clearSuspicion({ detector, now, config }: RunningState, node: NodeId): void {
+  if (detector?.suspect === node) detection.clearSuspicion(detector, now, config.detectorRules);
 }
 
 /** Stops watching a peer whose process has ended. A suspicion of it was right, and must not lengthen the margin. */
-export function forgetPeer({ detector, leader }: Core, peer: NodeId): void {
+export function forgetPeer({ detector, leader }: RunningState, peer: NodeId): void {
   if (detector === null) return;
   if (leader === peer) detection.stopWatching(detector);
   if (detector.suspect === peer) detection.forget(detector);
 }
 
 /** Measures how late the leader's own heartbeat is. That time does not count against its followers. */
-export function observeOwnPause(core: Core, { heartbeatDue, peers }: Leadership): void {
-  const { detector, now, config } = core;
+export function observeOwnPause(raft: RunningState, { heartbeatDue, peers }: Leadership): void {
+  const { detector, now, config } = raft;
   if (detector === null || now < heartbeatDue) return;
   const lateMs = now - heartbeatDue;
   // A new leader has measured nothing yet, and keeps what it knew as a follower.
@@ -86,16 +86,19 @@ export function observeOwnPause(core: Core, { heartbeatDue, peers }: Leadership)
     Math.max(0, ...peers.map(({ roundTripMs }) => roundTripMs)) || detector.roundTripMs;
   // The followers have learnt from such a pause. This node may be one of them next time.
   if (lateMs > detector.marginMs)
-    detection.observeMistake(detector, lateMs, now, config.detectorRules);
+    detection.observeWrongSuspicion(detector, lateMs, now, config.detectorRules);
   else detection.observe(detector, lateMs, 0, now, config.detectorRules);
   for (const peer of peers) {
-    peer.excusedMs += config.detectorRules.excusedMs(Math.min(lateMs, now - peer.lastHeard));
+    peer.excusedMs += config.detectorRules.excusedMs(Math.min(lateMs, now - peer.lastContactAt));
   }
 }
 
 /** Schedules the next heartbeat. Returns the timing that the current one announces, or undefined if the timers are fixed. */
-export function planHeartbeat(core: Core, leadership: Leadership): HeartbeatTiming | undefined {
-  const { detector, config, now } = core;
+export function planHeartbeat(
+  raft: RunningState,
+  leadership: Leadership,
+): HeartbeatTiming | undefined {
+  const { detector, config, now } = raft;
   if (detector === null) {
     leadership.heartbeatDue = now + config.heartbeatMs;
     return undefined;
@@ -105,28 +108,28 @@ export function planHeartbeat(core: Core, leadership: Leadership): HeartbeatTimi
   leadership.heartbeatDue = now + intervalMs;
   return {
     intervalMs,
-    sentAtUs: Math.floor(now * MICROSECONDS),
-    roundTripUs: Math.round(detector.roundTripMs * MICROSECONDS),
+    sentAtUs: Math.floor(now * US_PER_MS),
+    roundTripUs: Math.round(detector.roundTripMs * US_PER_MS),
   };
 }
 
 /** Makes heartbeats more frequent for a moment, because a write or a read has arrived. */
-export function noteRequest({ detector, config, now }: Core): void {
+export function noteRequest({ detector, config, now }: RunningState): void {
   if (detector !== null) detector.busyUntil = now + config.heartbeatMs / 2;
 }
 
 /** Updates the round trip to a follower. `sentAtUs` is the time of the heartbeat, which the reply has returned. */
-export function measureRoundTrip({ now }: Core, peer: Progress, sentAtUs: number): void {
-  const measuredMs = now - sentAtUs / MICROSECONDS;
+export function measureRoundTrip({ now }: RunningState, peer: Progress, sentAtUs: number): void {
+  const measuredMs = now - sentAtUs / US_PER_MS;
   if (measuredMs <= 0 || measuredMs > ROUND_TRIP_MS_MAX) return;
   peer.roundTripMs = detection.nextRoundTrip(peer.roundTripMs, measuredMs);
 }
 
 /** Returns the measurements for the node's status, or null if this node or its leader has fixed timers. */
-export function detectionOf(core: Core): Detection | null {
-  const { detector, role, leader, timers } = core;
+export function describeDetection(raft: RunningState): Detection | null {
+  const { detector, role, leader, timers } = raft;
   const hasLeader = role === 'follower' && leader !== null && !timers.leaderLost;
-  if (detector === null || (hasLeader && !isWatching(core))) return null;
+  if (detector === null || (hasLeader && !isWatching(raft))) return null;
   const { intervalMs, marginMs, roundTripMs, peakMs, meanMs, wrongSuspicions } = detector;
   return {
     timeoutMs: intervalMs + marginMs,
@@ -139,14 +142,14 @@ export function detectionOf(core: Core): Detection | null {
 }
 
 /** Explains the suspicion that starts a pre-vote. Returns null if the leader is not suspected. */
-export function suspicionText({ detector, leader }: Core): Phrase | null {
+export function suspicionText({ detector, leader }: RunningState): Phrase | null {
   if (detector === null || detector.suspectedSince === null) return null;
   if (leader !== null && leader !== detector.suspect) return null;
   return phrase('heartbeat-late', { ms: Math.floor(detector.marginMs) });
 }
 
 /** When this node starts a pre-vote, unless a message of its leader arrives. The dashboard shows it. */
-export function electionDue({ detector, timers }: Core): number {
+export function electionDue({ detector, timers }: RunningState): number {
   if (detector === null || detector.checkAt === null) return timers.electionDue;
   return detector.lateSince + detector.excusedMs + detector.marginMs;
 }

@@ -6,24 +6,24 @@
  * `timeout-now`, and the transferee starts an election at once. No log is more up-to-date than its own, so it usually
  * wins.
  */
-import { decide, type Core } from './core.js';
-import { stretch } from './election-timers.js';
-import { progressOf, type Leadership, type Progress, type Transfer } from './leadership.js';
+import { explain, type RunningState } from './core.js';
+import { timeoutFactor } from './election-timers.js';
+import { findProgress, type Leadership, type Progress, type Transfer } from './leadership.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import type { NodeId } from './types.js';
-import { mark } from './descriptions.js';
+import { formatNode } from './descriptions.js';
 import { phrase } from '../events/phrase.js';
 
 /**
  * Starts a transfer. If `to` is null, the most advanced voter is the transferee. With `stepDown`, the leader steps down
  * even if the transfer times out.
  */
-export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean): void {
-  const { leadership } = core;
+export function beginTransfer(raft: RunningState, to: NodeId | null, stepDown: boolean): void {
+  const { leadership } = raft;
   if (leadership === null) {
-    decide(core, phrase('transfer-failed', { detail: 'this node does not lead' }));
-    core.effects.push({ type: 'transfer-ended', done: false });
+    explain(raft, phrase('transfer-failed', { detail: 'this node does not lead' }));
+    raft.effects.push({ type: 'transfer-ended', done: false });
     return;
   }
   const running = leadership.transfer;
@@ -31,48 +31,50 @@ export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean):
     running.stepDown ||= stepDown;
     return;
   }
-  if (running !== null) endTransfer(core, leadership, false);
-  const target = to === null ? bestTransferee(core) : progressOf(leadership, to);
-  if (target === null || !isVoter(core.log.membership, target.node)) {
-    const whom = to === null ? 'no other voter answers' : `${mark(to)} is not another voter`;
-    decide(core, phrase('transfer-failed', { detail: whom }));
-    core.effects.push({ type: 'transfer-ended', done: false });
+  if (running !== null) endTransfer(raft, leadership, false);
+  const target = to === null ? bestTransferee(raft) : findProgress(leadership, to);
+  if (target === null || !isVoter(raft.log.membership, target.node)) {
+    const reason =
+      to === null ? 'no other voter answers' : `${formatNode(to)} is not another voter`;
+    explain(raft, phrase('transfer-failed', { detail: reason }));
+    raft.effects.push({ type: 'transfer-ended', done: false });
     return;
   }
   // Writes wait during a transfer, so it must end even if the transferee has failed.
-  const due = core.now + core.config.electionTimeoutMsMin * stretch(core);
+  const due = raft.now + raft.config.electionTimeoutMsMin * timeoutFactor(raft);
   leadership.transfer = { to: target.node, due, stepDown, asked: false };
-  decide(core, phrase('transfer-started', { node: target.node }));
-  askTransferee(core, target);
+  explain(raft, phrase('transfer-started', { node: target.node }));
+  askTransferee(raft, target);
 }
 
 /** The reachable voter with the longest matching log, or null. */
-export function bestTransferee(core: Core): Progress | null {
+export function bestTransferee(raft: RunningState): Progress | null {
   let best: Progress | null = null;
-  for (const peer of core.leadership?.peers ?? []) {
-    const silent = core.now - peer.lastHeard >= core.config.electionTimeoutMsMin * stretch(core);
-    if (silent || peer.gone || !isVoter(core.log.membership, peer.node)) continue;
+  for (const peer of raft.leadership?.peers ?? []) {
+    const silent =
+      raft.now - peer.lastContactAt >= raft.config.electionTimeoutMsMin * timeoutFactor(raft);
+    if (silent || peer.gone || !isVoter(raft.log.membership, peer.node)) continue;
     if (best === null || peer.matchIndex > best.matchIndex) best = peer;
   }
   return best;
 }
 
 /** Asks the transferee to campaign once it has the whole log, and again with each heartbeat. */
-export function askTransferee(core: Core, peer: Progress): void {
-  const transfer = core.leadership?.transfer;
+export function askTransferee(raft: RunningState, peer: Progress): void {
+  const transfer = raft.leadership?.transfer;
   if (!transfer || transfer.to !== peer.node) return;
-  if (peer.matchIndex < core.log.lastIndex) return;
-  sendTimeoutNow(core, transfer);
+  if (peer.matchIndex < raft.log.lastIndex) return;
+  sendTimeoutNow(raft, transfer);
 }
 
-export function sendTimeoutNow(core: Core, transfer: Transfer): void {
+export function sendTimeoutNow(raft: RunningState, transfer: Transfer): void {
   transfer.asked = true;
-  send(core, transfer.to, { type: 'timeout-now', term: core.term });
+  send(raft, transfer.to, { type: 'timeout-now', term: raft.term });
 }
 
 /** Ends the transfer, if there is one, and reports whether it succeeded. */
-export function endTransfer(core: Core, leadership: Leadership, done: boolean): void {
+export function endTransfer(raft: RunningState, leadership: Leadership, done: boolean): void {
   if (leadership.transfer === null) return;
   leadership.transfer = null;
-  core.effects.push({ type: 'transfer-ended', done });
+  raft.effects.push({ type: 'transfer-ended', done });
 }

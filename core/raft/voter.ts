@@ -5,14 +5,14 @@
  * - It votes only for a candidate whose log is at least as up-to-date as its own. A committed entry is on a majority,
  *   and a winner needs a vote from that majority. So every leader has all committed entries (paper, 5.4.1).
  */
-import { decide, type Core } from './core.js';
-import { armElection, firstHintDue, nextHintDue } from './election-timers.js';
+import { explain, type RunningState } from './core.js';
+import { resetElectionTimer, firstHintDue, nextHintDue } from './election-timers.js';
 import { isVoter } from './membership.js';
 import { setVote, send } from './outbox.js';
 import { becomeFollower } from './step-down.js';
-import { confirm, isWatching } from './suspicion.js';
+import { confirmSuspicion, isWatching } from './suspicion.js';
 import { term as toTerm, type LogPosition, type MessageOf, type NodeId } from './types.js';
-import { comparison, mark } from './descriptions.js';
+import { describeLogs, formatNode } from './descriptions.js';
 import { phrase, type Phrase } from '../events/phrase.js';
 
 /**
@@ -20,70 +20,78 @@ import { phrase, type Phrase } from '../events/phrase.js';
  */
 const STICKY_HEARTBEATS = 10;
 
-const MUTED = phrase('waits-for-data');
+const WAITS_FOR_DATA = phrase('waits-for-data');
 
 /** Handles RequestVote: enters the candidate's term if that is newer, and then grants or refuses the vote. */
-export function onVoteRequest(core: Core, from: NodeId, request: MessageOf<'vote-request'>): void {
+export function onVoteRequest(
+  raft: RunningState,
+  from: NodeId,
+  request: MessageOf<'vote-request'>,
+): void {
   // This check comes before the term: a node with a working leader ignores requests of a higher term.
-  const overridesLeader = request.transfer || endsTermAnyway(core, from);
-  const leaderAlive = overridesLeader ? null : stickiness(core, from);
-  const deaf = core.muted ? MUTED : leaderAlive;
-  const no = { candidate: from, term: request.term, preVote: false, granted: false };
-  if (request.term > core.term) {
-    if (deaf !== null) {
-      decide(core, phrase('vote-ignored', { node: from, Reason: deaf }), no);
+  const overridesLeader = request.transfer || endsTermAnyway(raft, from);
+  const leaderAlive = overridesLeader ? null : checkStickiness(raft, from);
+  const reasonToIgnore = raft.muted ? WAITS_FOR_DATA : leaderAlive;
+  const negativeAnswer = { candidate: from, term: request.term, preVote: false, granted: false };
+  if (request.term > raft.term) {
+    if (reasonToIgnore !== null) {
+      explain(raft, phrase('vote-ignored', { node: from, Reason: reasonToIgnore }), negativeAnswer);
       return;
     }
-    becomeFollower(core, request.term, null);
+    becomeFollower(raft, request.term, null);
   }
-  const refusal = voteRefusal(core, from, request);
+  const refusal = checkVote(raft, from, request);
   if (refusal === null) {
-    grant(core, from, whyGood(core, request));
+    grantVote(raft, from, explainGrant(raft, request));
     return;
   }
-  decide(core, phrase('vote-refused', { node: from, Reason: refusal }), no);
-  send(core, from, { type: 'vote-reply', term: core.term, granted: false });
-  if (request.term === core.term) campaignInstead(core, request.last);
+  explain(raft, phrase('vote-refused', { node: from, Reason: refusal }), negativeAnswer);
+  send(raft, from, { type: 'vote-reply', term: raft.term, granted: false });
+  if (request.term === raft.term) campaignInstead(raft, request.last);
 }
 
 /** Returns the reason to refuse the vote, or null if the candidate gets it. */
-function voteRefusal(core: Core, from: NodeId, request: MessageOf<'vote-request'>): Phrase | null {
-  const { vote, leader, rules } = core;
-  if (request.term < core.term) return olderTerm(core, request.term);
-  if (core.muted) return MUTED;
+function checkVote(
+  raft: RunningState,
+  from: NodeId,
+  request: MessageOf<'vote-request'>,
+): Phrase | null {
+  const { vote, leader, rules } = raft;
+  if (request.term < raft.term) return olderTerm(raft, request.term);
+  if (raft.muted) return WAITS_FOR_DATA;
   if (!rules.mayVote(vote, from)) {
-    const other = vote.votedFor === null ? 'nobody' : mark(vote.votedFor);
+    const other = vote.votedFor === null ? 'nobody' : formatNode(vote.votedFor);
     return phrase('already-voted', { candidate: other, term: vote.term });
   }
   if (leader !== null && leader !== from) {
     return phrase('term-has-leader', { node: leader, term: vote.term });
   }
-  return shorterLog(core, request.last);
+  return checkLogUpToDate(raft, request.last);
 }
 
 /**
  * Grants the vote. `send` holds the reply back until the vote is on disk, so that a restart can't undo it (rule 2). A
  * repeated request gets the same answer, because the first reply may have been lost (rule 4).
  */
-function grant(core: Core, candidate: NodeId, why: Phrase): void {
-  const { term, vote } = core;
-  if (core.role !== 'follower') becomeFollower(core, term, null);
+function grantVote(raft: RunningState, candidate: NodeId, reason: Phrase): void {
+  const { term, vote } = raft;
+  if (raft.role !== 'follower') becomeFollower(raft, term, null);
   if (vote.votedFor !== candidate) {
-    setVote(core, { term, votedFor: candidate });
-    const yes = { candidate, term, preVote: false, granted: true };
-    decide(core, phrase('vote-granted', { node: candidate, term, Reason: why }), yes);
+    setVote(raft, { term, votedFor: candidate });
+    const answer = { candidate, term, preVote: false, granted: true };
+    explain(raft, phrase('vote-granted', { node: candidate, term, Reason: reason }), answer);
   }
   // The candidate needs time to win. A campaign of this node would only disturb it.
-  core.timers.hintDue = null;
-  armElection(core);
-  send(core, candidate, { type: 'vote-reply', term, granted: true });
+  raft.timers.hintDue = null;
+  resetElectionTimer(raft);
+  send(raft, candidate, { type: 'vote-reply', term, granted: true });
 }
 
 /**
  * A voter that has won its pre-vote will refuse the next heartbeat, and so depose the leader. With adaptive timers, a leader often
  * comes back at that moment. If the others then ignored the candidate, nobody would lead until an election timer expires.
  */
-function endsTermAnyway({ detector, log }: Core, candidate: NodeId): boolean {
+function endsTermAnyway({ detector, log }: RunningState, candidate: NodeId): boolean {
   return detector !== null && isVoter(log.membership, candidate);
 }
 
@@ -92,75 +100,75 @@ function endsTermAnyway({ detector, log }: Core, candidate: NodeId): boolean {
  * to disk.
  */
 export function onPreVoteRequest(
-  core: Core,
+  raft: RunningState,
   from: NodeId,
   request: MessageOf<'pre-vote-request'>,
 ): void {
-  const refusal = preVoteRefusal(core, from, request);
+  const refusal = checkPreVote(raft, from, request);
   const granted = refusal === null;
   const proposedTerm = toTerm(request.term + 1);
   const decision = granted
-    ? phrase('pre-vote-granted', { node: from, Reason: whyGood(core, request) })
+    ? phrase('pre-vote-granted', { node: from, Reason: explainGrant(raft, request) })
     : phrase('pre-vote-refused', { node: from, Reason: refusal });
-  decide(core, decision, { candidate: from, term: proposedTerm, preVote: true, granted });
-  if (granted) yieldHint(core, from);
-  else if (request.hinted) campaignInstead(core, request.last);
-  if (request.hinted && request.term === core.term) confirm(core);
-  send(core, from, { type: 'pre-vote-reply', term: core.term, granted, proposedTerm });
+  explain(raft, decision, { candidate: from, term: proposedTerm, preVote: true, granted });
+  if (granted) yieldToCandidate(raft, from);
+  else if (request.hinted) campaignInstead(raft, request.last);
+  if (request.hinted && request.term === raft.term) confirmSuspicion(raft);
+  send(raft, from, { type: 'pre-vote-reply', term: raft.term, granted, proposedTerm });
 }
 
 /** Returns the reason for a refusal, or null. A pre-vote never changes the term or the vote (rule 9). */
-function preVoteRefusal(
-  core: Core,
+function checkPreVote(
+  raft: RunningState,
   from: NodeId,
   request: MessageOf<'pre-vote-request'>,
 ): Phrase | null {
-  if (request.term < core.term) return olderTerm(core, request.term);
-  if (core.muted) return MUTED;
-  return stickiness(core, from) ?? shorterLog(core, request.last);
+  if (request.term < raft.term) return olderTerm(raft, request.term);
+  if (raft.muted) return WAITS_FOR_DATA;
+  return checkStickiness(raft, from) ?? checkLogUpToDate(raft, request.last);
 }
 
 /**
  * If two nodes lose their leader at the same time, the second one delays its own pre-vote. If their requests cross, the one
  * with the higher id withdraws. Otherwise both would become candidates, and split the vote.
  */
-function yieldHint(core: Core, to: NodeId): void {
-  const { timers } = core;
+function yieldToCandidate(raft: RunningState, to: NodeId): void {
+  const { timers } = raft;
   if (timers.hintDue === null) return;
-  timers.hintDue = Math.max(timers.hintDue, nextHintDue(core));
-  if (core.role !== 'pre-candidate' || core.id < to) return;
-  decide(core, phrase('pre-vote-withdrawn', { node: to }));
-  becomeFollower(core, core.term, null);
+  timers.hintDue = Math.max(timers.hintDue, nextHintDue(raft));
+  if (raft.role !== 'pre-candidate' || raft.id < to) return;
+  explain(raft, phrase('pre-vote-withdrawn', { node: to }));
+  becomeFollower(raft, raft.term, null);
 }
 
 /**
  * Starts a pre-vote soon if this node has no leader either, and its log is newer than the candidate's. Its earlier
  * attempts may have failed only because the other node had a longer timeout.
  */
-function campaignInstead(core: Core, last: LogPosition): void {
-  const { detector, role, leader, vote, timers } = core;
+function campaignInstead(raft: RunningState, last: LogPosition): void {
+  const { detector, role, leader, vote, timers } = raft;
   const isFree = role === 'pre-candidate' || (leader === null && vote.votedFor === null);
-  if (detector === null || !isFree || shorterLog(core, last) === null) return;
+  if (detector === null || !isFree || checkLogUpToDate(raft, last) === null) return;
   timers.hintAttempts = 0;
-  timers.hintDue = Math.min(timers.hintDue ?? Infinity, firstHintDue(core));
+  timers.hintDue = Math.min(timers.hintDue ?? Infinity, firstHintDue(raft));
 }
 
-function olderTerm(core: Core, asked: number): Phrase {
-  return phrase('older-term', { term: asked, ownTerm: core.term });
+function olderTerm(raft: RunningState, requestTerm: number): Phrase {
+  return phrase('older-term', { term: requestTerm, ownTerm: raft.term });
 }
 
 /**
  * Leader stickiness (dissertation, 4.2.3): returns a reason to refuse while this node has a working leader, and
  * otherwise null. So one node with a bad link can't depose a leader that the others still reach.
  */
-function stickiness(core: Core, candidate: NodeId): Phrase | null {
-  const { leader, now, timers, rules, config, role } = core;
-  const { leaderHeardAt, leaderLost: lost } = timers;
-  const silenceMs = leaderHeardAt === null ? null : now - leaderHeardAt;
+function checkStickiness(raft: RunningState, candidate: NodeId): Phrase | null {
+  const { leader, now, timers, rules, config, role } = raft;
+  const { leaderContactAt, leaderLost: lost } = timers;
+  const silenceMs = leaderContactAt === null ? null : now - leaderContactAt;
   const contact = { leading: role === 'leader', leader, silenceMs, lost };
   // The limit is a few heartbeats, because with fixed timeouts another node may have a shorter timeout than this one.
   const stickyMs = Math.min(config.electionTimeoutMsMin, STICKY_HEARTBEATS * config.heartbeatMs);
-  if (!rules.isSticky(contact, candidate, isWatching(core) ? Infinity : stickyMs)) return null;
+  if (!rules.isSticky(contact, candidate, isWatching(raft) ? Infinity : stickyMs)) return null;
   if (role === 'leader') return phrase('voter-leads');
   return leader === null ? phrase('some-leader-alive') : phrase('leader-alive', { node: leader });
 }
@@ -169,15 +177,15 @@ function stickiness(core: Core, candidate: NodeId): Phrase | null {
  * The election restriction (paper, 5.4.1): returns a reason to refuse if the candidate's log is less up-to-date, and
  * otherwise null.
  */
-function shorterLog(core: Core, last: LogPosition): Phrase | null {
-  const mine = votingPosition(core);
-  if (core.rules.isUpToDate(last, mine)) return null;
-  return comparison(last, mine, true);
+function checkLogUpToDate(raft: RunningState, last: LogPosition): Phrase | null {
+  const ownLast = votingPosition(raft);
+  if (raft.rules.isUpToDate(last, ownLast)) return null;
+  return describeLogs(last, ownLast, true);
 }
 
-function whyGood(core: Core, { last }: { readonly last: LogPosition }): Phrase {
-  return comparison(last, votingPosition(core), false);
+function explainGrant(raft: RunningState, { last }: { readonly last: LogPosition }): Phrase {
+  return describeLogs(last, votingPosition(raft), false);
 }
 
-const votingPosition = ({ rules, log, vote }: Core): LogPosition =>
+const votingPosition = ({ rules, log, vote }: RunningState): LogPosition =>
   rules.votesAs(log.last, vote.lost ?? null);

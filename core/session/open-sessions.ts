@@ -5,9 +5,9 @@
  */
 import { RequestKind, type Reply, type Request } from './frames.js';
 
-const FORGOTTEN_MS = 300_000;
+const IDLE_MS_MAX = 300_000;
 /** The time of a session's last use is updated at most this often, because each update reorders the sessions. */
-const NOTED_AFTER_MS = 1_000;
+const TOUCH_INTERVAL_MS = 1_000;
 /** An address may have this many times the sessions of one connection. */
 export const CONNECTIONS_OF_ADDRESS = 100;
 
@@ -34,7 +34,7 @@ type Sessions = Map<number, OpenSession>;
 export class OpenSessions {
   /** The sessions of each address, with the least recently used one first. */
   readonly #byAddress = new Map<string, Sessions>();
-  #lastNumber = 0;
+  #lastPlaceholder = 0;
 
   /**
    * Tracks the session that a request opens, uses or closes. `max` is the limit for one connection. Returns the reason
@@ -47,7 +47,7 @@ export class OpenSessions {
     const found = sessions?.get(session);
     if (sessions === undefined || found === undefined) return null;
     if (kind === RequestKind.closeSession) remove(sessions, session);
-    else if (now - found.usedAt >= NOTED_AFTER_MS) {
+    else if (now - found.usedAt >= TOUCH_INTERVAL_MS) {
       sessions.delete(session);
       sessions.set(session, { owner: found.owner, usedAt: now });
     }
@@ -56,13 +56,13 @@ export class OpenSessions {
 
   /** Replaces the placeholder with the id of the new session, or frees it if the request has failed. */
   answered({ address, opening }: SessionOwner, { id, session }: Reply): void {
-    const number = opening.get(id);
-    if (number === undefined) return;
+    const key = opening.get(id);
+    if (key === undefined) return;
     opening.delete(id);
     const sessions = this.#byAddress.get(address);
-    const found = sessions?.get(number);
+    const found = sessions?.get(key);
     if (sessions === undefined || found === undefined) return;
-    remove(sessions, number);
+    remove(sessions, key);
     if (session === 0) return;
     sessions.set(session, found);
     found.owner.sessions += 1;
@@ -70,9 +70,9 @@ export class OpenSessions {
 
   #open(owner: SessionOwner, id: number, max: number, now: number): string | null {
     const { address } = owner;
-    this.#forgetOthers(now);
+    this.#sweepNextAddress(now);
     const sessions = this.#byAddress.get(address) ?? new Map<number, OpenSession>();
-    forget(sessions, now);
+    removeIdle(sessions, now);
     if (owner.sessions >= max) {
       return `this connection has opened ${max} sessions, its share of MAX_SESSIONS; close those that are not needed any more.`;
     }
@@ -83,34 +83,34 @@ export class OpenSessions {
       );
     }
     this.#byAddress.set(address, sessions);
-    this.#lastNumber -= 1;
-    sessions.set(this.#lastNumber, { owner, usedAt: now });
-    owner.opening.set(id, this.#lastNumber);
+    this.#lastPlaceholder -= 1;
+    sessions.set(this.#lastPlaceholder, { owner, usedAt: now });
+    owner.opening.set(id, this.#lastPlaceholder);
     owner.sessions += 1;
     return null;
   }
 
   /** Cleans up one address at each call, in turn. So addresses that never return do not stay in memory. */
-  #forgetOthers(now: number): void {
+  #sweepNextAddress(now: number): void {
     const [first] = this.#byAddress;
     if (first === undefined) return;
     const [address, sessions] = first;
-    forget(sessions, now);
+    removeIdle(sessions, now);
     this.#byAddress.delete(address);
     if (sessions.size > 0) this.#byAddress.set(address, sessions);
   }
 }
 
-function forget(sessions: Sessions, now: number): void {
-  for (const [number, { usedAt }] of sessions) {
-    if (usedAt + FORGOTTEN_MS >= now) return;
-    remove(sessions, number);
+function removeIdle(sessions: Sessions, now: number): void {
+  for (const [key, { usedAt }] of sessions) {
+    if (usedAt + IDLE_MS_MAX >= now) return;
+    remove(sessions, key);
   }
 }
 
-function remove(sessions: Sessions, number: number): void {
-  const found = sessions.get(number);
+function remove(sessions: Sessions, key: number): void {
+  const found = sessions.get(key);
   if (found === undefined) return;
-  sessions.delete(number);
+  sessions.delete(key);
   found.owner.sessions -= 1;
 }

@@ -63,7 +63,7 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   }
 
   /** Opens the call with this frame, and returns the id that the frame gets. Tests plant a bug through `nextId`. */
-  start(call: Call, request: Request, now: number, nextId = after): number {
+  start(call: Call, request: Request, now: number, nextId = incrementId): number {
     if (this.unanswered === 0) this.quietSince = now;
     const id = nextId(this.#lastId, (free) => !this.open.has(free));
     this.#lastId = id;
@@ -86,12 +86,12 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     call.heldCredit = 0;
     // The position is copied, because the reply is a view of a received message with much more in it.
     call.position = position.length === 0 ? undefined : position.slice();
-    if (call.isWatch) this.#answered(call);
+    if (call.isWatch) this.#markAnswered(call);
   }
 
   /** Removes a call whose result has arrived. */
   end(id: number, call: Call): void {
-    if (this.open.delete(id)) this.#answered(call);
+    if (this.open.delete(id)) this.#markAnswered(call);
   }
 
   /** Removes a call before its result has arrived. It counts towards the limit on requests until then. */
@@ -105,7 +105,7 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     this.#withdrawn.delete(id);
   }
 
-  #answered(call: Call): void {
+  #markAnswered(call: Call): void {
     if (!call.counts) return;
     call.counts = false;
     this.unanswered -= 1;
@@ -147,7 +147,7 @@ export class OutgoingCalls<Call extends OutgoingCall> {
 }
 
 /** Each request has its own id, so that answers to earlier ones are never taken for its own. */
-const after: NextId = (last) => last + 1;
+const incrementId: NextId = (last) => last + 1;
 
 const onlyIfServed = (isServed: boolean): boolean => isServed;
 

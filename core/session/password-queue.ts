@@ -85,20 +85,20 @@ export class PasswordQueue<Item extends Attempt> {
    * reject: the oldest one of the address and user that have the most.
    */
   add(item: Item): Item | null {
-    const source = this.#sources.get(sourceOf(item)) ?? {
+    const source = this.#sources.get(sourceKey(item)) ?? {
       users: new Map<string, Item[]>(),
       size: 0,
     };
     const items = source.users.get(item.user) ?? [];
     items.push(item);
     moveToEnd(source.users, item.user, items);
-    this.#sources.set(sourceOf(item), source);
+    this.#sources.set(sourceKey(item), source);
     source.size += 1;
     this.#size += 1;
     if (this.#size <= WAITING_MAX) return null;
-    const largest = largestOf(this.#sources.values(), ({ size }) => size) ?? source;
-    const rejected = largestOf(largest.users.values(), ({ length }) => length)?.shift() ?? item;
-    this.#removed(rejected);
+    const largest = findLargest(this.#sources.values(), ({ size }) => size) ?? source;
+    const rejected = findLargest(largest.users.values(), ({ length }) => length)?.shift() ?? item;
+    this.#countRemoval(rejected);
     return rejected;
   }
 
@@ -107,15 +107,15 @@ export class PasswordQueue<Item extends Attempt> {
     this.#resumeAt = Infinity;
     if (this.#running.size >= this.#parallel) return null;
     for (const [address, source] of this.#sources) {
-      const isReversed = this.#pauseOf(address, now)?.isNewestFirst === true;
+      const isReversed = this.#findPause(address, now)?.isNewestFirst === true;
       for (const [user, items] of isReversed ? [...source.users].reverse() : source.users) {
         const [oldest] = items;
         if (oldest === undefined || !this.#mayRun(oldest, now)) continue;
-        const isNewestFirst = this.#pauseOf(keyOf(oldest), now)?.isNewestFirst === true;
+        const isNewestFirst = this.#findPause(userKey(oldest), now)?.isNewestFirst === true;
         const item = (isNewestFirst ? items.pop() : items.shift()) ?? oldest;
         if (!isReversed) moveToEnd(source.users, user, items);
         moveToEnd(this.#sources, address, source);
-        this.#removed(item);
+        this.#countRemoval(item);
         this.#running.add(item);
         return item;
       }
@@ -131,13 +131,13 @@ export class PasswordQueue<Item extends Attempt> {
     this.#running.delete(item);
     if (!wasWrong) return;
     const { password } = item;
-    const last = this.#pauseOf(keyOf(item), now);
+    const last = this.#findPause(userKey(item), now);
     const isRepeat = password !== undefined && password === last?.password;
     const ms = isRepeat ? last.ms : Math.min(PAUSE_MS_MAX, 2 * (last?.ms ?? PAUSE_MS_MIN / 2));
     // A repeat that was checked beside the guess must not end its pause.
     const until = isRepeat ? Math.max(now, last.until) : now + ms;
-    this.#pause(keyOf(item), { ms, until, password }, now);
-    this.#pause(sourceOf(item), { ms: 0, until: now, password: undefined }, now);
+    this.#pause(userKey(item), { ms, until, password }, now);
+    this.#pause(sourceKey(item), { ms: 0, until: now, password: undefined }, now);
     for (const oldest of this.#pauses.keys()) {
       if (this.#pauses.size <= REMEMBERED_MAX) break;
       this.#pauses.delete(oldest);
@@ -156,33 +156,33 @@ export class PasswordQueue<Item extends Attempt> {
         );
       }
     }
-    for (const item of taken) this.#removed(item);
+    for (const item of taken) this.#countRemoval(item);
     return taken;
   }
 
   /** After a wrong password, the attempts of this address and user run one at a time. */
   #mayRun(item: Item, now: number): boolean {
-    const key = keyOf(item);
-    const pause = this.#pauseOf(key, now);
+    const key = userKey(item);
+    const pause = this.#findPause(key, now);
     if (pause === undefined) return true;
-    if (now >= pause.until) return ![...this.#running].some((other) => keyOf(other) === key);
+    if (now >= pause.until) return ![...this.#running].some((other) => userKey(other) === key);
     this.#resumeAt = Math.min(this.#resumeAt, pause.until);
     return false;
   }
 
   #pause(key: string, pause: Omit<Pause, 'isNewestFirst'>, now: number): void {
-    const isNewestFirst = this.#pauseOf(key, now)?.isNewestFirst !== true;
+    const isNewestFirst = this.#findPause(key, now)?.isNewestFirst !== true;
     moveToEnd(this.#pauses, key, { ...pause, isNewestFirst });
   }
 
-  #pauseOf(key: string, now: number): Pause | undefined {
+  #findPause(key: string, now: number): Pause | undefined {
     const pause = this.#pauses.get(key);
     return pause !== undefined && now < pause.until + REMEMBERED_MS ? pause : undefined;
   }
 
   /** Updates the counts after an attempt was taken from its list. */
-  #removed(item: Item): void {
-    const [address, { user }] = [sourceOf(item), item];
+  #countRemoval(item: Item): void {
+    const [address, { user }] = [sourceKey(item), item];
     const source = this.#sources.get(address);
     if (source === undefined) return;
     this.#size -= 1;
@@ -192,9 +192,9 @@ export class PasswordQueue<Item extends Attempt> {
   }
 }
 
-const sourceOf = ({ address, certificate }: Attempt): string =>
+const sourceKey = ({ address, certificate }: Attempt): string =>
   JSON.stringify([address, certificate]);
-const keyOf = (attempt: Attempt): string => sourceOf(attempt) + attempt.user;
+const userKey = (attempt: Attempt): string => sourceKey(attempt) + attempt.user;
 
 function moveToEnd<Value>(map: Map<string, Value>, key: string, value: Value): void {
   map.delete(key);
@@ -202,13 +202,13 @@ function moveToEnd<Value>(map: Map<string, Value>, key: string, value: Value): v
 }
 
 /** Returns the largest value, or the first of them if several are equal. */
-function largestOf<Value>(
+function findLargest<Value>(
   values: Iterable<Value>,
-  sizeOf: (value: Value) => number,
+  measure: (value: Value) => number,
 ): Value | undefined {
   let largest: Value | undefined;
   for (const value of values) {
-    if (largest === undefined || sizeOf(value) > sizeOf(largest)) largest = value;
+    if (largest === undefined || measure(value) > measure(largest)) largest = value;
   }
   return largest;
 }

@@ -42,9 +42,9 @@ export function greetingVersions({
 }
 
 /** The highest protocol version that both programs support, or null. */
-export function commonProtocol(one: Versions, other: Versions): number | null {
-  const highest = Math.min(one.protocolMax, other.protocolMax);
-  return highest >= Math.max(one.protocolMin, other.protocolMin) ? highest : null;
+export function commonProtocol(first: Versions, second: Versions): number | null {
+  const highest = Math.min(first.protocolMax, second.protocolMax);
+  return highest >= Math.max(first.protocolMin, second.protocolMin) ? highest : null;
 }
 
 /** A program, and its name for use in a sentence. */
@@ -59,11 +59,11 @@ export interface NamedNodeVersions extends NamedVersions {
 }
 
 /** Why two programs cannot communicate, and what to do. Returns null if they can. */
-export function protocolProblem(one: NamedVersions, other: NamedVersions): string | null {
-  if (commonProtocol(one.versions, other.versions) !== null) return null;
+export function protocolProblem(first: NamedVersions, second: NamedVersions): string | null {
+  if (commonProtocol(first.versions, second.versions) !== null) return null;
   return (
-    `${one.who} (${releaseOf(one.versions)}) speaks ${spokenBy(one.versions)} of the protocol, ` +
-    `${other.who} (${releaseOf(other.versions)}) ${spokenBy(other.versions)}: upgrade by way of a release that ` +
+    `${first.who} (${releaseOf(first.versions)}) speaks ${formatProtocols(first.versions)} of the protocol, ` +
+    `${second.who} (${releaseOf(second.versions)}) ${formatProtocols(second.versions)}: upgrade by way of a release that ` +
     'speaks a version of each, or run the same release on both'
   );
 }
@@ -79,11 +79,11 @@ export function formatProblem({ who, versions }: NamedVersions, level: number): 
 }
 
 /** Why two nodes cannot work together, because of the protocol or of the formats. Returns null if they can. */
-export function nodesProblem(one: NamedNodeVersions, other: NamedNodeVersions): string | null {
+export function nodesProblem(first: NamedNodeVersions, second: NamedNodeVersions): string | null {
   return (
-    protocolProblem(one, other) ??
-    formatProblem(one, other.versions.formatLevel) ??
-    formatProblem(other, one.versions.formatLevel)
+    protocolProblem(first, second) ??
+    formatProblem(first, second.versions.formatLevel) ??
+    formatProblem(second, first.versions.formatLevel)
   );
 }
 
@@ -92,7 +92,7 @@ export function releaseOf(versions: Versions): string {
   return `release ${printableRelease(versions)}`;
 }
 
-function spokenBy({ protocolMin, protocolMax }: Versions): string {
+function formatProtocols({ protocolMin, protocolMax }: Versions): string {
   return protocolMin === protocolMax
     ? `version ${protocolMin}`
     : `versions ${protocolMin} to ${protocolMax}`;

@@ -2,7 +2,7 @@
  * Calls the cluster on behalf of one user of the dashboard. Each call carries that user's login, so the nodes check the
  * user's rights and name the user in their audit logs. These calls are rare, so each has a connection of its own.
  */
-import { HAND_OVER_MS_MAX, askNode } from '../../runtime/rpc/admin/admin.js';
+import { ADMIN_TIMEOUT_MS_MAX, askNode } from '../../runtime/rpc/admin/admin.js';
 import { NodeObserver } from '../../runtime/rpc/admin/observer.js';
 import { networkTransport, Relevo, type Transport } from '../../services/client/index.js';
 import { withAnswerLimit } from './answer-limit.js';
@@ -62,7 +62,7 @@ export class ClusterClient {
       identity,
       lastHop: false,
       caller: { token: this.token },
-      timeoutMs: HAND_OVER_MS_MAX,
+      timeoutMs: ADMIN_TIMEOUT_MS_MAX,
     });
   }
 

@@ -15,7 +15,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ProxyConfig } from '../../runtime/config/index.js';
 import { performance } from 'node:perf_hooks';
-import { beginningOf } from '../../runtime/rpc/admin/shown-files.js';
+import { readBeginning } from '../../runtime/rpc/admin/shown-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
 import { ONLY_ETCD } from '../../services/proxy/backends/backend.js';
 import {
@@ -318,7 +318,7 @@ export class DashboardServer {
     }
     return this.#createClient(request).withObserver(node, async (observer) => {
       if (path === '') return observer.listFiles();
-      return beginningOf((offset) => observer.readFile({ path, offset, bytesMax: 0 }));
+      return readBeginning((offset) => observer.readFile({ path, offset, bytesMax: 0 }));
     });
   }
 

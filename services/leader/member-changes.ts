@@ -209,7 +209,9 @@ function checkChange(
   const since = performance.now() - Math.max(ANSWERS_MS_MIN, HEARTBEATS * config.heartbeatMs);
   const answers = (voter: NodeId): boolean =>
     peers.connectedTo(voter) &&
-    raft.progress().some(({ node: peer, lastHeard }) => peer === voter && lastHeard >= since);
+    raft
+      .progress()
+      .some(({ node: peer, lastContactAt }) => peer === voter && lastContactAt >= since);
   const answering = voters.filter((voter) => voter === raft.leader || answers(voter));
   if (!isQuorum(answering.length, voters.length)) {
     const silent = voters.filter((voter) => !answering.includes(voter));

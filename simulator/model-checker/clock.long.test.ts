@@ -25,7 +25,7 @@ function aged(core: RaftState, numbers: Numbers): RaftState {
     timers: {
       ...timers,
       electionDue: core.now + numbers.below(3000) - 1500,
-      leaderHeardAt: timers.leaderHeardAt === null ? null : before(),
+      leaderContactAt: timers.leaderContactAt === null ? null : before(),
     },
     readIndexRequests: { ...readIndexRequests, sentAt: before(), silentSince: before() },
     leadership: leadership && {
@@ -35,7 +35,7 @@ function aged(core: RaftState, numbers: Numbers): RaftState {
         ...peer,
         probedAt: peer.probedAt === null ? null : before(),
         movedAt: before(),
-        lastHeard: before(),
+        lastContactAt: before(),
       })),
     },
   };

@@ -57,7 +57,7 @@ export function timeless(state: RaftState): RaftState {
     timers: {
       ...timers,
       electionDue: NOW + ELECTION_MS,
-      leaderHeardAt: stamp(timers.leaderHeardAt),
+      leaderContactAt: stamp(timers.leaderContactAt),
     },
     readIndexRequests: { ...readIndexRequests, sentAt: NOW, silentSince: NOW },
     leadership:
@@ -70,7 +70,7 @@ export function timeless(state: RaftState): RaftState {
               ...peer,
               probedAt: stamp(peer.probedAt),
               movedAt: NOW,
-              lastHeard: NOW,
+              lastContactAt: NOW,
             })),
           },
   };

@@ -11,11 +11,11 @@ const NOT_HASHED = [
   'core.now',
   'core.random',
   'core.timers.electionDue',
-  'core.timers.leaderHeardAt',
+  'core.timers.leaderContactAt',
   'core.leadership.heartbeatDue',
   'core.leadership.peers.#.probedAt',
   'core.leadership.peers.#.movedAt',
-  'core.leadership.peers.#.lastHeard',
+  'core.leadership.peers.#.lastContactAt',
   'core.readIndexRequests.sentAt',
   'core.readIndexRequests.silentSince',
   // Follows from the position.
@@ -40,7 +40,7 @@ function otherThan(value: unknown, key: string): unknown {
   if (typeof value === 'number') return value + 1;
   if (typeof value === 'boolean') return !value;
   if (value === null) {
-    return ['leader', 'votedFor', 'leaderHeardAt', 'probedAt'].includes(key) ? 1 : undefined;
+    return ['leader', 'votedFor', 'leaderContactAt', 'probedAt'].includes(key) ? 1 : undefined;
   }
   if (key === 'text') return value === '1' ? '2' : '1';
   if (key === 'role') return value === 'leader' ? 'follower' : 'leader';

@@ -87,7 +87,7 @@ function encodeCore(to: Hasher, core: RaftState, order: Permutation): void {
   const { timers, reported, log, outbox, election, leadership } = core;
   to.put(ROLES.indexOf(core.role)).put(renamed(order, core.leader)).put(bit(core.muted));
   to.put(core.commitIndex).put(core.verifiedIndex).put(core.acknowledgedIndex);
-  to.put(bit(timers.leaderHeardAt !== null)).put(bit(timers.leaderLost));
+  to.put(bit(timers.leaderContactAt !== null)).put(bit(timers.leaderLost));
   to.put(timers.hintAttempts);
   to.put(ROLES.indexOf(reported.role)).put(reported.term).put(renamed(order, reported.leader));
   to.put(reported.commitIndex).put(log.durableIndex);

@@ -24,15 +24,15 @@ const READERS = boundOf({ terms: 2, timeouts: 2, reads: 1, messages: 3 });
 const BUGS: readonly Bug[] = [
   {
     name: 'rule 2: messages leave before the vote record is durable',
-    broken: () => ({ mayLeave: () => true }),
+    broken: () => ({ maySend: () => true }),
     bound: ELECTION,
     property: 'durable before sent',
   },
   {
     name: 'rule 2: a vote is told before it is durable, and forgotten in a crash',
     broken: (node) => ({
-      mayLeave: (needed, durable) =>
-        RULES.mayLeave(needed, durable) || (needed.votedFor !== null && needed.votedFor !== node),
+      maySend: (needed, durable) =>
+        RULES.maySend(needed, durable) || (needed.votedFor !== null && needed.votedFor !== node),
     }),
     bound: boundOf({ timeouts: 2, crashes: 1, messages: 6 }),
     without: ['durable before sent'],

@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beginningOf, listShownFiles, readShownFile } from '../../runtime/rpc/admin/shown-files.js';
+import { readBeginning, listDataFiles, readDataFile } from '../../runtime/rpc/admin/shown-files.js';
 import { guardedHttp } from '../../runtime/telemetry/http-boundary.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import type { Control } from './control.js';
@@ -86,9 +86,9 @@ async function handleRequest(
 }
 
 async function readFiles({ dataDirectory }: ClusterNode, path: string) {
-  if (path === '') return { files: await listShownFiles(dataDirectory) };
-  return beginningOf(async (offset) => {
-    const chunk = await readShownFile(dataDirectory, path, offset, 0);
+  if (path === '') return { files: await listDataFiles(dataDirectory) };
+  return readBeginning(async (offset) => {
+    const chunk = await readDataFile(dataDirectory, path, offset, 0);
     if (chunk === null) throw new Error('the file does not exist');
     return chunk;
   });

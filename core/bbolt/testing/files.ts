@@ -1,6 +1,6 @@
 /** bbolt files in memory, for tests. */
 import { copies } from '../../protobuf/index.js';
-import { DatabaseReader, entryOf, layoutOf, pagesOf, type FileBytes } from '../index.js';
+import { DatabaseReader, entryOf, computeLayout, writePages, type FileBytes } from '../index.js';
 
 /** The entries of each bucket, as byte strings. */
 export type Contents = Record<string, [key: string, value: string][]>;
@@ -39,10 +39,10 @@ export function written(contents: Contents): Uint8Array {
       const entries = [...pairs].sort(byKey).map(([k, v]) => entryOf(bytesOf(k), bytesOf(v)));
       return { name: bytesOf(name), entries: () => entries };
     });
-  const steps = layoutOf(buckets);
+  const steps = computeLayout(buckets);
   let step = steps.next();
   while (step.done !== true) step = steps.next();
-  return joined([...pagesOf(buckets, step.value)]);
+  return joined([...writePages(buckets, step.value)]);
 }
 
 export function contentsOf(bytes: Uint8Array): Contents {

@@ -10,9 +10,9 @@ import {
 } from '../../../proto/generated/messages.js';
 import {
   entryOf,
-  layoutOf,
+  computeLayout,
   PAGE_BYTES,
-  pagesOf,
+  writePages,
   type NewBucket,
   type NewEntry,
 } from '../../bbolt/index.js';
@@ -188,9 +188,9 @@ export class DatabaseCursor {
     const buckets = schema.BUCKETS.map((name): NewBucket => {
       return { name: toBytes(name), entries: () => this.#countWork(contents[name]?.() ?? []) };
     });
-    const layout = yield* layoutOf(buckets);
+    const layout = yield* computeLayout(buckets);
     this.#remaining = layout.pages * PAGE_BYTES;
-    for (const node of pagesOf(buckets, layout)) {
+    for (const node of writePages(buckets, layout)) {
       for (let at = 0; at < node.length; at += BYTES_AT_ONCE) {
         yield node.subarray(at, at + BYTES_AT_ONCE);
       }

@@ -190,7 +190,7 @@ export class Cluster {
         this.write(id, node, 'log', () => node.disk.write(effect));
         break;
       case 'send':
-        this.oracle.mayLeave(effect, node.disk);
+        this.oracle.maySend(effect, node.disk);
         this.send(id, effect.to, effect.message);
         break;
       case 'commit':

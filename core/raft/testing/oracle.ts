@@ -58,7 +58,7 @@ export class Oracle {
   }
 
   /** Checks items 1 and 2 of the README. */
-  mayLeave(effect: EffectOf<'send'>, disk: TestDisk): void {
+  maySend(effect: EffectOf<'send'>, disk: TestDisk): void {
     const { message, to } = effect;
     const { vote } = disk;
     const vouched =

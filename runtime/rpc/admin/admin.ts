@@ -24,13 +24,13 @@ import { dialSecurity } from '../transport/security.js';
 import { openClient } from '../transport/target.js';
 
 /** The longest timeout of a forwarded request. It also applies if the caller sets no deadline. */
-export const HAND_OVER_MS_MAX = 10_000;
+export const ADMIN_TIMEOUT_MS_MAX = 10_000;
 
 /** Metadata key that a node sets when it forwards a request. The receiver must not forward the request again. */
-export const PASSED_ON = 'relevo-passed-on';
+export const FORWARDED_KEY = 'relevo-passed-on';
 
 /** The state of a node that has not reported yet: only its id, and perhaps its name, are known. */
-export function unheardState(nodeId: number, name: string): NodeState {
+export function unknownNodeState(nodeId: number, name: string): NodeState {
   return { ...NodeState.decode(NO_BYTES), nodeId, name };
 }
 
@@ -70,7 +70,7 @@ export type AdminCall<Response> = (
 ) => unknown;
 
 /** Forwards a request to the leader, and returns its answer or its error. */
-function passOn<Response>(
+function forward<Response>(
   call: AdminCall<Response>,
   { address, timeoutMs, identity, lastHop, caller = ANONYMOUS }: ForwardOptions,
   callback: (error: UnaryError | null, response?: Response) => void,
@@ -81,7 +81,7 @@ function passOn<Response>(
   }
   const client = adminClient(address, identity);
   const metadata = metadataOf(caller);
-  if (lastHop) metadata.set(PASSED_ON, 'yes');
+  if (lastHop) metadata.set(FORWARDED_KEY, 'yes');
   const options = { deadline: Date.now() + timeoutMs };
   call(client, metadata, options, (error, response) => {
     // Only this state proves that the request was not sent. After a connection that broke, the channel is idle instead.
@@ -91,28 +91,28 @@ function passOn<Response>(
     client.close();
     if (error === null) callback(null, response);
     else if (isUnreachable) callback(unreachableError(address, error.details));
-    else callback(passedOnError(error, address));
+    else callback(toForwardedError(error, address));
   });
 }
 
 /** Forwards a client's call to the leader, with the client's login and deadline. `send` makes the same call there. */
-export function passToLeader<Response>(
-  again: AdminCall<Response>,
+export function forwardToLeader<Response>(
+  send: AdminCall<Response>,
   call: ServerUnaryCall<unknown, Response>,
   leader: Pick<ForwardOptions, 'address' | 'identity' | 'lastHop'>,
   callback: (error: UnaryError | null, response?: Response) => void,
 ): void {
-  const passing = { ...leader, caller: callerOf(call), timeoutMs: timeLeft(call.getDeadline()) };
-  passOn(again, passing, callback);
+  const forwarding = { ...leader, caller: callerOf(call), timeoutMs: timeLeft(call.getDeadline()) };
+  forward(send, forwarding, callback);
 }
 
 /** Makes one call to a node. Rejects with an `AdminFailed`. */
 export function askNode<Response>(
   call: AdminCall<Response>,
-  passing: ForwardOptions,
+  forwarding: ForwardOptions,
 ): Promise<Response> {
   return new Promise((resolve, reject) => {
-    passOn(call, passing, (error, response) => {
+    forward(call, forwarding, (error, response) => {
       if (error === null) resolve(response as Response);
       else reject(new AdminFailed(error));
     });
@@ -140,18 +140,20 @@ export function listMembers(
   identity: TlsIdentity | null,
   timeoutMs: number,
 ): Promise<MemberList> {
-  const passing = { address, timeoutMs, identity, lastHop: false };
-  return askNode((client, ...others) => client.listMembers({}, ...others), passing);
+  const forwarding = { address, timeoutMs, identity, lastHop: false };
+  return askNode((client, ...others) => client.listMembers({}, ...others), forwarding);
 }
 
 export function wasForwarded(metadata: Metadata): boolean {
-  return metadata.get(PASSED_ON).length > 0;
+  return metadata.get(FORWARDED_KEY).length > 0;
 }
 
-/** The milliseconds until a call's deadline, at most `HAND_OVER_MS_MAX`. */
+/** The milliseconds until a call's deadline, at most `ADMIN_TIMEOUT_MS_MAX`. */
 export function timeLeft(deadline: Date | number): number {
   const left = Number(deadline) - Date.now();
-  return Number.isFinite(left) ? Math.max(1, Math.min(left, HAND_OVER_MS_MAX)) : HAND_OVER_MS_MAX;
+  return Number.isFinite(left)
+    ? Math.max(1, Math.min(left, ADMIN_TIMEOUT_MS_MAX))
+    : ADMIN_TIMEOUT_MS_MAX;
 }
 
 function noLeaderError(): UnaryError {
@@ -159,13 +161,13 @@ function noLeaderError(): UnaryError {
   return unaryError({ code: 'no-leader', outcome: 'not-done', message });
 }
 
-function unreachableError(address: string, why: string): UnaryError {
-  const message = `the request to the leader at ${address} failed: ${why}`;
+function unreachableError(address: string, reason: string): UnaryError {
+  const message = `the request to the leader at ${address} failed: ${reason}`;
   return unaryError({ code: 'no-leader', outcome: 'not-done', message });
 }
 
 /** An error of the leader itself is returned unchanged. An error of gRPC gets the leader's address added. */
-function passedOnError({ code, details, metadata }: ServiceError, address: string): UnaryError {
+function toForwardedError({ code, details, metadata }: ServiceError, address: string): UnaryError {
   if (metadata.get('relevo-outcome').length > 0) return { code, details, metadata };
   return { code, metadata, details: `the request to the leader at ${address} failed: ${details}` };
 }

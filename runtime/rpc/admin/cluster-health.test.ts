@@ -1,10 +1,10 @@
-import { healthText, evaluateHealth, unheardState, type ReportedNode } from './admin.js';
+import { healthText, evaluateHealth, unknownNodeState, type ReportedNode } from './admin.js';
 import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/session.js';
 
 /** A follower, or the leader, of node 1 in term 3. */
 function node(id: number, voters: number, changed: Partial<NodeState> = {}): ReportedNode {
   const role = id === 1 ? NodeRole.NODE_ROLE_LEADER : NodeRole.NODE_ROLE_FOLLOWER;
-  const state = { ...unheardState(id, `n${id}`), role, term: 3, leader: 1, voters, ...changed };
+  const state = { ...unknownNodeState(id, `n${id}`), role, term: 3, leader: 1, voters, ...changed };
   return { state, connected: true, silentMs: 5, reads: 0, writes: 0, address: `h:${id}` };
 }
 

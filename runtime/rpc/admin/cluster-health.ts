@@ -35,22 +35,22 @@ interface Leadership {
 }
 
 /** Finds the problem of each node, and computes from the healthy voters whether the cluster can accept writes. */
-export function evaluateHealth(heard: readonly ReportedNode[]): EvaluatedCluster {
-  const leadership = leadershipOf(heard);
-  const nodes = heard.map((node): NodeView => {
-    const problem = absence(node) ?? ownProblem(node) ?? strayness(node, leadership);
-    const shown = problem ?? difference(node);
+export function evaluateHealth(reports: readonly ReportedNode[]): EvaluatedCluster {
+  const leadership = findLeadership(reports);
+  const nodes = reports.map((node): NodeView => {
+    const problem = checkConnection(node) ?? reportedProblem(node) ?? checkLeader(node, leadership);
+    const displayed = problem ?? checkStateDifference(node);
     return {
       ...node,
-      problem: shown?.code ?? '',
-      problemText: shown?.message ?? '',
+      problem: displayed?.code ?? '',
+      problemText: displayed?.message ?? '',
       counts: problem === null && node.state?.role !== NodeRole.NODE_ROLE_LEARNER,
     };
   });
-  return { nodes, health: healthOf(nodes, leadership) };
+  return { nodes, health: computeHealth(nodes, leadership) };
 }
 
-function healthOf(nodes: readonly NodeView[], leadership: Leadership | null): ClusterHealth {
+function computeHealth(nodes: readonly NodeView[], leadership: Leadership | null): ClusterHealth {
   const voters = leadership?.voters ?? nodes.length;
   const majority = Math.floor(voters / 2) + 1;
   const votersCounted = Math.min(voters, nodes.filter(({ counts }) => counts).length);
@@ -60,7 +60,7 @@ function healthOf(nodes: readonly NodeView[], leadership: Leadership | null): Cl
     voters,
     votersCounted,
     failuresTolerated: serves ? votersCounted - majority : 0,
-    ...(nodes.some((node) => difference(node) !== null) && { statesDiffer: true }),
+    ...(nodes.some((node) => checkStateDifference(node) !== null) && { statesDiffer: true }),
   };
 }
 
@@ -86,20 +86,20 @@ export function isHalted({ problem }: Pick<NodeState, 'problem'>): boolean {
   return problem === 'disk-full' || problem === 'failed' || problem === 'unreadable-entry';
 }
 
-function leadershipOf(heard: readonly ReportedNode[]): Leadership | null {
-  const following = heard
-    .filter((node) => (absence(node) ?? ownProblem(node)) === null)
+function findLeadership(reports: readonly ReportedNode[]): Leadership | null {
+  const following = reports
+    .filter((node) => (checkConnection(node) ?? reportedProblem(node)) === null)
     .flatMap(({ state }) => (state !== undefined && state.leader !== 0 ? [state] : []));
   const term = Math.max(0, ...following.map((state) => state.term));
   const newest = following.filter((state) => state.term === term);
   const [first] = newest;
   if (first === undefined) return null;
   // If one node answered for all, the states of the others come from it and lack the number of voters (0).
-  const voters = Math.max(...newest.map((state) => state.voters)) || heard.length;
+  const voters = Math.max(...newest.map((state) => state.voters)) || reports.length;
   return { leader: first.leader, term, voters };
 }
 
-function absence({ connected, silentMs, address }: ReportedNode): Problem | null {
+function checkConnection({ connected, silentMs, address }: ReportedNode): Problem | null {
   const seconds = (silentMs / 1_000).toFixed(1);
   if (!connected) {
     const since = silentMs === 0 ? '' : ` for ${seconds} s`;
@@ -113,7 +113,7 @@ function absence({ connected, silentMs, address }: ReportedNode): Problem | null
   };
 }
 
-function ownProblem({ state }: ReportedNode): Problem | null {
+function reportedProblem({ state }: ReportedNode): Problem | null {
   if (state === undefined || state.problem === '') return null;
   return { code: state.problem, message: state.problemText };
 }
@@ -122,13 +122,13 @@ function ownProblem({ state }: ReportedNode): Problem | null {
  * Reports that the node's data differs from another node's. Until a majority decides which is wrong, the node still
  * serves and counts.
  */
-function difference(node: ReportedNode): Problem | null {
-  const message = absence(node) === null ? node.state?.stateDifference : undefined;
+function checkStateDifference(node: ReportedNode): Problem | null {
+  const message = checkConnection(node) === null ? node.state?.stateDifference : undefined;
   return message === undefined ? null : { code: 'state-differs', message };
 }
 
 /** Reports a node that knows no leader, or follows another one than the rest. */
-function strayness({ state }: ReportedNode, leadership: Leadership | null): Problem | null {
+function checkLeader({ state }: ReportedNode, leadership: Leadership | null): Problem | null {
   if (state === undefined || state.leader === 0 || leadership === null) {
     return {
       code: 'no-leader',

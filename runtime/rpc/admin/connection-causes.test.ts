@@ -1,7 +1,7 @@
 import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import { listsConflict, parseNodeList } from '../../config/index.js';
-import { evaluateHealth, unheardState, type ClusterView } from './admin.js';
+import { evaluateHealth, unknownNodeState, type ClusterView } from './admin.js';
 import { connectionCauses, isCutOff, mayComeBack } from './connection-causes.js';
 import { greetingMismatch } from '../peer/greeting.js';
 
@@ -17,7 +17,7 @@ function viewOf(misses: readonly (readonly number[])[], isMistake = true): Clust
     })),
   });
   const nodes = NAMES.map((name, at) => ({
-    state: { ...unheardState(at + 1, name), connectionProblems: problemsOf(at + 1) },
+    state: { ...unknownNodeState(at + 1, name), connectionProblems: problemsOf(at + 1) },
     connected: misses[0]?.includes(at + 1) !== true,
     address: '',
     silentMs: 0,

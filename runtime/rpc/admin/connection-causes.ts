@@ -7,20 +7,20 @@ import type { ClusterView } from './cluster-health.js';
 
 /** Returns one sentence for each cause, such as `ada and cy cannot connect to bob: ...`. */
 export function connectionCauses(view: ClusterView): readonly string[] {
-  const ofProxy = view.connectionProblems?.problems ?? [];
-  const nameOf = (id: number): string =>
+  const proxyProblems = view.connectionProblems?.problems ?? [];
+  const nodeName = (id: number): string =>
     view.nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
   const callers = new Map<string, string[]>();
   const add = (caller: string, node: number, text: string): void => {
-    const cause = `cannot connect to ${nameOf(node)}: ${text}`;
+    const cause = `cannot connect to ${nodeName(node)}: ${text}`;
     callers.set(cause, [...(callers.get(cause) ?? []), caller]);
   };
-  for (const { node, text } of ofProxy) add('the proxy', node, text);
+  for (const { node, text } of proxyProblems) add('the proxy', node, text);
   for (const from of view.nodes) {
-    for (const { node, text, isMistake } of problemsOf(from)) {
+    for (const { node, text, isMistake } of reportedProblems(from)) {
       // For a node that seems down, the sentence of the proxy is enough.
-      if (!isMistake && ofProxy.some((each) => each.node === node)) continue;
-      add(nameOf(idOf(from)), node, text);
+      if (!isMistake && proxyProblems.some((each) => each.node === node)) continue;
+      add(nodeName(idOf(from)), node, text);
     }
   }
   return [...callers].map(([cause, names]) => `${names.join(' and ')} ${cause}`);
@@ -33,11 +33,11 @@ export function connectionCauses(view: ClusterView): readonly string[] {
 export function isCutOff(view: ClusterView): boolean {
   const { nodes, health } = view;
   if (health.serves || connectionCauses(view).length === 0) return false;
-  const misses = (from: NodeView, to: NodeView): boolean =>
-    problemsOf(from).some(({ node }) => node === idOf(to));
-  const reach = (one: NodeView): number =>
-    nodes.filter((other) => !misses(one, other) && !misses(other, one)).length;
-  return !nodes.some((node) => node.connected && reach(node) > health.voters / 2);
+  const cannotReach = (from: NodeView, to: NodeView): boolean =>
+    reportedProblems(from).some(({ node }) => node === idOf(to));
+  const countReachable = (source: NodeView): number =>
+    nodes.filter((other) => !cannotReach(source, other) && !cannotReach(other, source)).length;
+  return !nodes.some((node) => node.connected && countReachable(node) > health.voters / 2);
 }
 
 /** True if a node has answered before, and now seems only to be down. It may be restarting, so waiting may help. */
@@ -52,5 +52,5 @@ export function mayComeBack({ nodes, connectionProblems }: ClusterView): boolean
 const idOf = ({ state }: NodeView): number => state?.nodeId ?? 0;
 
 /** Returns the connection problems that a node reports. The report of a disconnected node is out of date, and is ignored. */
-const problemsOf = ({ connected, state }: NodeView) =>
+const reportedProblems = ({ connected, state }: NodeView) =>
   connected ? (state?.connectionProblems?.problems ?? []) : [];

@@ -38,7 +38,7 @@ export function explainTimeouts(nodes: readonly NodeTimeout[]): Explanation[] {
 function explainAdaptive(nodes: readonly NodeTimeout[]): Explanation[] {
   const [slowest] = nodes
     .filter(({ isLeader }) => !isLeader)
-    .sort((one, other) => other.timeout.ms - one.timeout.ms);
+    .sort((left, right) => right.timeout.ms - left.timeout.ms);
   if (slowest === undefined) return [];
   const { name, timeout } = slowest;
   // One pause of the leader counts at each follower.
@@ -63,14 +63,17 @@ function timeoutReasons({ heartbeatMs, roundTripUs, longestDelayMs }: LeaderTime
 }
 
 /** Says why the leader changed, and how long each phase of the failover took. */
-export function explainFailover(failover: Failover, nameOf: (node: number) => string): Explanation {
+export function explainFailover(
+  failover: Failover,
+  nodeName: (node: number) => string,
+): Explanation {
   const { from, to, term, cause, detectionMs, electionMs, resumptionMs, agoMs } = failover;
-  const what = CAUSES.get(cause) ?? `reported ${cause}`;
+  const event = CAUSES.get(cause) ?? `reported ${cause}`;
   const total = msText(detectionMs + electionMs + (resumptionMs ?? 0));
   const resumption =
     resumptionMs === undefined ? 'no write waited' : `resumption ${msText(resumptionMs)}`;
   return {
-    summary: `last failover: ${agoText(agoMs)} ago, ${nameOf(from)} ${what}, ${nameOf(to)} won term ${term}`,
+    summary: `last failover: ${agoText(agoMs)} ago, ${nodeName(from)} ${event}, ${nodeName(to)} won term ${term}`,
     details: `it took ${total}: detection ${msText(detectionMs)}, election ${msText(electionMs)}, ${resumption}`,
   };
 }

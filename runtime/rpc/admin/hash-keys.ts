@@ -7,25 +7,25 @@ import type {
   HashKeysRequest,
   HashKeysResponse,
 } from '../../../proto/generated/relevo/v1/admin.js';
-import { adminClient, PASSED_ON, type ForwardOptions } from './admin.js';
+import { adminClient, FORWARDED_KEY, type ForwardOptions } from './admin.js';
 import { OUTCOME_TRAILER, unaryError } from '../errors.js';
 import { callerOf, metadataOf } from '../login.js';
 
 /** This timeout is long enough to hash the largest store. */
 const HASH_MS_MAX = 300_000;
 /** The node gets this share of the caller's timeout. So there is time left to report that the node did not answer. */
-const WAITING_SHARE = 0.9;
+const TIMEOUT_SHARE = 0.9;
 /** Limits the concurrent calls, because each opens a connection before the node has checked the rights of the caller. */
 export const FORWARDED_MAX = 32;
 
 /** The calls that this process is forwarding. */
-let forwarded = 0;
+let callsInFlight = 0;
 
 /**
  * Forwards the call to `address` (`host:port`), and refuses it if that is empty. The node checks the rights of the
  * caller.
  */
-export function passToNode(
+export function forwardHashKeys(
   call: ServerUnaryCall<HashKeysRequest, HashKeysResponse>,
   { address, identity }: Pick<ForwardOptions, 'address' | 'identity'>,
   callback: sendUnaryData<HashKeysResponse>,
@@ -35,18 +35,18 @@ export function passToNode(
     callback(unaryError({ code: 'invalid', outcome: 'refused', message }));
     return;
   }
-  if (forwarded >= FORWARDED_MAX) {
+  if (callsInFlight >= FORWARDED_MAX) {
     const message = 'too many comparisons of nodes are in progress; try again';
     callback(unaryError({ code: 'overloaded', outcome: 'not-done', message }));
     return;
   }
   const leftMs = Math.min(Number(call.getDeadline()) - Date.now(), HASH_MS_MAX);
-  const options = { deadline: Date.now() + Math.max(1, leftMs * WAITING_SHARE) };
+  const options = { deadline: Date.now() + Math.max(1, leftMs * TIMEOUT_SHARE) };
   const metadata = metadataOf(callerOf(call));
-  metadata.set(PASSED_ON, 'yes');
+  metadata.set(FORWARDED_KEY, 'yes');
   const client = adminClient(address, identity);
-  const passed = client.hashKeys(call.request, metadata, options, (error, response) => {
-    forwarded -= 1;
+  const outgoing = client.hashKeys(call.request, metadata, options, (error, response) => {
+    callsInFlight -= 1;
     client.close();
     if (error === null) callback(null, response);
     else if (error.metadata.get(OUTCOME_TRAILER).length > 0) callback(error);
@@ -56,6 +56,6 @@ export function passToNode(
       callback(unaryError({ code: 'connection-lost', outcome: 'not-done', message }));
     }
   });
-  forwarded += 1;
-  call.once('cancelled', () => passed.cancel());
+  callsInFlight += 1;
+  call.once('cancelled', () => outgoing.cancel());
 }

@@ -16,7 +16,7 @@ import { metadataOf } from '../login.js';
 import { dialSecurity } from '../transport/security.js';
 import { openClient } from '../transport/target.js';
 
-const ASK_MS_MAX = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /** A connection to one node. The caller must close it. Methods reject with the error message of the node. */
 export class NodeObserver {
@@ -38,13 +38,13 @@ export class NodeObserver {
   }
 
   listFiles(): Promise<ListFilesResponse> {
-    return answered((done) =>
+    return callAsPromise((done) =>
       this.#client.listFiles({}, metadataOf({ token: this.#token }), deadline(), done),
     );
   }
 
   readFile(request: ReadFileRequest): Promise<ReadFileResponse> {
-    return answered((done) =>
+    return callAsPromise((done) =>
       this.#client.readFile(request, metadataOf({ token: this.#token }), deadline(), done),
     );
   }
@@ -55,7 +55,7 @@ export class NodeObserver {
    */
   async inflict(fault: InflictRequest['fault'], lastsMs = 0): Promise<readonly string[]> {
     const request = { fault, lastsMs };
-    const { faults } = await answered<{ readonly faults: readonly string[] }>((done) =>
+    const { faults } = await callAsPromise<{ readonly faults: readonly string[] }>((done) =>
       this.#client.inflict(request, metadataOf({ token: this.#token }), deadline(), done),
     );
     return faults;
@@ -68,9 +68,9 @@ export class NodeObserver {
 
 type Done<Answer> = (error: ServiceError | null, answer: Answer) => void;
 
-function answered<Answer>(ask: (done: Done<Answer>) => unknown): Promise<Answer> {
+function callAsPromise<Answer>(call: (done: Done<Answer>) => unknown): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    ask((error, answer) => {
+    call((error, answer) => {
       if (error === null) resolve(answer);
       else reject(new Error(error.details));
     });
@@ -78,5 +78,5 @@ function answered<Answer>(ask: (done: Done<Answer>) => unknown): Promise<Answer>
 }
 
 function deadline(): { readonly deadline: number } {
-  return { deadline: Date.now() + ASK_MS_MAX };
+  return { deadline: Date.now() + TIMEOUT_MS };
 }

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readShownFile } from './shown-files.js';
+import { readDataFile } from './shown-files.js';
 
 test('no piece of a file shows a part of the hash of a password, wherever it begins and ends', async () => {
   const hash = `$2b$10$${'Q'.repeat(53)}`;
@@ -16,7 +16,7 @@ test('no piece of a file shows a part of the hash of a password, wherever it beg
       const pieces: Uint8Array[] = [];
       for (let offset = 0; offset < text.length + 200; offset += length) {
         pieces.push(
-          (await readShownFile(directory, 'a.jsonl', offset, length))?.data ?? Buffer.of(),
+          (await readDataFile(directory, 'a.jsonl', offset, length))?.data ?? Buffer.of(),
         );
       }
       expect(Buffer.concat(pieces).toString()).toBe(expected);

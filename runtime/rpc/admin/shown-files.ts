@@ -12,30 +12,35 @@ import type { DataFile, ReadFileResponse } from '../../../proto/generated/relevo
 /** The maximum size of one piece. */
 export const PIECE_BYTES_MAX = 256 * 1024;
 const FILES_MAX = 1_000;
-const FOLDERS = ['', 'log', 'data', 'quarantine'] as const;
+const SUBDIRECTORIES = ['', 'log', 'data', 'quarantine'] as const;
 /** Allows one subdirectory and no leading dot. So paths outside, locks and hidden files never match. */
-const SHOWN = /^(?:(?:log|data|quarantine)\/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,80}\.(?:jsonl|json|txt)$/;
-const STATE = /^data\/(\d{20})\.jsonl$/;
+const ALLOWED_PATH =
+  /^(?:(?:log|data|quarantine)\/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,80}\.(?:jsonl|json|txt)$/;
+const SNAPSHOT_PATH = /^data\/(\d{20})\.jsonl$/;
 
 /** Windows does not have this flag. */
 const NO_LINKS = (constants as { readonly O_NOFOLLOW?: number }).O_NOFOLLOW ?? 0;
 
 /** Returns the path, or null if a file of this name is never shown. */
-export function shownPath(path: string): string | null {
-  return SHOWN.test(path) && !path.includes('..') ? path : null;
+export function allowedPath(path: string): string | null {
+  return ALLOWED_PATH.test(path) && !path.includes('..') ? path : null;
 }
 
 /** Lists the files by name, at most FILES_MAX. Skips files that are deleted meanwhile. */
-export async function listShownFiles(directory: string): Promise<DataFile[]> {
+export async function listDataFiles(directory: string): Promise<DataFile[]> {
   const found: DataFile[] = [];
-  for (const folder of FOLDERS) {
-    const names = await readdir(join(directory, folder)).catch(() => []);
+  for (const subdirectory of SUBDIRECTORIES) {
+    const names = await readdir(join(directory, subdirectory)).catch(() => []);
     for (const name of names.sort()) {
-      const path = folder === '' ? name : `${folder}/${name}`;
-      if (shownPath(path) === null || found.length >= FILES_MAX) continue;
+      const path = subdirectory === '' ? name : `${subdirectory}/${name}`;
+      if (allowedPath(path) === null || found.length >= FILES_MAX) continue;
       const status = await stat(join(directory, path)).catch(() => null);
       if (status === null || !status.isFile()) continue;
-      found.push({ path, bytes: status.size, stateIndex: Number(STATE.exec(path)?.[1] ?? 0) });
+      found.push({
+        path,
+        bytes: status.size,
+        stateIndex: Number(SNAPSHOT_PATH.exec(path)?.[1] ?? 0),
+      });
     }
   }
   return found;
@@ -51,7 +56,7 @@ export interface FileBeginning {
 }
 
 /** Reads the beginning of a file in pieces. `read` returns the piece at an offset in bytes. */
-export async function beginningOf(
+export async function readBeginning(
   read: (offset: number) => Promise<ReadFileResponse>,
 ): Promise<FileBeginning> {
   const pieces: Uint8Array[] = [];
@@ -71,27 +76,27 @@ export async function beginningOf(
  * Reads up to `length` bytes, or the largest piece if `length` is 0. Returns null if there is no such file, or if it is
  * a symbolic link. Password hashes are replaced by asterisks.
  */
-export async function readShownFile(
+export async function readDataFile(
   directory: string,
   path: string,
   offset: number,
   length: number,
 ): Promise<ReadFileResponse | null> {
-  if (shownPath(path) === null) return null;
+  if (allowedPath(path) === null) return null;
   const flags = constants.O_RDONLY | NO_LINKS;
   const file = await open(join(directory, path), flags).catch(() => null);
   if (file === null) return null;
   try {
     const status = await file.stat();
     if (!status.isFile()) return null;
-    const most = length === 0 ? PIECE_BYTES_MAX : Math.min(length, PIECE_BYTES_MAX);
-    const wanted = Math.max(0, Math.min(most, status.size - offset));
+    const lengthMax = length === 0 ? PIECE_BYTES_MAX : Math.min(length, PIECE_BYTES_MAX);
+    const wanted = Math.max(0, Math.min(lengthMax, status.size - offset));
     // The piece may begin within a hash.
     const before = Math.min(offset, VERIFIER_CONTEXT_LENGTH);
-    const room = Buffer.alloc(before + wanted);
-    const { bytesRead } = await file.read(room, 0, room.length, offset - before);
-    const shown = withoutVerifiers(room.toString('latin1', 0, bytesRead));
-    return { data: Buffer.from(shown.slice(before), 'latin1'), bytes: status.size };
+    const buffer = Buffer.alloc(before + wanted);
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, offset - before);
+    const redacted = withoutVerifiers(buffer.toString('latin1', 0, bytesRead));
+    return { data: Buffer.from(redacted.slice(before), 'latin1'), bytes: status.size };
   } finally {
     await file.close();
   }

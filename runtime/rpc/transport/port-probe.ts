@@ -1,7 +1,7 @@
 /** Tries plain TCP connections, to tell a dropped port from a closed one and from a host that is down. */
 import { connect } from 'node:net';
 import {
-  causeOf,
+  explainFailedConnection,
   type Cause,
   type Destination,
   type PortState,
@@ -28,10 +28,10 @@ export async function probeCause(
   names: HostNames = HOST_NAMES,
 ): Promise<Cause | null> {
   const addresses = await names.addressesOf(to.host).catch(() => null);
-  if (addresses === null) return causeOf(to, 'no-name', null);
+  if (addresses === null) return explainFailedConnection(to, 'no-name', null);
   const other = to.otherPort === null ? null : stateAt(addresses, to.otherPort);
   const state = await stateAt(addresses, to.port);
-  return state === 'open' ? null : causeOf(to, state, await other);
+  return state === 'open' ? null : explainFailedConnection(to, state, await other);
 }
 
 async function stateAt(addresses: readonly string[], port: number): Promise<PortState> {

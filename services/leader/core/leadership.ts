@@ -106,7 +106,7 @@ export class Leadership {
     return raft.membership.learners.find(
       (node) =>
         applier.store.memberOf(node)?.becomesVoter === true &&
-        raft.progress().some((peer) => peer.node === node && peer.lastHeard >= since) &&
+        raft.progress().some((peer) => peer.node === node && peer.lastContactAt >= since) &&
         raft.changeBlockedReason({ type: 'promote', node }) === null,
     );
   }

@@ -95,7 +95,7 @@ export class AdaptiveTimeout implements NodeTimeout {
   start(now: number): void {
     detection.stopWatching(this.#detector);
     detection.forget(this.#detector);
-    detection.settle(this.#detector, now);
+    detection.ignoreBurst(this.#detector, now);
     this.recordMessage('state', now);
   }
 
@@ -103,8 +103,13 @@ export class AdaptiveTimeout implements NodeTimeout {
     const isState = kind === 'state';
     // A node that has just connected is busy catching up, so its first delays are not typical.
     if (now < this.#detector.settledAt) detection.forget(this.#detector);
-    detection.acquit(this.#detector, now, detection.DETECTOR_RULES);
-    detection.hear(this.#detector, isState ? STATE_EVERY_MS : null, now, detection.DETECTOR_RULES);
+    detection.clearSuspicion(this.#detector, now, detection.DETECTOR_RULES);
+    detection.recordMessage(
+      this.#detector,
+      isState ? STATE_EVERY_MS : null,
+      now,
+      detection.DETECTOR_RULES,
+    );
   }
 
   recordReadLatency(ms: number): void {

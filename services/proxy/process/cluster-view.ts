@@ -2,7 +2,7 @@
 import type { ProxyConfig } from '../../../runtime/config/index.js';
 import {
   evaluateHealth,
-  unheardState,
+  unknownNodeState,
   type ClusterView,
 } from '../../../runtime/rpc/admin/admin.js';
 import type { Backend } from '../backends/backend.js';
@@ -16,7 +16,7 @@ export function clusterView(
 ): ClusterView {
   const now = performance.now();
   const heardNodes = nodes.map(({ id, state, connected, lastMessageAt, reads, writes }) => ({
-    state: state === null ? unheardState(id, known.reportedName(id)) : state,
+    state: state === null ? unknownNodeState(id, known.reportedName(id)) : state,
     silentMs: lastMessageAt === null ? 0 : Math.max(0, Math.round(now - lastMessageAt)),
     address: known.addressOf(id),
     connected,

@@ -9,14 +9,14 @@ export const ELECTION_BUGS: readonly Mutant[] = [
   {
     name: 'vote-before-disk',
     what: 'A vote is sent before it is on disk, so after a crash the node votes again in the same term.',
-    rule: 'raft mayLeave (rules 2, 5)',
+    rule: 'raft maySend (rules 2, 5)',
     source: 'reliability 15 bugs, no. 1; hashicorp/raft #661; paper, figure 2 (persistent state)',
     hunt: {
       by: 'small world',
       // Vote requests still wait for the disk, otherwise the candidate would stop itself. Only answers do not wait.
       rules: (node) => ({
-        mayLeave: (needed, durable) =>
-          RULES.mayLeave(needed, durable) || (needed.votedFor !== null && needed.votedFor !== node),
+        maySend: (needed, durable) =>
+          RULES.maySend(needed, durable) || (needed.votedFor !== null && needed.votedFor !== node),
       }),
       bound: boundOf({ timeouts: 2, crashes: 1, messages: 6 }),
       without: ['durable before sent'],

@@ -1,5 +1,5 @@
 /** Mutants of linearizable reads: rules 28 to 31. */
-import type { LastHeard } from '../../../core/raft/index.js';
+import type { LastContact } from '../../../core/raft/index.js';
 import type { Mutant } from '../bug.js';
 import { MISLED, UNKNOWING } from './courses.js';
 import { worldRules } from './wrong.js';
@@ -7,8 +7,8 @@ import { worldRules } from './wrong.js';
 /** A leader lease: a quorum answered within this time, which is the shortest election timeout of all runs. */
 const LEASE_MS = 300;
 
-function holdsLease(peers: readonly LastHeard[], now: number): boolean {
-  const latest = peers.map(({ lastHeard }) => lastHeard).sort((a, b) => b - a);
+function holdsLease(peers: readonly LastContact[], now: number): boolean {
+  const latest = peers.map(({ lastContactAt }) => lastContactAt).sort((a, b) => b - a);
   const others = Math.floor((peers.length + 1) / 2);
   const since = latest[others - 1];
   return since !== undefined && now - since < LEASE_MS;

@@ -5,7 +5,7 @@ import { LinesMalformed } from '../../../core/storage/index.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import type { PeerMessage } from '../../../services/node/core/ports.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { messageFlaw } from '../../../core/raft/message-flaw.js';
+import { validateMessage } from '../../../core/raft/message-flaw.js';
 import { greetingMismatch } from '../../../runtime/rpc/peer/greeting.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../../hostile-client/inputs/mutations.js';
@@ -53,7 +53,7 @@ export const peerMessages: Target = {
   take([bytes = new Uint8Array(0)]) {
     const message = peerMessageOf(bytes);
     if (message === null) return 'refused';
-    const isFlawed = message.type === 'raft' && messageFlaw(message.message) !== null;
+    const isFlawed = message.type === 'raft' && validateMessage(message.message) !== null;
     if (isFlawed) return 'refused';
     checkSame(peerMessageOf(rechained(message)), message, 'it differs after it was forwarded');
     return 'accepted';

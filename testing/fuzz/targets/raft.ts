@@ -1,6 +1,6 @@
 /** The consensus core, with peers that send well-formed garbage. */
 import { InvariantBroken, type Effect, type Message } from '../../../core/raft/index.js';
-import { messageFlaw } from '../../../core/raft/message-flaw.js';
+import { validateMessage } from '../../../core/raft/message-flaw.js';
 import { entriesOf, Solo } from '../../../core/raft/testing/solo.js';
 import { logIndex, term } from '../../../core/raft/index.js';
 import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
@@ -62,7 +62,7 @@ export const raft: Target = {
     for (const told of pieces.map(dataOfPiece).filter(isTold)) {
       try {
         checkEffects(solo.wait(told.waitMs));
-        const flaw = messageFlaw(told.message);
+        const flaw = validateMessage(told.message);
         const before = flaw === null ? '' : stateOf(solo);
         checkEffects(solo.from(told.from, told.message));
         if (flaw === null) continue;
@@ -94,7 +94,7 @@ function checkEffects(effects: readonly Effect[]): void {
   for (const effect of effects) {
     switch (effect.type) {
       case 'send': {
-        const flaw = messageFlaw(effect.message);
+        const flaw = validateMessage(effect.message);
         holds(
           flaw === null,
           () => `it sends a ${effect.message.type} that is flawed itself: ${flaw}`,

@@ -1,9 +1,9 @@
 import type { NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { unheardState } from '../../../../runtime/rpc/admin/admin.js';
+import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { findVersionConflict, findUpgradeConflict } from './compatibility.js';
 
 const node = (name: string, said: Partial<NodeState>): NodeState => ({
-  ...unheardState(1, name),
+  ...unknownNodeState(1, name),
   ...said,
 });
 const ada = node('ada', { release: '0.1.0', protocolMin: 1, protocolMax: 1, formatMax: 1 });

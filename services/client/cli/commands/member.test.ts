@@ -5,7 +5,7 @@ import {
   type MemberChange,
   type MemberList,
 } from '../../../../proto/generated/relevo/v1/admin.js';
-import { unheardState } from '../../../../runtime/rpc/admin/admin.js';
+import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 import { TestWorld } from '../testing/test-world.js';
 
@@ -56,7 +56,7 @@ beforeEach(() => {
     servedBy: 'proxy',
     queued: 0,
     get nodes() {
-      const state = { ...unheardState(leader, ''), role: NodeRole.NODE_ROLE_LEADER, leader };
+      const state = { ...unknownNodeState(leader, ''), role: NodeRole.NODE_ROLE_LEADER, leader };
       return [{ state, connected: true, silentMs: 0, reads: 0, writes: 0, address: '' }];
     },
   };

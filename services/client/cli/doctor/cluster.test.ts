@@ -1,10 +1,10 @@
-import { evaluateHealth, unheardState } from '../../../../runtime/rpc/admin/admin.js';
+import { evaluateHealth, unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { checkHealth } from './cluster.js';
 
 const MIB = 1024 * 1024;
 
 function dataFinding(dataBytes: number, dataLimitBytes: number) {
-  const state = { ...unheardState(1, 'ada'), incarnation: 'x', dataBytes, dataLimitBytes };
+  const state = { ...unknownNodeState(1, 'ada'), incarnation: 'x', dataBytes, dataLimitBytes };
   const node = { state, address: '', connected: true, silentMs: 0, reads: 0, writes: 0 };
   const view = {
     clusterId: 'c',

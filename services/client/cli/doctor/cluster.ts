@@ -13,7 +13,7 @@ import { connectionCauses } from '../../../../runtime/rpc/admin/connection-cause
 import {
   healthText,
   evaluateHealth,
-  unheardState,
+  unknownNodeState,
   type ClusterView,
 } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
@@ -78,7 +78,7 @@ export function combineNodeViews(
   const reports = nodes.map(({ id, host, port }, at) => {
     const own = answers[at]?.view?.nodes.find(({ state }) => state?.nodeId === id);
     if (own !== undefined) return own;
-    const state = unheardState(id, findName(id));
+    const state = unknownNodeState(id, findName(id));
     const address = `${host}:${port}`;
     return { state, address, connected: false, silentMs: 0, reads: 0, writes: 0 };
   });

@@ -1,4 +1,4 @@
-import { unheardState } from '../../../../runtime/rpc/admin/admin.js';
+import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 import { TestWorld, type Ran } from '../testing/test-world.js';
 
@@ -14,7 +14,7 @@ interface Node {
 function compare(...nodes: Node[]): Promise<Ran> {
   const world = new TestWorld();
   const views = nodes.map(({ connected = true }, at) => {
-    const state = unheardState(at, ['ada', 'bob', 'cy'][at] ?? '');
+    const state = unknownNodeState(at, ['ada', 'bob', 'cy'][at] ?? '');
     return { state, connected, silentMs: 0, reads: 0, writes: 0, address: `host:${at}` };
   });
   world.cluster = { clusterId: 'c', servedBy: 'proxy', queued: 0, nodes: views };

@@ -1,13 +1,18 @@
 import { RequestKind } from '../../../../core/session/frames.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import { unheardState } from '../../../../runtime/rpc/admin/admin.js';
+import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import { TestWorld, type Ran } from '../testing/test-world.js';
 
 let world: TestWorld;
 beforeEach(() => {
   world = new TestWorld();
-  const state = { ...unheardState(1, 'ada'), role: NodeRole.NODE_ROLE_LEADER, leader: 1, term: 3 };
+  const state = {
+    ...unknownNodeState(1, 'ada'),
+    role: NodeRole.NODE_ROLE_LEADER,
+    leader: 1,
+    term: 3,
+  };
   const ada = {
     state,
     connected: true,

@@ -57,7 +57,7 @@ export class DivergenceGuard {
     const [lastActive] = raft
       .progress()
       .filter(({ node }) => majority.includes(node) && voters.includes(node))
-      .sort((a, b) => b.lastHeard - a.lastHeard);
+      .sort((a, b) => b.lastContactAt - a.lastContactAt);
     driver.step({ type: 'transfer', to: lastActive?.node ?? null }, now);
   }
 }

@@ -170,7 +170,7 @@ export class NodeHealth {
   /** Whether this leader and the voters that have sent a message since then are a majority. */
   #hasQuorumSince(since: number): boolean {
     const { voters } = this.#raft.membership;
-    const peers = this.#raft.progress().filter(({ lastHeard }) => lastHeard >= since);
+    const peers = this.#raft.progress().filter(({ lastContactAt }) => lastContactAt >= since);
     const active = voters.filter(
       (id) => id === this.#self || peers.some(({ node }) => node === id),
     );

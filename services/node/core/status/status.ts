@@ -153,8 +153,8 @@ export function buildStatus(view: StatusView, now: number, cells: number): NodeS
     snapshot: describeSnapshot(raft),
     timers: describeTimers(config, raft, now),
     log: describeLog(raft, cells),
-    peers: raft.progress().map(({ node, matchIndex, nextIndex, state, lastHeard }) => {
-      return { node, matchIndex, nextIndex, state, silentMs: Math.max(0, now - lastHeard) };
+    peers: raft.progress().map(({ node, matchIndex, nextIndex, state, lastContactAt }) => {
+      return { node, matchIndex, nextIndex, state, silentMs: Math.max(0, now - lastContactAt) };
     }),
     voters: [...voters],
     learners: [...learners],

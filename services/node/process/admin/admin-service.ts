@@ -9,17 +9,21 @@ import {
   type MemberList,
 } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import { endpointText, parseNodeAddress, type NodeConfig } from '../../../../runtime/config/index.js';
+import {
+  endpointText,
+  parseNodeAddress,
+  type NodeConfig,
+} from '../../../../runtime/config/index.js';
 import {
   evaluateHealth,
-  passToLeader,
+  forwardToLeader,
   timeLeft,
-  unheardState,
+  unknownNodeState,
   wasForwarded,
   type AdminCall,
   type ReportedNode,
 } from '../../../../runtime/rpc/admin/admin.js';
-import { passToNode } from '../../../../runtime/rpc/admin/hash-keys.js';
+import { forwardHashKeys } from '../../../../runtime/rpc/admin/hash-keys.js';
 import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
 import { internalError } from '../../../../runtime/rpc/server/call-boundary.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
@@ -120,7 +124,7 @@ function hashKeysHandler(dependencies: AdminDependencies): AdminServer['hashKeys
       const member = allMembers(replica.raft.membership).find((id) => id === node);
       const isKnown = member !== undefined && !wasForwarded(call.metadata);
       const address = isKnown ? clientAddress(replica, member) : '';
-      passToNode(call, { address, identity }, callback);
+      forwardHashKeys(call, { address, identity }, callback);
       return;
     }
     const answer = async (): Promise<void> => {
@@ -148,7 +152,7 @@ function atLeader<Request, Response>(
   }
   const isLost = leader === null || wasForwarded(call.metadata);
   const address = isLost ? '' : clientAddress(replica, leader);
-  passToLeader(again, call, { address, identity, lastHop: true }, callback);
+  forwardToLeader(again, call, { address, identity, lastHop: true }, callback);
 }
 
 /** Where a node answers clients, as `host:port`; empty if that is unknown. */
@@ -210,7 +214,7 @@ function ownView({ replica, peers }: AdminDependencies): View {
  */
 function peerView({ config, replica, peers }: AdminDependencies, id: number): View {
   const { raft, store } = replica;
-  const state = unheardState(id, store.memberOf(id)?.name ?? '');
+  const state = unknownNodeState(id, store.memberOf(id)?.name ?? '');
   const refusal = peers.checkPeer(id);
   if (refusal !== null) {
     const refused = { ...state, problem: 'refused', problemText: refusal };
@@ -218,7 +222,7 @@ function peerView({ config, replica, peers }: AdminDependencies, id: number): Vi
   }
   const progress = raft.progress().find(({ node }) => node === id);
   // The silence of a peer starts when its next heartbeat reply is due.
-  const dueAt = progress === undefined ? Infinity : progress.lastHeard + config.heartbeatMs;
+  const dueAt = progress === undefined ? Infinity : progress.lastContactAt + config.heartbeatMs;
   const silentMs = Math.max(0, Math.round(performance.now() - dueAt));
   state.term = raft.term;
   state.leader = raft.leader ?? 0;

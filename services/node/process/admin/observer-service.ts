@@ -6,9 +6,9 @@ import type {
 } from '../../../../proto/generated/relevo/v1/observe.js';
 import type { UnaryError } from '../../../../runtime/rpc/errors.js';
 import {
-  listShownFiles,
-  readShownFile,
-  shownPath,
+  listDataFiles,
+  readDataFile,
+  allowedPath,
 } from '../../../../runtime/rpc/admin/shown-files.js';
 import type { Operators } from './operators.js';
 import { WATCHERS_MAX, type Observation } from './observation.js';
@@ -39,7 +39,7 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
     },
     listFiles: (call, callback) => {
       const check = () => operators.checkRights(call, 'list files');
-      answer(callback, check, async () => ({ files: await listShownFiles(dataDirectory) }));
+      answer(callback, check, async () => ({ files: await listDataFiles(dataDirectory) }));
     },
     readFile: (call, callback) => {
       const check = () => operators.checkRights(call, 'read file');
@@ -69,10 +69,10 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
 }
 
 async function readFile(directory: string, { path, offset, bytesMax }: ReadFileRequest) {
-  const found = await readShownFile(directory, path, offset, bytesMax);
+  const found = await readDataFile(directory, path, offset, bytesMax);
   if (found !== null) return found;
   const details =
-    shownPath(path) === null
+    allowedPath(path) === null
       ? 'this is not a file of the data directory; use a name from ListFiles'
       : 'the file does not exist; call ListFiles again';
   throw Object.assign(new Error(details), { code: status.NOT_FOUND, details });

@@ -7,7 +7,7 @@ import {
 } from '../../../../runtime/rpc/admin/admin.js';
 import type { AdminServer } from '../../../../proto/generated/relevo/v1/admin.js';
 import { unaryError } from '../../../../runtime/rpc/errors.js';
-import { passToNode } from '../../../../runtime/rpc/admin/hash-keys.js';
+import { forwardHashKeys } from '../../../../runtime/rpc/admin/hash-keys.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { callOf, grpcErrorOf } from '../../api/grpc/server.js';
 import type { AskLeader } from './leader-calls.js';
@@ -50,7 +50,7 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
     hashKeys: (call, callback) => {
       const node = cluster().nodes.find(({ state }) => state?.nodeId === call.request.node);
       if (isOverEtcd) callback(unaryError(REFUSAL));
-      else passToNode(call, { address: node?.address ?? '', identity }, callback);
+      else forwardHashKeys(call, { address: node?.address ?? '', identity }, callback);
     },
     listMembers: (call, callback) => {
       atLeader('read', call, callback, (client, ...others) => client.listMembers({}, ...others));

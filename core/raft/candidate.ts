@@ -8,7 +8,7 @@
  * The election timer starts the first round. A hint starts it earlier: that is a sign that the leader has failed,
  * namely a lost connection or a late heartbeat.
  */
-import { explain, type RunningState } from './core.js';
+import { explain, type RunningState } from './running-state.js';
 import { resetElectionTimer, nextHintDue } from './election-timers.js';
 import { becomeLeader } from './leader.js';
 import { isVoter } from './membership.js';
@@ -18,7 +18,7 @@ import { isInstalling } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
 import { stopWatching, suspicionText } from './suspicion.js';
 import { term, type Message, type MessageOf, type NodeId } from './types.js';
-import { formatNodes } from './descriptions.js';
+import { formatNodes } from './decision-text.js';
 import { phrase, type Phrase } from '../events/phrase.js';
 
 /** How often a failed election that a hint started is repeated. After that, the normal election timer applies. */

@@ -2,7 +2,7 @@
  * Computes when a node starts an election. All these times are random, because nodes that campaign at the same moment split
  * the vote. A hint is a sign that the leader has failed, and starts a pre-vote before the election timer expires. Times are in ms.
  */
-import type { RunningState } from './core.js';
+import type { RunningState } from './running-state.js';
 import { draw } from './random.js';
 
 const DOUBLINGS_MAX = 4;

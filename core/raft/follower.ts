@@ -7,7 +7,7 @@
  * acknowledges and commits nothing beyond it, because later entries may be left from an old leader.
  */
 import { InvariantBroken } from './invariants.js';
-import { explain, append, type RunningState } from './core.js';
+import { explain, append, type RunningState } from './running-state.js';
 import { resetElectionTimer } from './election-timers.js';
 import { setVote, setLost, send } from './outbox.js';
 import { isInstalling, onSnapshotChunk } from './snapshot-transfer.js';
@@ -15,7 +15,7 @@ import { becomeFollower } from './step-down.js';
 import { watchLeader } from './suspicion.js';
 import type { LogIndex, LogPosition, Message, MessageOf, NodeId, Term } from './types.js';
 import { logIndex } from './types.js';
-import { describePosition } from './descriptions.js';
+import { describePosition } from './decision-text.js';
 import { phrase } from '../events/phrase.js';
 
 type AppendRequest = MessageOf<'append-request'>;

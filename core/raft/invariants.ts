@@ -2,7 +2,7 @@
  * Checks that must hold after every step, also in production. They are cheap. If one fails, the node stops
  * before it can send anything wrong.
  */
-import type { RunningState } from './core.js';
+import type { RunningState } from './running-state.js';
 import type { LogIndex, NodeId, Role, Term } from './types.js';
 
 /** A bug in this program, or a damaged disk. The node must stop, because its state in memory is not reliable. */

@@ -3,11 +3,11 @@
  * (paper, 5.2 to 5.4 and figure 2, "Leaders"). `proposal.ts` appends its entries, and `replication.ts` replicates and
  * commits them.
  */
-import { sendCommit, sendHeartbeat } from './announcement.js';
-import { explain, type RunningState } from './core.js';
+import { sendCommit, sendHeartbeat } from './heartbeat.js';
+import { explain, type RunningState } from './running-state.js';
 import { timeoutFactor } from './election-timers.js';
-import type { Leadership, Progress } from './leadership.js';
-import { newLeadership, findProgress, becomeProbe } from './leadership.js';
+import type { Leadership, Progress } from './leader-state.js';
+import { newLeadership, findProgress, becomeProbe } from './leader-state.js';
 import { isVoter, isMember } from './membership.js';
 import { send, dropVoteRequests } from './outbox.js';
 import { appendBodies, syncPeers } from './proposal.js';
@@ -28,9 +28,9 @@ import {
   beginTransfer,
   bestTransferee,
   endTransfer,
-} from './transfer.js';
+} from './leadership-transfer.js';
 import type { LogIndex, Message, MessageOf, NodeId } from './types.js';
-import { formatNode } from './descriptions.js';
+import { formatNode } from './decision-text.js';
 import { phrase, type Phrase } from '../events/phrase.js';
 
 /**

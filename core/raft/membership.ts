@@ -6,7 +6,7 @@
  * copies the log.
  */
 import type { Membership, MembershipChange, NodeId } from './types.js';
-import { formatNode } from './descriptions.js';
+import { formatNode } from './decision-text.js';
 
 /** The header of a snapshot names all members, and its reader has a limit. */
 const MEMBERS_MAX = 256;

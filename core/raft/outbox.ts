@@ -7,7 +7,7 @@
  * because they are of no use any more.
  */
 import { InvariantBroken } from './invariants.js';
-import type { RunningState } from './core.js';
+import type { RunningState } from './running-state.js';
 import { logIndex, type LogPosition, type Message, type NodeId, type Vote } from './types.js';
 
 /** Replaces the term and the vote, and keeps `lost`. `persistVote` writes the record. */

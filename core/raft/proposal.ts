@@ -2,14 +2,14 @@
  * How a leader appends new entries to its log: commands, snapshot markers and membership changes. This is the first
  * step of every write. `replication.ts` then sends the entries and commits them.
  */
-import { append, type RunningState } from './core.js';
-import { findProgress, newProgress, type Leadership } from './leadership.js';
+import { append, type RunningState } from './running-state.js';
+import { findProgress, newProgress, type Leadership } from './leader-state.js';
 import { entryBytes } from './log.js';
 import { applyChange } from './membership.js';
 import { replicateToAll } from './replication.js';
 import type { Entry, EntryBody, MembershipChange } from './types.js';
 import { logIndex } from './types.js';
-import { formatNode } from './descriptions.js';
+import { formatNode } from './decision-text.js';
 
 /** A learner with more missing entries than this would delay commits if it became a voter (dissertation, 4.2.1). */
 const PROMOTION_LAG_MAX = 1000;

@@ -4,10 +4,10 @@
  * the contract.
  */
 import type { RaftConfig, RaftStart } from './config.js';
-import { loadState, dumpState, type RunningState } from './core.js';
+import { loadState, dumpState, type RunningState } from './running-state.js';
 import { backoffFactor, timeoutFactor } from './election-timers.js';
 import { leaderDeadline } from './leader.js';
-import type { Progress } from './leadership.js';
+import type { Progress } from './leader-state.js';
 import { applyChange } from './membership.js';
 import { changeBlockedReason } from './proposal.js';
 import { readIndexRetryDue } from './read-index.js';

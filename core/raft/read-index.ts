@@ -6,15 +6,15 @@
  * then answer the read. The first half of this file is the leader's side. The second half is the side of a follower,
  * which asks the leader for the index.
  */
-import { sendCommit, sendHeartbeat } from './announcement.js';
-import { explain, type RunningState } from './core.js';
+import { sendCommit, sendHeartbeat } from './heartbeat.js';
+import { explain, type RunningState } from './running-state.js';
 import { timeoutFactor } from './election-timers.js';
-import { findProgress, type PendingRead, type ReadRounds } from './leadership.js';
+import { findProgress, type PendingRead, type ReadRounds } from './leader-state.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import { noteRequest } from './suspicion.js';
 import type { LogIndex, NodeId, MessageOf } from './types.js';
-import { formatNode } from './descriptions.js';
+import { formatNode } from './decision-text.js';
 import { phrase } from '../events/phrase.js';
 
 /** Handles a read on the leader itself (`from` is null), or the ReadIndex request of a follower. */

@@ -6,18 +6,18 @@
  * and goes back after each refusal. After the first success it pipelines: it sends batches without waiting for replies
  * (dissertation, 10.2.2).
  */
-import { sendCommit } from './announcement.js';
-import { explain, type RunningState } from './core.js';
-import type { Leadership, Progress } from './leadership.js';
-import { findProgress, acknowledge, becomeProbe, becomeReplicate } from './leadership.js';
+import { sendCommit } from './heartbeat.js';
+import { explain, type RunningState } from './running-state.js';
+import type { Leadership, Progress } from './leader-state.js';
+import { findProgress, acknowledge, becomeProbe, becomeReplicate } from './leader-state.js';
 import { send } from './outbox.js';
 import { quorumValue } from './quorum.js';
 import { releaseReads } from './read-index.js';
 import { resendChunk, sendSnapshot } from './snapshot-transfer.js';
 import { marginMs } from './suspicion.js';
-import { askTransferee } from './transfer.js';
+import { askTransferee } from './leadership-transfer.js';
 import { logIndex, type LogIndex, type MessageOf } from './types.js';
-import { describePosition } from './descriptions.js';
+import { describePosition } from './decision-text.js';
 import { phrase } from '../events/phrase.js';
 
 export function replicateToAll(raft: RunningState, leadership: Leadership): void {

@@ -4,8 +4,8 @@
  * leader's side from `sendSnapshot` on. Raft only tracks offsets: the driver reads and writes the file.
  */
 import { InvariantBroken } from './invariants.js';
-import { explain, type RunningState } from './core.js';
-import { findProgress, becomeSnapshot, type Progress } from './leadership.js';
+import { explain, type RunningState } from './running-state.js';
+import { findProgress, becomeSnapshot, type Progress } from './leader-state.js';
 import { clearLostIfRestored, send } from './outbox.js';
 import { marginMs } from './suspicion.js';
 import type { LogIndex, MessageOf, NodeId, SnapshotMeta } from './types.js';

@@ -5,7 +5,7 @@
  */
 import { newDetector, type Detector } from '../failure-detector/index.js';
 import type { RaftConfig, RaftStart } from './config.js';
-import type { Leadership } from './leadership.js';
+import type { Leadership } from './leader-state.js';
 import type { LogState, MembershipStep } from './log.js';
 import { draw } from './random.js';
 import { RULES } from './rules.js';

@@ -3,12 +3,12 @@
  * of its own.
  */
 import { InvariantBroken } from './invariants.js';
-import type { RunningState } from './core.js';
+import type { RunningState } from './running-state.js';
 import { resetElectionTimer } from './election-timers.js';
 import { setVote, dropVoteRequests } from './outbox.js';
 import { failPendingReads, failReads } from './read-index.js';
 import { observeOwnPause, stopWatching } from './suspicion.js';
-import { endTransfer } from './transfer.js';
+import { endTransfer } from './leadership-transfer.js';
 import type { NodeId, Term } from './types.js';
 
 /**

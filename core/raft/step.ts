@@ -4,7 +4,7 @@
  */
 import { startElection, startPreVote, scheduleEarlyPreVote, tickHint } from './candidate.js';
 import { onPreVoteReply, onVoteRecordDurable, onVoteReply } from './candidate.js';
-import { explain, type RunningState } from './core.js';
+import { explain, type RunningState } from './running-state.js';
 import { resetElectionTimer, firstHintDue } from './election-timers.js';
 import { acknowledgeDurable, onLeaderRequest } from './follower.js';
 import { captureBefore, checkStep } from './invariants.js';
@@ -16,7 +16,7 @@ import {
   onLeaderMessage,
   tickLeader,
 } from './leader.js';
-import { validateMessage } from './message-flaw.js';
+import { validateMessage } from './message-validation.js';
 import { persistVote, clearLostIfRestored, send, voteBecameDurable } from './outbox.js';
 import { changeMembership, propose } from './proposal.js';
 import { requestReadIndex, onReadIndexReply, retryReadIndex, onLeaderRead } from './read-index.js';
@@ -37,7 +37,7 @@ import {
   suspectsLeader,
   watchLeader,
 } from './suspicion.js';
-import { beginTransfer } from './transfer.js';
+import { beginTransfer } from './leadership-transfer.js';
 import type { Effect, LogPosition, Message, NodeId, RaftEvent, Term, Vote } from './types.js';
 import { onPreVoteRequest, onVoteRequest } from './voter.js';
 import { phrase } from '../events/phrase.js';

@@ -7,8 +7,8 @@
  * depend on it.
  */
 import * as detection from '../failure-detector/index.js';
-import type { RunningState } from './core.js';
-import type { Leadership, Progress } from './leadership.js';
+import type { RunningState } from './running-state.js';
+import type { Leadership, Progress } from './leader-state.js';
 import type { Detection, HeartbeatTiming, NodeId } from './types.js';
 import { phrase, type Phrase } from '../events/phrase.js';
 

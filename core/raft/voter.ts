@@ -5,14 +5,14 @@
  * - It votes only for a candidate whose log is at least as up-to-date as its own. A committed entry is on a majority,
  *   and a winner needs a vote from that majority. So every leader has all committed entries (paper, 5.4.1).
  */
-import { explain, type RunningState } from './core.js';
+import { explain, type RunningState } from './running-state.js';
 import { resetElectionTimer, firstHintDue, nextHintDue } from './election-timers.js';
 import { isVoter } from './membership.js';
 import { setVote, send } from './outbox.js';
 import { becomeFollower } from './step-down.js';
 import { confirmSuspicion, isWatching } from './suspicion.js';
 import { term as toTerm, type LogPosition, type MessageOf, type NodeId } from './types.js';
-import { describeLogs, formatNode } from './descriptions.js';
+import { describeLogs, formatNode } from './decision-text.js';
 import { phrase, type Phrase } from '../events/phrase.js';
 
 /**

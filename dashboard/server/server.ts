@@ -15,7 +15,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ProxyConfig } from '../../runtime/config/index.js';
 import { performance } from 'node:perf_hooks';
-import { readBeginning } from '../../runtime/rpc/admin/shown-files.js';
+import { readBeginning } from '../../runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
 import { ONLY_ETCD } from '../../services/proxy/backends/backend.js';
 import {

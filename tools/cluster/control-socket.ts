@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readBeginning, listDataFiles, readDataFile } from '../../runtime/rpc/admin/shown-files.js';
+import { readBeginning, listDataFiles, readDataFile } from '../../runtime/rpc/admin/data-files.js';
 import { guardedHttp } from '../../runtime/telemetry/http-boundary.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import type { Control } from './control.js';

@@ -5,7 +5,7 @@ import { LinesMalformed } from '../../../core/storage/index.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import type { PeerMessage } from '../../../services/node/core/ports.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { validateMessage } from '../../../core/raft/message-flaw.js';
+import { validateMessage } from '../../../core/raft/message-validation.js';
 import { greetingMismatch } from '../../../runtime/rpc/peer/greeting.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../../hostile-client/inputs/mutations.js';

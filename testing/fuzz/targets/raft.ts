@@ -1,6 +1,6 @@
 /** The consensus core, with peers that send well-formed garbage. */
 import { InvariantBroken, type Effect, type Message } from '../../../core/raft/index.js';
-import { validateMessage } from '../../../core/raft/message-flaw.js';
+import { validateMessage } from '../../../core/raft/message-validation.js';
 import { entriesOf, Solo } from '../../../core/raft/testing/solo.js';
 import { logIndex, term } from '../../../core/raft/index.js';
 import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';

@@ -9,7 +9,7 @@ import {
   listDataFiles,
   readDataFile,
   allowedPath,
-} from '../../../../runtime/rpc/admin/shown-files.js';
+} from '../../../../runtime/rpc/admin/data-files.js';
 import type { Operators } from './operators.js';
 import { WATCHERS_MAX, type Observation } from './observation.js';
 import type { FaultInjector } from '../environment.js';

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readDataFile } from './shown-files.js';
+import { readDataFile } from './data-files.js';
 
 test('no piece of a file shows a part of the hash of a password, wherever it begins and ends', async () => {
   const hash = `$2b$10$${'Q'.repeat(53)}`;

@@ -6,13 +6,13 @@
  * `timeout-now`, and the transferee starts an election at once. No log is more up-to-date than its own, so it usually
  * wins.
  */
-import { explain, type RunningState } from './core.js';
+import { explain, type RunningState } from './running-state.js';
 import { timeoutFactor } from './election-timers.js';
-import { findProgress, type Leadership, type Progress, type Transfer } from './leadership.js';
+import { findProgress, type Leadership, type Progress, type Transfer } from './leader-state.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import type { NodeId } from './types.js';
-import { formatNode } from './descriptions.js';
+import { formatNode } from './decision-text.js';
 import { phrase } from '../events/phrase.js';
 
 /**

@@ -4,9 +4,9 @@
  * In the paper, a heartbeat is an empty AppendEntries. Here it is a message of its own, as in etcd/raft. It needs no
  * log matching, so the leader can send it in any state of the replication.
  */
-import type { RunningState } from './core.js';
+import type { RunningState } from './running-state.js';
 import { send } from './outbox.js';
-import type { Progress } from './leadership.js';
+import type { Progress } from './leader-state.js';
 import { logIndex, type HeartbeatTiming } from './types.js';
 
 /** Sends a heartbeat, which keeps the follower from starting an election. Only periodic heartbeats have `timing`. */

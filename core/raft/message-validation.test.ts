@@ -1,5 +1,5 @@
 import { logIndex, term, type SnapshotMeta, type Entry, type Message } from './index.js';
-import { validateMessage } from './message-flaw.js';
+import { validateMessage } from './message-validation.js';
 import { at, command, entriesOf, leaderOfThree, members } from './testing/solo.js';
 import { toEnglish } from '../events/phrase.js';
 

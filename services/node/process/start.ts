@@ -48,7 +48,7 @@ import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent, Report } from '../core/ports.js';
 import { highestFormatLevel, Replica, type RecoveredReplica } from '../core/replica.js';
 import type { Names } from '../core/status/report-text.js';
-import { prepareDirectory, startRefused } from './refused-start.js';
+import { prepareDirectory, startRefused } from './open-directory.js';
 import { rememberedNames } from './peers/address-cache.js';
 import { LogDeduplicator } from './telemetry/log-deduplicator.js';
 import { replicaConfigOf } from './replica-settings.js';

@@ -1,5 +1,8 @@
-/** `npm run follower`: starts a node. */
+/**
+ * `npm run follower` starts a node of the cluster. It follows the current leader, and may be elected itself at any
+ * time.
+ */
 import process from 'node:process';
 import { runNode } from '../node/index.js';
 
-await runNode(false, process.argv.slice(2));
+await runNode({ asksToLead: false }, process.argv.slice(2));

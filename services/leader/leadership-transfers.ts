@@ -1,13 +1,16 @@
-/** The leadership transfers that operators have requested from this node, until they succeed or fail. */
-import { nodeId } from '../../core/raft/index.js';
-import type { Raft } from '../../core/raft/index.js';
+/**
+ * Runs the leadership transfers that operators request through the admin service (Raft dissertation, section
+ * 3.10). Raft performs a transfer, but does not return its result. So this class watches the role of the node,
+ * retries, and reports the outcome.
+ */
+import { nodeId, type Raft } from '../../core/raft/index.js';
 import type { ReplicaEvent, Report } from '../node/core/ports.js';
 import { toEnglish } from '../../core/events/phrase.js';
 
 /** A leader gives up a transfer after an election timeout. One slow sync of the transferee can take longer. */
 const ATTEMPTS_MAX = 3;
-/** Between two attempts, in which writes wait, those that have waited are done. */
-const PAUSE_MS = 200;
+/** Writes wait during an attempt. This pause before the next one lets them finish. */
+const RETRY_MS = 200;
 
 export type TransferOutcome =
   | { readonly type: 'done'; readonly leader: number; readonly term: number }
@@ -17,15 +20,15 @@ export type TransferOutcome =
   | { readonly type: 'lost' };
 
 interface PendingTransfer {
-  /** The transferee; 0: the follower with the longest log. */
+  /** The node that should lead. With 0, Raft chooses the follower with the longest log. */
   readonly to: number;
   /** The term in which this node led at the request. */
   readonly term: number;
-  readonly ended: (end: TransferOutcome) => void;
+  readonly onEnd: (outcome: TransferOutcome) => void;
   attempts: number;
   timer: NodeJS.Timeout | null;
-  /** Set between two attempts. */
-  pause: NodeJS.Timeout | null;
+  /** The timer of the next attempt, or null during an attempt. */
+  retryTimer: NodeJS.Timeout | null;
 }
 
 interface TransferReplica {
@@ -44,35 +47,35 @@ export class LeadershipTransfers {
 
   /**
    * Starts a transfer; this node must be the leader. If it chooses the transferee (`to` is 0), it tries up to three times.
-   * `ended` is called once, within `timeoutMs`.
+   * `onEnd` is called once, within `timeoutMs`.
    */
-  begin(to: number, timeoutMs: number, ended: (end: TransferOutcome) => void): void {
+  begin(to: number, timeoutMs: number, onEnd: (outcome: TransferOutcome) => void): void {
     const { raft } = this.#replica;
-    const handOver: PendingTransfer = {
+    const transfer: PendingTransfer = {
       to,
       term: raft.term,
-      ended,
+      onEnd,
       attempts: 0,
       timer: null,
-      pause: null,
+      retryTimer: null,
     };
-    handOver.timer = setTimeout(() => this.#end(handOver, this.#standingAtTheEnd()), timeoutMs);
-    this.#running.add(handOver);
-    this.#attempt(handOver);
+    transfer.timer = setTimeout(() => this.#end(transfer, this.#outcomeAtTimeout()), timeoutMs);
+    this.#running.add(transfer);
+    this.#attempt(transfer);
   }
 
-  #attempt(handOver: PendingTransfer): void {
-    const { to } = handOver;
-    handOver.pause = null;
-    handOver.attempts += 1;
+  #attempt(transfer: PendingTransfer): void {
+    const { to } = transfer;
+    transfer.retryTimer = null;
+    transfer.attempts += 1;
     this.#handle({ type: 'transfer', to: to === 0 ? null : nodeId(to) });
   }
 
-  /** Whether another attempt follows. */
-  #triesAgain(handOver: PendingTransfer): boolean {
-    if (handOver.pause !== null) return true;
-    if (handOver.to !== 0 || handOver.attempts === ATTEMPTS_MAX) return false;
-    handOver.pause = setTimeout(() => this.#attempt(handOver), PAUSE_MS);
+  /** Plans another attempt if one is allowed, and returns whether one follows. */
+  #planRetry(transfer: PendingTransfer): boolean {
+    if (transfer.retryTimer !== null) return true;
+    if (transfer.to !== 0 || transfer.attempts === ATTEMPTS_MAX) return false;
+    transfer.retryTimer = setTimeout(() => this.#attempt(transfer), RETRY_MS);
     return true;
   }
 
@@ -81,20 +84,20 @@ export class LeadershipTransfers {
     if (this.#running.size === 0) return;
     if (report.type !== 'role' && report.type !== 'decision') return;
     const reason = report.type === 'decision' ? toEnglish(report.phrase) : '';
-    for (const handOver of [...this.#running]) {
-      const end = this.#endOf(handOver, reason);
-      if (end === null || (end.type === 'kept' && this.#triesAgain(handOver))) continue;
-      this.#end(handOver, end);
+    for (const transfer of [...this.#running]) {
+      const outcome = this.#findOutcome(transfer, reason);
+      if (outcome === null || (outcome.type === 'kept' && this.#planRetry(transfer))) continue;
+      this.#end(transfer, outcome);
     }
   }
 
   /** Ends all transfers, because the node stops. */
   close(): void {
-    for (const handOver of [...this.#running]) this.#end(handOver, this.#standingAtTheEnd());
+    for (const transfer of [...this.#running]) this.#end(transfer, this.#outcomeAtTimeout());
   }
 
   /** Returns how the transfer ended; null if it is still running. */
-  #endOf({ to, term }: PendingTransfer, reason: string): TransferOutcome | null {
+  #findOutcome({ to, term }: PendingTransfer, reason: string): TransferOutcome | null {
     const { raft } = this.#replica;
     if (raft.role !== 'leader') {
       const { leader } = raft;
@@ -112,16 +115,16 @@ export class LeadershipTransfers {
       : { type: 'kept', reason: `it was asked to hand over to node ${transferTarget} instead` };
   }
 
-  #standingAtTheEnd(): TransferOutcome {
+  #outcomeAtTimeout(): TransferOutcome {
     return this.#replica.raft.role === 'leader'
       ? { type: 'kept', reason: 'the transfer timed out' }
       : { type: 'lost' };
   }
 
-  #end(handOver: PendingTransfer, end: TransferOutcome): void {
-    if (!this.#running.delete(handOver)) return;
-    clearTimeout(handOver.timer ?? undefined);
-    clearTimeout(handOver.pause ?? undefined);
-    handOver.ended(end);
+  #end(transfer: PendingTransfer, outcome: TransferOutcome): void {
+    if (!this.#running.delete(transfer)) return;
+    clearTimeout(transfer.timer ?? undefined);
+    clearTimeout(transfer.retryTimer ?? undefined);
+    transfer.onEnd(outcome);
   }
 }

@@ -1,5 +1,8 @@
-/** `npm run leader`: starts a node that asks for the leadership on its first start. */
+/**
+ * `npm run leader` starts the same node as `npm run follower`, but this one asks for the leadership on its first
+ * start. Later elections may give the role to any other node.
+ */
 import process from 'node:process';
 import { runNode } from '../node/index.js';
 
-await runNode(true, process.argv.slice(2));
+await runNode({ asksToLead: true }, process.argv.slice(2));

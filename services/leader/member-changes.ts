@@ -1,4 +1,8 @@
-/** Changes of the members that operators request from the leader. */
+/**
+ * Adds, promotes, removes and updates members for the admin service, one at a time (Raft dissertation, section
+ * 4.1). Raft keeps each change safe. This file also validates the request, refuses a change after which too few
+ * voters would answer, and waits until the change is applied.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ErrorCode } from '../../core/api/errors.js';
 import type { Store } from '../../core/kv/index.js';
@@ -51,18 +55,18 @@ type MemberRecord = Extract<ReplicaEvent, { type: 'record-member' }>['member'];
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
 
 /** The code for a change that does not fit the membership. */
-const IMPOSSIBLE = {
+const REFUSAL_CODES = {
   'add-learner': 'not-changed',
   promote: 'not-a-learner',
   remove: 'only-voter',
 } as const;
 
-/** Each list of the members has the URLs of all. */
+/** The URLs of a member are limited, because every list of the members contains them. */
 const URL_BYTES_MAX = 8 * 1024;
-const LOOK_MS = 5;
-/** A healthy peer answers every heartbeat. Processes have pauses. */
-const HEARTBEATS = 5;
-const ANSWERS_MS_MIN = 500;
+const POLL_MS = 5;
+/** A voter counts as silent after this many heartbeat intervals, but not before the minimum: processes have pauses. */
+const SILENCE_HEARTBEATS = 5;
+const SILENCE_MS_MIN = 500;
 
 /** Returns an id that no member ever had. Scripts, certificates and NODES may still name a member that was removed. */
 export function nextMemberId({ raft, store, firstVoters }: ClusterView): number {
@@ -78,45 +82,48 @@ export class MemberChanges {
     this.#dependencies = dependencies;
   }
 
-  /** Makes the change, and waits until it is committed. This node must lead. Rejects with a `ChangeFailed`. */
-  change(asked: MemberChange, timeoutMs: number): Promise<number> {
-    const end = performance.now() + timeoutMs;
-    const done = this.#last.then(() => changeMember(this.#dependencies, asked, end));
+  /**
+   * Makes the change, and resolves with the member's id when it is applied. This node must lead. Rejects with
+   * `ChangeFailed`.
+   */
+  change(request: MemberChange, timeoutMs: number): Promise<number> {
+    const deadline = performance.now() + timeoutMs;
+    const done = this.#last.then(() => changeMember(this.#dependencies, request, deadline));
     this.#last = done.catch(() => undefined);
     return done;
   }
 }
 
-/** `end`: the time limit, as `performance.now()`. */
+/** `deadline` is a time of `performance.now()`. */
 async function changeMember(
   dependencies: ChangeDependencies,
-  asked: MemberChange,
-  end: number,
+  request: MemberChange,
+  deadline: number,
 ): Promise<number> {
   const { replica, handle } = dependencies;
   const { raft } = replica;
-  if (performance.now() >= end) throw notDone('timeout', 'an earlier change took too long');
-  const isNew = asked.type === ADD && asked.etcd !== undefined;
-  const id = isNew ? nextMemberId(replica) : asked.id;
-  const change = changeOf({ ...asked, id });
+  if (performance.now() >= deadline) throw notDone('timeout', 'an earlier change took too long');
+  const isNew = request.type === ADD && request.etcd !== undefined;
+  const id = isNew ? nextMemberId(replica) : request.id;
+  const change = toRaftChange({ ...request, id });
   const node = nodeId(id);
   checkLeadership(replica, node);
-  if (asked.type !== ADD && !isMember(raft.membership, node)) {
+  if (request.type !== ADD && !isMember(raft.membership, node)) {
     throw refused('member-not-found', `node ${id} is not a member`);
   }
-  const member = recordOf(dependencies, node, asked);
+  const member = createRecord(dependencies, node, request);
   const { term, membership } = raft;
   if (change !== null) {
     checkChange(dependencies, change);
     handle({ type: 'change-membership', change });
-    // After a pause of the process, events wait until it is sure of its data directory.
+    // After a pause of the process, events wait until it has verified the lock of its data directory.
     if (raft.membership === membership) throw unknown();
   }
   if (member !== null) handle({ type: 'record-member', node, member });
   const last = raft.lastIndex;
   while (replica.store.appliedIndex < last) {
-    if (raft.term !== term || performance.now() >= end) throw unknown();
-    await sleep(LOOK_MS);
+    if (raft.term !== term || performance.now() >= deadline) throw unknown();
+    await sleep(POLL_MS);
   }
   return id;
 }
@@ -128,14 +135,14 @@ function checkLeadership({ raft, caughtUp }: ClusterView, node: NodeId): void {
   throw notDone('leader-changed', reason ?? 'the new leader is still applying its log');
 }
 
-/** What the cluster records about the member; null: nothing. Throws if the request is not valid. */
-function recordOf(
+/** Returns what the cluster records about the member, or null for nothing. Throws if the request is not valid. */
+function createRecord(
   dependencies: ChangeDependencies,
   node: NodeId,
   { type, address, name = '', etcd }: MemberChange,
 ): MemberRecord | null {
   if (type !== ADD && type !== UPDATE) return null;
-  if (etcd !== undefined) return recordOfUrls(dependencies, node, type === ADD, etcd);
+  if (etcd !== undefined) return createEtcdRecord(dependencies, node, type === ADD, etcd);
   if (type === ADD && name !== '' && nodeName.parse(name) === null) {
     throw invalid(`invalid name; ${nodeName.expected}`);
   }
@@ -150,7 +157,8 @@ function recordOf(
   return type === ADD ? { name, address } : { name: '', address, peerUrls: [] };
 }
 
-function recordOfUrls(
+/** Returns the record for a request of etcd's API, which has peer URLs instead of an address. */
+function createEtcdRecord(
   { replica, peers }: ChangeDependencies,
   node: NodeId,
   isNew: boolean,
@@ -168,14 +176,14 @@ function recordOfUrls(
   if (isNew && isLearner && others.some((other) => other.isLearner)) {
     throw refused('too-many-learners', 'there is a learner; `relevo member add` adds another');
   }
-  // A node that is connected has said itself where it is.
+  // A connected node has sent its address in its greeting.
   const isConnected = node === raft.leader || peers.connectedTo(node);
   const address = isConnected ? '' : addressFromUrls(peerUrls, others);
   return { name: '', address, peerUrls, ...(isNew && !isLearner && { becomesVoter: true }) };
 }
 
-/** Null: the change concerns only the address. */
-function changeOf({ type, id }: MemberChange): MembershipChange | null {
+/** Returns the change for Raft, or null if only the address changes. */
+function toRaftChange({ type, id }: MemberChange): MembershipChange | null {
   if (id === 0) throw invalid('expected the id of a node');
   const node = nodeId(id);
   switch (type) {
@@ -199,20 +207,21 @@ function checkChange(
 ): void {
   const { raft } = replica;
   const problem = raft.problemWith(change);
-  if (problem !== null) throw refused(IMPOSSIBLE[change.type], problem);
+  if (problem !== null) throw refused(REFUSAL_CODES[change.type], problem);
   if (change.type === 'add-learner') return;
   const lag = raft.changeBlockedReason(change);
   if (lag !== null) throw notDone('learner-not-ready', lag);
   const { node } = change;
   const others = raft.membership.voters.filter((voter) => voter !== node);
   const voters = change.type === 'promote' ? [...others, node] : others;
-  const since = performance.now() - Math.max(ANSWERS_MS_MIN, HEARTBEATS * config.heartbeatMs);
-  const answers = (voter: NodeId): boolean =>
+  const since =
+    performance.now() - Math.max(SILENCE_MS_MIN, SILENCE_HEARTBEATS * config.heartbeatMs);
+  const isAnswering = (voter: NodeId): boolean =>
     peers.connectedTo(voter) &&
     raft
       .progress()
       .some(({ node: peer, lastContactAt }) => peer === voter && lastContactAt >= since);
-  const answering = voters.filter((voter) => voter === raft.leader || answers(voter));
+  const answering = voters.filter((voter) => voter === raft.leader || isAnswering(voter));
   if (!isQuorum(answering.length, voters.length)) {
     const silent = voters.filter((voter) => !answering.includes(voter));
     const names = silent.map((voter) => replica.store.memberOf(voter)?.name || `node ${voter}`);

@@ -1,4 +1,8 @@
-/** Runs bcrypt in worker threads, because one check would block the event loop for 0.1 s. A thread starts at its first use. */
+/**
+ * Implements the port `Passwords` for the leader's `PasswordChecks`. It runs bcrypt in worker threads, because one
+ * check would block the event loop for 0.1 s. A thread starts at its first use, so a node that never leads has
+ * none.
+ */
 import { createHmac, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
@@ -7,15 +11,16 @@ import { Worker } from 'node:worker_threads';
 import { BCRYPT_COST, costOf } from '../../core/kv/index.js';
 import type { PasswordJob, PasswordResult, Passwords } from '../node/core/ports.js';
 
-/** It is text, so that it is the same in a bundle and outside one. The artefact has the library in `lib/node_modules`. */
-const THREAD = `
+/** The program of a thread is a string, so that it works in a bundle too. `workerData` is the path of bcryptjs. */
+const THREAD_SOURCE = `
   const { parentPort, workerData } = require('worker_threads');
   const bcrypt = require(workerData);
   parentPort.on('message', ([name, password, other]) => parentPort.postMessage(bcrypt[name](password, other)));
 `;
 const THREADS_MAX = 4;
 const TOKEN_BYTES = 32;
-const REMEMBERED_MAX = 10_000;
+const HMAC_KEY_BYTES = 32;
+const VERIFIED_MAX = 10_000;
 
 export class PasswordThreads implements Passwords {
   /** One processor is left for the event loop. */
@@ -26,11 +31,11 @@ export class PasswordThreads implements Passwords {
    * Keyed digests of the passwords that were right, with their verifiers, the oldest first. etcd's clients log in for each
    * stream, and many clients share a user. Only the first of these logins needs bcrypt.
    */
-  readonly #right = new Set<string>();
-  readonly #key = randomBytes(32);
+  readonly #verified = new Set<string>();
+  readonly #key = randomBytes(HMAC_KEY_BYTES);
   #isClosed = false;
 
-  /** `deliver`: gets the result of each job, in a later turn of the event loop. */
+  /** `deliver` gets the result of each job, in a later turn of the event loop. */
   constructor(deliver: (result: PasswordResult) => void) {
     this.#deliver = deliver;
   }
@@ -67,13 +72,14 @@ export class PasswordThreads implements Passwords {
       return null;
     }
     const digest = createHmac('sha256', this.#key).update(verifier).update(password).digest('hex');
-    if (this.#right.delete(digest) || (await this.#call('compareSync', password, verifier))) {
-      const [oldest = digest] = this.#right.add(digest);
-      if (this.#right.size > REMEMBERED_MAX) this.#right.delete(oldest);
+    if (this.#verified.delete(digest) || (await this.#call('compareSync', password, verifier))) {
+      const [oldest = digest] = this.#verified.add(digest);
+      if (this.#verified.size > VERIFIED_MAX) this.#verified.delete(oldest);
       return verifier;
     }
-    // 2^c + 2^c + 2^(c + 1) + ... + 2^(n - 1) = 2^n.
-    for (let each = cost; each < failureCost; each++) await this.#hash(password, each);
+    // Each step of the cost doubles the work. So these hashes and the comparison add up to one hash of
+    // `failureCost`.
+    for (let step = cost; step < failureCost; step++) await this.#hash(password, step);
     return null;
   }
 
@@ -96,5 +102,5 @@ export class PasswordThreads implements Passwords {
 
 function startThread(): Worker {
   const workerData = createRequire(import.meta.url).resolve('bcryptjs');
-  return new Worker(THREAD, { eval: true, workerData, execArgv: [] });
+  return new Worker(THREAD_SOURCE, { eval: true, workerData, execArgv: [] });
 }

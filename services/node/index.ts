@@ -1,4 +1,7 @@
-/** A node of the cluster. `Replica` is the pure state machine; `startNode` runs it in a process. */
+/**
+ * What the entry points, the simulator and the tests import from a node. `Replica` is the pure state machine,
+ * `startNode` gives it a real disk and real connections, and `runNode` makes a program of it.
+ */
 export { Replica } from './core/replica.js';
 export type { ReplicaConfig } from './core/replica-config.js';
 export type { ConnectionId, Network, PeerMessage, Ports, ReplicaEvent } from './core/ports.js';

@@ -9,7 +9,7 @@ function attached() {
   const changed = jest.fn();
   const mended = jest.fn();
   faults.attach((event) => events.push(event), changed);
-  faults.onDiskMended(mended);
+  faults.onDiskRestored(mended);
   return { faults, events, changed, mended };
 }
 
@@ -85,12 +85,12 @@ describe('what is inflicted', () => {
 });
 
 test.each([
-  ['nothing', undefined, 0, /say what is to be inflicted/],
+  ['nothing', undefined, 0, /the request has no fault/],
   [
     'a disk that is broken in another way',
     broken('burns'),
     0,
-    /stalls, full, fails or works; not "burns"/,
+    /"burns"; use stalls, full, fails or works/,
   ],
   ['a fault for ever', cut(2), 3_600_001, /3600000 ms at most/],
 ] as const)('%s is refused, and changes nothing', (_what, fault, lastsMs, words) => {

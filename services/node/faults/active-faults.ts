@@ -1,38 +1,44 @@
-/** The faults that are injected into this process now. Each one ends by itself. */
+/**
+ * Keeps the faults that are injected into this process. The observer service adds and removes them, and the
+ * breakable disk and network consult them. Each fault ends by itself, so that a forgotten one does not break a
+ * cluster for ever.
+ */
 import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import type { ReplicaEvent } from '../core/ports.js';
 import type { FaultInjector } from '../process/environment.js';
 import { phrase, type Phrase } from '../../../core/events/phrase.js';
 
-const LASTS_MS = 60_000;
-const LASTS_MS_MAX = 3_600_000;
+const DEFAULT_DURATION_MS = 60_000;
+const DURATION_MS_MAX = 3_600_000;
 const DISK_FAULTS = ['stalls', 'full', 'fails'] as const;
 
-/** Used instead of a node id for all proxies and clients. */
+/** This id stands for all proxies and clients as the target of a cut link. */
 export const CALLERS = 0;
 
 export type DiskFault = (typeof DISK_FAULTS)[number];
 
 export class ActiveFaults implements FaultInjector {
+  /** The timer that ends each cut, by the id of its target. */
   readonly #cuts = new Map<number, NodeJS.Timeout>();
-  #disk: { readonly how: DiskFault; readonly ends: NodeJS.Timeout } | null = null;
+  #disk: { readonly how: DiskFault; readonly timer: NodeJS.Timeout } | null = null;
   #handle: (event: ReplicaEvent) => void = () => undefined;
-  #changed: () => void = () => undefined;
-  #diskMended: () => void = () => undefined;
-  #callersReached: () => void = () => undefined;
+  #onChange: () => void = () => undefined;
+  #onDiskRestored: () => void = () => undefined;
+  #onCallersRestored: () => void = () => undefined;
 
-  attach(handle: (event: ReplicaEvent) => void, changed: () => void): void {
+  attach(handle: (event: ReplicaEvent) => void, onChange: () => void): void {
     this.#handle = handle;
-    this.#changed = changed;
+    this.#onChange = onChange;
   }
 
-  onDiskMended(listener: () => void): void {
-    this.#diskMended = listener;
+  /** Sets the listener for the moment when the disk works again. */
+  onDiskRestored(listener: () => void): void {
+    this.#onDiskRestored = listener;
   }
 
-  /** Adds a listener for the moment when the link to proxies and clients works again. */
-  onCallersReached(listener: () => void): void {
-    this.#callersReached = listener;
+  /** Sets the listener for the moment when the link to proxies and clients works again. */
+  onCallersRestored(listener: () => void): void {
+    this.#onCallersRestored = listener;
   }
 
   isCut(to: number): boolean {
@@ -48,11 +54,11 @@ export class ActiveFaults implements FaultInjector {
       ...this.cuts().map((to) =>
         to === CALLERS ? phrase('cut-from-clients') : phrase('cut-from-node', { node: to }),
       ),
-      ...this.ailments(),
+      ...this.diskFaults(),
     ];
   }
 
-  ailments(): readonly Phrase[] {
+  diskFaults(): readonly Phrase[] {
     return this.#disk === null ? [] : [phrase(`disk-${this.#disk.how}`)];
   }
 
@@ -61,62 +67,63 @@ export class ActiveFaults implements FaultInjector {
   }
 
   inflict(fault: InflictRequest['fault'], lastsMs: number): string | null {
-    if (lastsMs > LASTS_MS_MAX) return `a fault lasts ${LASTS_MS_MAX} ms at most`;
-    const lasts = lastsMs === 0 ? LASTS_MS : lastsMs;
+    if (lastsMs > DURATION_MS_MAX) return `a fault lasts ${DURATION_MS_MAX} ms at most`;
+    const durationMs = lastsMs === 0 ? DEFAULT_DURATION_MS : lastsMs;
     switch (fault?.$case) {
       case undefined:
-        return 'say what is to be inflicted: expire_timer, cut_link, break_disk or heal';
+        return 'the request has no fault; set expire_timer, cut_link, break_disk or heal';
       case 'expireTimer':
         this.#handle({ type: 'campaign' });
         return null;
       case 'cutLink':
-        if (fault.value.cut) this.#cut(fault.value.to, lasts);
-        else this.#mend(fault.value.to);
+        if (fault.value.cut) this.#cut(fault.value.to, durationMs);
+        else this.#restoreLink(fault.value.to);
         break;
       case 'breakDisk': {
         const how = DISK_FAULTS.find((each) => each === fault.value.how);
-        if (how !== undefined) this.#breakDisk(how, lasts);
-        else if (fault.value.how === 'works') this.#mendDisk();
-        else return `a disk ${DISK_FAULTS.join(', ')} or works; not "${fault.value.how}"`;
+        if (how !== undefined) this.#breakDisk(how, durationMs);
+        else if (fault.value.how === 'works') this.#restoreDisk();
+        else
+          return `unknown disk fault "${fault.value.how}"; use ${DISK_FAULTS.join(', ')} or works`;
         break;
       }
       case 'heal':
-        for (const to of [...this.#cuts.keys()]) this.#mend(to);
-        this.#mendDisk();
+        for (const to of [...this.#cuts.keys()]) this.#restoreLink(to);
+        this.#restoreDisk();
     }
-    this.#changed();
+    this.#onChange();
     return null;
   }
 
   #cut(to: number, lastsMs: number): void {
-    this.#mend(to);
+    this.#restoreLink(to);
     this.#cuts.set(
       to,
       setTimeout(() => {
-        this.#mend(to);
-        this.#changed();
+        this.#restoreLink(to);
+        this.#onChange();
       }, lastsMs).unref(),
     );
   }
 
-  #mend(to: number): void {
+  #restoreLink(to: number): void {
     clearTimeout(this.#cuts.get(to));
-    if (this.#cuts.delete(to) && to === CALLERS) this.#callersReached();
+    if (this.#cuts.delete(to) && to === CALLERS) this.#onCallersRestored();
   }
 
   #breakDisk(how: DiskFault, lastsMs: number): void {
-    this.#mendDisk();
-    const ends = setTimeout(() => {
-      this.#mendDisk();
-      this.#changed();
+    this.#restoreDisk();
+    const timer = setTimeout(() => {
+      this.#restoreDisk();
+      this.#onChange();
     }, lastsMs).unref();
-    this.#disk = { how, ends };
+    this.#disk = { how, timer };
   }
 
-  #mendDisk(): void {
+  #restoreDisk(): void {
     if (this.#disk === null) return;
-    clearTimeout(this.#disk.ends);
+    clearTimeout(this.#disk.timer);
     this.#disk = null;
-    this.#diskMended();
+    this.#onDiskRestored();
   }
 }

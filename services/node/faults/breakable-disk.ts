@@ -1,4 +1,7 @@
-/** A disk that can be made to hang, to be full, or to fail. */
+/**
+ * Wraps the real disk of a node, and makes it hang, be full, or fail while `ActiveFaults` has such a fault. So the
+ * dashboard and the lessons can show these failures with real processes.
+ */
 import type {
   DiskCompletion,
   DiskErrorCode,
@@ -9,17 +12,27 @@ import type { NodeDisk } from '../process/environment.js';
 import type { ActiveFaults } from './active-faults.js';
 
 /** The operations that fail on a full disk. */
-const TAKES_ROOM: ReadonlySet<DiskRequest['op']> = new Set(['append', 'append-sync', 'write-file']);
+const NEEDS_SPACE: ReadonlySet<DiskRequest['op']> = new Set([
+  'append',
+  'append-sync',
+  'write-file',
+]);
 /** The operations that fail on a broken disk. Reads still work. */
-const CHANGES: ReadonlySet<DiskRequest['op']> = new Set([
-  ...(['append', 'append-sync', 'write-file', 'sync', 'sync-directory'] as const),
-  ...(['rename', 'remove', 'truncate', 'make-directory'] as const),
+const CHANGES_FILES: ReadonlySet<DiskRequest['op']> = new Set([
+  ...NEEDS_SPACE,
+  'sync',
+  'sync-directory',
+  'rename',
+  'remove',
+  'truncate',
+  'make-directory',
 ]);
 
 export class BreakableDisk implements NodeDisk {
   readonly #inner: NodeDisk;
   readonly #deliver: (completions: DiskCompletion[]) => void;
   readonly #faults: ActiveFaults;
+  /** The requests that wait until the disk no longer hangs. */
   #held: DiskRequest[] = [];
 
   constructor(
@@ -30,7 +43,7 @@ export class BreakableDisk implements NodeDisk {
     this.#inner = inner;
     this.#deliver = deliver;
     this.#faults = faults;
-    faults.onDiskMended(() => {
+    faults.onDiskRestored(() => {
       const held = this.#held;
       this.#held = [];
       for (const request of held) this.submit(request);
@@ -40,8 +53,8 @@ export class BreakableDisk implements NodeDisk {
   submit(request: DiskRequest): void {
     const { disk } = this.#faults;
     if (disk === 'stalls') this.#held.push(request);
-    else if (disk === 'full' && TAKES_ROOM.has(request.op)) this.#refuse(request, 'full');
-    else if (disk === 'fails' && CHANGES.has(request.op)) this.#refuse(request, 'failed');
+    else if (disk === 'full' && NEEDS_SPACE.has(request.op)) this.#refuse(request, 'full');
+    else if (disk === 'fails' && CHANGES_FILES.has(request.op)) this.#refuse(request, 'failed');
     else this.#inner.submit(request);
   }
 
@@ -66,7 +79,7 @@ export class BreakableDisk implements NodeDisk {
   }
 
   #refuse({ id }: DiskRequest, code: DiskErrorCode): void {
-    const message = `inflicted: the disk is ${code === 'full' ? 'full' : 'broken'}`;
+    const message = `injected fault: the disk is ${code === 'full' ? 'full' : 'broken'}`;
     setImmediate(() => this.#deliver([{ id, result: { ok: false, code, message } }]));
   }
 }

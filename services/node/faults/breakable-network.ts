@@ -1,13 +1,14 @@
-/** A network whose outgoing links can be cut. Incoming messages still arrive. */
+/**
+ * Wraps the real network of a node, and drops what it sends over the links that `ActiveFaults` has cut. Incoming
+ * messages still arrive, so the dashboard and the lessons can also show a link that fails in one direction.
+ */
 import type { Network } from '../core/ports.js';
 import { CALLERS, type ActiveFaults } from './active-faults.js';
 
 export function breakableNetwork(inner: Network, faults: ActiveFaults): Network {
-  /**
-   * Replies for proxies and clients, which are sent when the link works again: their streams stay open during the cut.
-   */
+  /** Replies are delayed instead of lost, as with TCP, because the streams of proxies and clients stay open. */
   let held: Parameters<Network['reply']>[] = [];
-  faults.onCallersReached(() => {
+  faults.onCallersRestored(() => {
     const late = held;
     held = [];
     for (const reply of late) inner.reply(...reply);

@@ -1,4 +1,7 @@
-/** Runs a normal node with a disk and a network into which faults can be injected. */
+/**
+ * Runs a normal node with a disk and a network into which faults can be injected. Only the two entry points in
+ * this directory use it, so a deployed node contains no such code.
+ */
 import process from 'node:process';
 import { FileDisk } from '../process/files/disk.js';
 import { runNode } from '../process/run.js';
@@ -8,7 +11,7 @@ import { breakableNetwork } from './breakable-network.js';
 import { ActiveFaults } from './active-faults.js';
 import { waitAtStartLine } from './start-line.js';
 
-export async function runBreakableNode(asksToLead: boolean): Promise<void> {
+export async function runBreakableNode(role: { readonly asksToLead: boolean }): Promise<void> {
   const faults = new ActiveFaults();
   const environment: Environment = {
     faultInjector: faults,
@@ -17,5 +20,5 @@ export async function runBreakableNode(asksToLead: boolean): Promise<void> {
     ports: (ports) => ({ ...ports, network: breakableNetwork(ports.network, faults) }),
   };
   await waitAtStartLine(process.env.START_LINE);
-  await runNode(asksToLead, process.argv.slice(2), environment);
+  await runNode(role, process.argv.slice(2), environment);
 }

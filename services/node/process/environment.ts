@@ -1,6 +1,6 @@
 /**
- * The I/O of a node, which can be replaced. Production uses the real disk and network. Entry points for tests and
- * lessons wrap them to inject faults.
+ * The I/O that an entry point may replace when it starts a node. Production uses the real disk and network. The
+ * entry points of tests and lessons wrap them, so the code that injects faults stays outside a deployed node.
  */
 import type { Durations } from '../../../core/diagnostics/durations.js';
 import type { DirectoryLease } from '../../../runtime/lifecycle/index.js';
@@ -32,12 +32,12 @@ export type Unsent = (peer: NodeId) => number;
 
 /** Injects faults into the disk and the network of this process. Only entry points for tests and lessons have one. */
 export interface FaultInjector {
-  /** Injects a fault. `lastsMs`: its duration; 0: the default. Returns null, or why the fault was rejected. */
+  /** Injects a fault for `lastsMs`, or for a default time if that is 0. Returns null, or why the fault was rejected. */
   inflict(fault: InflictRequest['fault'], lastsMs: number): string | null;
   /** Describes the current faults. */
   active(): readonly Phrase[];
-  /** The same without cut links (`cuts`). */
-  ailments(): readonly Phrase[];
+  /** Describes only the faults of the disk. */
+  diskFaults(): readonly Phrase[];
   /** The peers to which the links are cut. */
   cuts(): readonly number[];
   /** Connects the injector to the replica when that exists. `changed` is called when the current faults change. */
@@ -45,18 +45,16 @@ export interface FaultInjector {
 }
 
 export interface Environment {
-  /**
-   * `deliver`: receives the completed operations; `lease`: tells whether this process still owns the directory;
-   * `warn`: called for operations that wait for a file descriptor, and for repairs.
-   */
+  /** Creates the disk for the data directory `root`. The parameters are those of `FileDisk`. */
   disk(
     root: string,
     deliver: (completions: DiskCompletion[]) => void,
     lease: DirectoryLease,
     warn: DiskWarning,
   ): NodeDisk;
+  /** Returns the ports that the replica gets instead of these. */
   ports(ports: Ports, unsent: Unsent): Ports;
-  /** Default: no fault injection. */
+  /** Without it, the node rejects requests to inject a fault. */
   readonly faultInjector?: FaultInjector;
   /** The release that the node behaves like: its protocol versions and format levels. Default: this release. */
   readonly program?: Program;

@@ -1,4 +1,7 @@
-/** The two gRPC servers of a node: one for clients and proxies, one for other nodes. Each has its own limits. */
+/**
+ * Creates the two gRPC servers of a node at its start: one for clients and proxies, and one for the other nodes.
+ * Each has its own port and limits, so that a flood of clients cannot keep the peers out.
+ */
 import type { NodeConfig } from '../../../runtime/config/index.js';
 import { shareOpenFiles, type SharedFiles } from '../../../runtime/lifecycle/index.js';
 import { createPeerServer, PEER_PORT_LIMITS } from '../../../runtime/rpc/peer/index.js';
@@ -13,13 +16,11 @@ import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js'
 import type { NodeProfiles, TlsIdentity } from '../../../runtime/tls/index.js';
 
 export interface GrpcServers {
-  /** For clients and proxies. */
   readonly clients: GrpcServer;
-  /** For the other nodes. */
   readonly peers: GrpcServer;
 }
 
-/** The TLS identities of this node. Null: connections without TLS. */
+/** The TLS identity of this node for each kind of connection, or null for a kind without TLS. */
 export type Identities = Readonly<Record<keyof NodeProfiles, TlsIdentity | null>>;
 
 /** The maximum number of connections of each port. Throws `StartRefused` if the process may not open enough files. */
@@ -27,7 +28,12 @@ export function connectionLimits(config: NodeConfig): SharedFiles {
   return shareOpenFiles({ clients: config, peers: PEER_PORT_LIMITS, http: HTTP_CONNECTIONS });
 }
 
-export function grpcServers(config: NodeConfig, identities: Identities, log: Log): GrpcServers {
+/** Creates both servers. They have no services yet, and do not listen. */
+export function createGrpcServers(
+  config: NodeConfig,
+  identities: Identities,
+  log: Log,
+): GrpcServers {
   const limits = connectionLimits(config);
   if (limits.warning !== null) log('warn', 'few open files', { message: limits.warning });
   const connectionRejected = (port: number) => (report: RejectionReport) =>

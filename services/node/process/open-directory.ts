@@ -1,4 +1,8 @@
-/** Explains why a node cannot start with its data directory: in its log, and to the proxies. */
+/**
+ * Prepares and recovers the data directory for `startNode`. If the node cannot use the directory, the functions
+ * here explain why: in the error that ends the process, and for a wrong owner also to the proxies, where an
+ * operator looks first.
+ */
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
@@ -11,12 +15,19 @@ import {
 } from '../../../runtime/rpc/server/answer-stream.js';
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
-import type { Refusal } from '../../../core/storage/index.js';
-import { foreignFiles, makeDataDirectory, rootWarning } from './files/data-directory.js';
-import { grpcServers, type Identities } from './grpc-servers.js';
+import { type Refusal, Refused, Storage, type Blank } from '../../../core/storage/index.js';
+import { checkOwners, makeDataDirectory, warnIfRoot } from './files/data-directory.js';
+import { createGrpcServers, type Identities } from './grpc-servers.js';
+import { randomBytes } from 'node:crypto';
+import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import { nodeId } from '../../../core/raft/index.js';
+import { formatProblem, type Program } from '../../../core/session/versions.js';
+import { findCluster, haveOthersFormedCluster } from './peers/find-cluster.js';
+import { highestFormatLevel, Replica, type RecoveredReplica } from '../core/replica.js';
+import type { NodeDisk } from './environment.js';
 
-/** A proxy dials four times a second. */
-const ANSWER_MS = 1_500;
+/** How long the reason is announced. That is enough, because a proxy dials four times a second. */
+const ANNOUNCE_MS = 1_500;
 
 /** Creates the data directory if it is missing. Throws `StartRefused` if this user cannot use it. */
 export async function prepareDirectory(
@@ -25,17 +36,58 @@ export async function prepareDirectory(
   log: Log,
 ): Promise<void> {
   await makeDataDirectory(config.dataDirectory);
-  const foreign = foreignFiles(config.dataDirectory);
+  const foreign = checkOwners(config.dataDirectory);
   if (foreign !== null) {
     await announceRefusal(config, identities, foreign);
     throw new StartRefused(`DATA_DIR: ${foreign}`);
   }
-  const asRoot = rootWarning(config.dataDirectory);
+  const asRoot = warnIfRoot(config.dataDirectory);
   if (asRoot !== null) log('warn', 'runs as root', { message: asRoot });
 }
 
+/**
+ * Recovers the data directory, and initialises it first if it is empty. A node without data may leave its cluster
+ * for that of the others, whom it asks with the TLS identity `client`. Throws `StartRefused` if the directory
+ * needs a later release, and the storage's `Refused` if it is damaged or belongs to another node.
+ */
+export async function recoverDirectory(
+  config: NodeConfig,
+  disk: NodeDisk,
+  program: Program,
+  client: TlsIdentity | null,
+  log: Log,
+): Promise<RecoveredReplica> {
+  const { clusterName, name } = config;
+  const id = nodeId(config.nodeId);
+  const expect = { clusterId: clusterName, nodeId: id, name };
+  const recover = () => disk.runStart(Replica.recover(expect, undefined, disk));
+  let found = await recover();
+  if (hasNoData(found) && (await haveOthersFormedCluster(config, client, found.identity))) {
+    const message = 'the nodes in NODES formed a cluster without this one, which joins it now';
+    log('warn', 'leaves its own cluster', { message });
+    await disk.runStart(Storage.forget(found.identity));
+    found = await recover();
+  }
+  if ('code' in found && found.code === 'blank') {
+    const storeId = randomBytes(8).toString('hex');
+    const cluster = await findCluster(config, client, log);
+    const identity = { ...cluster, format: 1, nodeId: id, name, storeId, askedToLead: false };
+    const vote = { term: 0, votedFor: null } as RecoveredReplica['vote'];
+    await disk.runStart(Storage.initialise(identity, vote));
+    found = await recover();
+  }
+  if ('code' in found) throw found.code === 'blank' ? new Error(found.message) : new Refused(found);
+  const problem = formatProblem({ who: name, versions: program }, highestFormatLevel(found));
+  if (problem !== null) throw new StartRefused(`DATA_DIR ${config.dataDirectory}: ${problem}`);
+  return found;
+}
+
+function hasNoData(found: RecoveredReplica | Blank | Refusal): found is RecoveredReplica {
+  return !('code' in found) && found.snapshot === null && found.entries.length === 0;
+}
+
 /** Adds the free space to the message if the disk failed, because it is often the cause. */
-export async function startRefused(
+export async function explainRefusal(
   { code, message }: Refusal,
   directory: string,
 ): Promise<StartRefused> {
@@ -53,12 +105,12 @@ async function announceRefusal(
   identities: Identities,
   reason: string,
 ): Promise<void> {
-  const { clients, peers } = grpcServers(config, identities, () => undefined);
+  const { clients, peers } = createGrpcServers(config, identities, () => undefined);
   const details = `${config.name} cannot start: ${reason}`;
   clients.addService(streamService(SESSION_PATH), {
     connect(call: IncomingCall): void {
       const ignore = (): void => undefined;
-      const stream = answerStream(call, ANSWER_MS, {
+      const stream = answerStream(call, ANNOUNCE_MS, {
         encode: ignore,
         received: () => stream.end({ code: status.FAILED_PRECONDITION, details }),
         ended: ignore,
@@ -67,7 +119,7 @@ async function announceRefusal(
   });
   // If the port is in use, the log alone has the reason.
   await clients.listen(config.host, config.port).then(
-    () => sleep(ANSWER_MS),
+    () => sleep(ANNOUNCE_MS),
     () => undefined,
   );
   clients.forceShutdown();

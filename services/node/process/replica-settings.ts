@@ -1,18 +1,28 @@
-/** Makes the configuration of the replica from the settings of the process. */
+/**
+ * Converts the settings of the process into the configuration of the replica, for `startNode`. It adds what pure
+ * code cannot get by itself, such as a random seed, and the times that are not settings.
+ */
 import { randomInt } from 'node:crypto';
 import process from 'node:process';
 import { nodeId } from '../../../core/raft/index.js';
 import { endpointText, formatNodeAddress, type NodeConfig } from '../../../runtime/config/index.js';
 import type { ReplicaConfig } from '../core/replica-config.js';
 
-/** How long a watch may need to go on at another node, with much to spare, in ms. */
+/** The limit on the number of revisions spares those of this time, so that a watch can resume at another node. */
 const SPARED_MS = 10_000;
-/** The position of an idle watch may be 5 s old when its node is lost, and an election may take 10 s. */
+/**
+ * Changes stay in memory for this time: the position of an idle watch may be 5 s old, and an election may take 10
+ * s.
+ */
 const HELD_MS = 20_000;
-/** Kubernetes needs 10 minutes of history, and 15 if the API server that compacts has failed. */
+/**
+ * The limit on the size spares this much history. Kubernetes needs 10 minutes, and 15 if its compacting API server
+ * has failed.
+ */
 const RECENT_MS = 20 * 60_000;
 
-export function replicaConfigOf(
+/** `incarnation` is the random id of this start. */
+export function toReplicaConfig(
   config: NodeConfig & { readonly capacity: number },
   asksToLead: boolean,
   incarnation: string,

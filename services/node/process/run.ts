@@ -1,4 +1,8 @@
-/** Runs a node as a program, with health checks and metrics. */
+/**
+ * Runs a node as a program, for the `main.ts` of the leader and the follower. It loads the settings, starts the
+ * node (`start.ts`), and adds the audit log, health checks and metrics. It also restarts a node whose full disk
+ * has room again.
+ */
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import {
@@ -30,7 +34,7 @@ import { nodeProfiles } from '../../../runtime/tls/index.js';
 import { AuditLog } from './files/audit-log.js';
 import { hasRoom } from './files/free-space.js';
 import { connectionLimits } from './grpc-servers.js';
-import { inOrderOfChoice, isClusterRestart } from './peers/local-nodes.js';
+import { orderCandidates, isClusterRestart } from './peers/local-nodes.js';
 import { addNodeMetrics } from './telemetry/node-metrics.js';
 import { startNode, type RunningNode, type StartOptions } from './start.js';
 import { PRODUCTION, type Environment } from './environment.js';
@@ -38,11 +42,11 @@ import { PRODUCTION, type Environment } from './environment.js';
 const SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
 
 /**
- * Runs one node until a signal stops it. `argv`: the arguments without the name of the program. `environment`: only
- * for the entry points of tests and lessons.
+ * Runs one node until a signal stops it. `argv` has the arguments without the name of the program. Only the entry
+ * points of tests and lessons pass an `environment`.
  */
 export function runNode(
-  asksToLead: boolean,
+  { asksToLead }: Pick<StartOptions, 'asksToLead'>,
   argv: readonly string[],
   environment: Environment = PRODUCTION,
 ): Promise<void> {
@@ -51,16 +55,16 @@ export function runNode(
   return runService(
     argv,
     nodeUsage,
-    () => (choices = inOrderOfChoice(loadNodeChoices(argv, process.env, directory), asksToLead)),
+    () => (choices = orderCandidates(loadNodeChoices(argv, process.env, directory), asksToLead)),
     (config, tools) =>
-      serveAgain(config, environment, tools, async () => {
+      serveWithRestarts(config, environment, tools, async () => {
         const asksAgain = asksToLead && (await isClusterRestart(config, choices));
         return serve(config, { asksToLead, asksAgain, environment }, tools);
       }),
   );
 }
 
-const ROOM_LOOK_MS = 2_000;
+const FREE_SPACE_POLL_MS = 2_000;
 /**
  * The least time between two starts. A disk can refuse writes although it reports free space, for example because of a
  * quota.
@@ -68,42 +72,42 @@ const ROOM_LOOK_MS = 2_000;
 const BETWEEN_STARTS_MS = 10_000;
 
 interface ServingNode extends RunningService {
-  /** The disk was full, so this node writes nothing until it starts again. */
+  /** Whether the disk was full. The node then writes nothing until it restarts. */
   isFull(): boolean;
 }
 
 /**
  * Serves, and starts again in this process when a full disk has room again: recovery then finds out what is on the disk.
  */
-async function serveAgain(
+async function serveWithRestarts(
   { dataDirectory }: NodeConfig,
   { faultInjector }: Environment,
   { logger, fatal }: ServiceTools,
   serve: () => Promise<ServingNode>,
 ): Promise<RunningService> {
   let serving = await serve();
-  // Only now, because more collections would slow the recovery.
+  // This comes after the start, because more garbage collections would slow the recovery.
   limitHeapGrowth();
-  let changing = Promise.resolve();
+  let restarting = Promise.resolve();
   let startedMs = -Infinity;
-  const look = async (): Promise<void> => {
+  const restartIfPossible = async (): Promise<void> => {
     if (!serving.isFull() || performance.now() - startedMs < BETWEEN_STARTS_MS) return;
-    const isInflicted = (faultInjector?.ailments().length ?? 0) > 0;
-    if (isInflicted || !(await hasRoom(dataDirectory))) return;
+    const isInjected = (faultInjector?.diskFaults().length ?? 0) > 0;
+    if (isInjected || !(await hasRoom(dataDirectory))) return;
     logger.warn('starts again', { message: 'its disk was full, and has room again' });
     await serving.stop();
     serving = await serve();
     startedMs = performance.now();
   };
   const timer = setInterval(() => {
-    changing = changing.then(look).catch(fatal);
-  }, ROOM_LOOK_MS);
+    restarting = restarting.then(restartIfPossible).catch(fatal);
+  }, FREE_SPACE_POLL_MS);
   return {
     label: serving.label,
     notReady: () => serving.notReady(),
     stop: async () => {
       clearInterval(timer);
-      await changing;
+      await restarting;
       await serving.stop();
     },
   };
@@ -152,13 +156,13 @@ async function serve(
       throw listenError(error, 'HTTP_PORT', host, port);
     },
   );
-  const unfollow = watchReadiness(notReady, (reason) => setServing(reason === null));
+  const stopWatching = watchReadiness(notReady, (reason) => setServing(reason === null));
   return {
     label: `node ${config.nodeId} (${config.name}) on port ${config.port}`,
     notReady,
     isFull: () => node.replica.state().problem === 'disk-full',
     stop: async () => {
-      unfollow();
+      stopWatching();
       setServing(false);
       await node.stop();
       await http.close();

@@ -6,7 +6,7 @@ import { FileDisk } from '../../../services/node/process/files/disk.js';
 
 const program = JSON.parse(process.env['RELEASE_UNDER_TEST'] ?? '') as Program;
 
-await runNode(false, process.argv.slice(2), {
+await runNode({ asksToLead: false }, process.argv.slice(2), {
   disk: (root, deliver, lease) => new FileDisk(root, deliver, lease),
   ports: (ports) => ports,
   program,

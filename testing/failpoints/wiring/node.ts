@@ -20,5 +20,5 @@ export async function runFailpointNode(asksToLead: boolean): Promise<void> {
       },
     }),
   };
-  await runNode(asksToLead, process.argv.slice(2), environment);
+  await runNode({ asksToLead }, process.argv.slice(2), environment);
 }

@@ -1,4 +1,4 @@
-/** Like services/follower/main.ts, but with fault injection: for the cluster of `npm start`, and for lessons. */
+/** Starts a node like `services/follower/main.ts`, but with fault injection. `npm start` and the lessons use it. */
 import { runBreakableNode } from '../breakable-node.js';
 
-await runBreakableNode(false);
+await runBreakableNode({ asksToLead: false });

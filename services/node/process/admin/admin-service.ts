@@ -1,4 +1,8 @@
-/** The gRPC service for operators (relevo.v1.Admin): the cluster as this node sees it, its members, and its leader. */
+/**
+ * Implements the gRPC service relevo.v1.Admin, which the `relevo` command and the proxies call. Every node
+ * describes the cluster as it sees it. Only the leader can change the members or transfer the leadership, so a
+ * follower forwards these calls.
+ */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { type NodeId, allMembers } from '../../../../core/raft/index.js';
 import {
@@ -42,15 +46,16 @@ export interface AdminDependencies {
   readonly transfers: LeadershipTransfers;
   readonly peers: Peers;
   readonly operators: Operators;
-  /** The TLS identity for requests that are forwarded to the leader; null: a connection without TLS. */
+  /** The TLS identity for calls that are forwarded to another node, or null without TLS. */
   readonly identity: TlsIdentity | null;
 }
 
-type Answer = (error: UnaryError | null, response?: TransferLeadershipResponse) => void;
+type TransferCallback = (error: UnaryError | null, response?: TransferLeadershipResponse) => void;
 
+/** These are the names of the actions in the audit log. */
 const TRANSFER = 'transfer leadership';
 const HASH_KEYS = 'hash keys';
-const ACTS: Readonly<Partial<Record<MemberChangeType, string>>> = {
+const MEMBER_ACTIONS: Readonly<Partial<Record<MemberChangeType, string>>> = {
   [MemberChangeType.MEMBER_CHANGE_TYPE_ADD]: 'add member',
   [MemberChangeType.MEMBER_CHANGE_TYPE_PROMOTE]: 'promote member',
   [MemberChangeType.MEMBER_CHANGE_TYPE_REMOVE]: 'remove member',
@@ -63,30 +68,31 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
   return {
     hashKeys: hashKeysHandler(dependencies),
     cluster: (_call, callback) => {
-      callback(null, clusterResponse(dependencies));
+      callback(null, describeCluster(dependencies));
     },
     transferLeadership: (call, callback) => {
       const { to } = call.request;
       const refusal = operators.checkRights(call, TRANSFER) ?? checkTransferee(dependencies, to);
-      if (refusal !== null) callback(refusal);
-      else {
-        const transfer = (timeoutMs: number): void =>
-          handOver(dependencies, to, timeoutMs, (error, response) => {
-            if (response) operators.done(call, TRANSFER, `to node ${response.leader}`);
-            if (error) operators.failed(call, TRANSFER, `to node ${to}`, error);
-            callback(error, response);
-          });
-        atLeader(dependencies, call, callback, transfer, (client, ...others) =>
-          client.transferLeadership({ to }, ...others),
-        );
+      if (refusal !== null) {
+        callback(refusal);
+        return;
       }
+      const transfer = (timeoutMs: number): void =>
+        handOver(dependencies, to, timeoutMs, (error, response) => {
+          if (response) operators.auditSuccess(call, TRANSFER, `to node ${response.leader}`);
+          if (error) operators.auditFailure(call, TRANSFER, `to node ${to}`, error);
+          callback(error, response);
+        });
+      atLeader(dependencies, call, callback, transfer, (client, ...others) =>
+        client.transferLeadership({ to }, ...others),
+      );
     },
     listMembers: (_call, callback) => {
       callback(null, memberList(dependencies));
     },
     changeMember: (call, callback) => {
-      const act = ACTS[call.request.type] ?? 'change member';
-      const refusal = operators.checkRights(call, act);
+      const action = MEMBER_ACTIONS[call.request.type] ?? 'change member';
+      const refusal = operators.checkRights(call, action);
       if (refusal !== null) {
         callback(refusal);
         return;
@@ -96,17 +102,17 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
           .change(call.request, timeoutMs)
           .then(
             (changed) => {
-              operators.done(call, act, `node ${changed}`);
+              operators.auditSuccess(call, action, `node ${changed}`);
               callback(null, { ...memberList(dependencies), changed });
             },
             (error: unknown) => {
               if (!(error instanceof ChangeFailed)) throw error;
               const failure = unaryError(error.failure);
-              operators.failed(call, act, `node ${call.request.id}`, failure);
+              operators.auditFailure(call, action, `node ${call.request.id}`, failure);
               callback(failure);
             },
           )
-          .catch((error: unknown) => callback(internalError(act, error)));
+          .catch((error: unknown) => callback(internalError(action, error)));
       };
       atLeader(dependencies, call, callback, change, (client, ...others) =>
         client.changeMember(call.request, ...others),
@@ -115,6 +121,7 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
   };
 }
 
+/** Hashes the keys of this node, or forwards the call to the node that it names. */
 function hashKeysHandler(dependencies: AdminDependencies): AdminServer['hashKeys'] {
   const { config, replica, operators, identity } = dependencies;
   const hasher = new KeysHasher(replica);
@@ -143,16 +150,16 @@ function atLeader<Request, Response>(
   call: ServerUnaryCall<Request, Response>,
   callback: sendUnaryData<Response>,
   work: (timeoutMs: number) => void,
-  again: AdminCall<Response>,
+  forward: AdminCall<Response>,
 ): void {
   const { leader, role } = replica.raft;
   if (role === 'leader') {
     work(timeLeft(call.getDeadline()));
     return;
   }
-  const isLost = leader === null || wasForwarded(call.metadata);
-  const address = isLost ? '' : clientAddress(replica, leader);
-  forwardToLeader(again, call, { address, identity, lastHop: true }, callback);
+  const cannotForward = leader === null || wasForwarded(call.metadata);
+  const address = cannotForward ? '' : clientAddress(replica, leader);
+  forwardToLeader(forward, call, { address, identity, lastHop: true }, callback);
 }
 
 /** Where a node answers clients, as `host:port`; empty if that is unknown. */
@@ -180,14 +187,14 @@ function memberList({ config, replica }: AdminDependencies): MemberList {
   };
 }
 
-function clusterResponse(dependencies: AdminDependencies): ClusterResponse {
+function describeCluster(dependencies: AdminDependencies): ClusterResponse {
   const { clusterId, name, nodeId: self } = dependencies.config;
-  const heard = allMembers(dependencies.replica.raft.membership).map((id) => {
-    const view = id === self ? ownView(dependencies) : peerView(dependencies, id);
+  const nodes = allMembers(dependencies.replica.raft.membership).map((id) => {
+    const view = id === self ? describeSelf(dependencies) : describePeer(dependencies, id);
     return { ...view, address: clientAddress(dependencies.replica, id) };
   });
   return {
-    ...evaluateHealth(heard),
+    ...evaluateHealth(nodes),
     clusterId,
     queued: 0,
     clockMs: Date.now(),
@@ -197,7 +204,7 @@ function clusterResponse(dependencies: AdminDependencies): ClusterResponse {
 
 type View = Omit<ReportedNode, 'address'>;
 
-function ownView({ replica, peers }: AdminDependencies): View {
+function describeSelf({ replica, peers }: AdminDependencies): View {
   const { readsServed, staleReadsServed, proposed } = replica.counters;
   const counts = { reads: readsServed + staleReadsServed, writes: proposed };
   return {
@@ -212,7 +219,7 @@ function ownView({ replica, peers }: AdminDependencies): View {
  * The state of a peer as this node knows it. Every node knows the leader, but only the leader knows the progress of the
  * others. A connected peer is assumed to follow the same leader.
  */
-function peerView({ config, replica, peers }: AdminDependencies, id: number): View {
+function describePeer({ config, replica, peers }: AdminDependencies, id: number): View {
   const { raft, store } = replica;
   const state = unknownNodeState(id, store.memberOf(id)?.name ?? '');
   const refusal = peers.checkPeer(id);
@@ -250,7 +257,7 @@ function handOver(
   dependencies: AdminDependencies,
   to: number,
   timeoutMs: number,
-  callback: Answer,
+  callback: TransferCallback,
 ): void {
   const { config, replica, transfers } = dependencies;
   const previous = config.nodeId;
@@ -258,27 +265,27 @@ function handOver(
     callback(null, { leader: to, previous, term: replica.raft.term, tookMs: 0 });
     return;
   }
-  const began = performance.now();
-  transfers.begin(to, timeoutMs, (end) => {
-    const tookMs = Math.round(performance.now() - began);
-    if (end.type === 'done')
-      callback(null, { leader: end.leader, previous, term: end.term, tookMs });
-    else callback(unfinished(config.name, to, end));
+  const startedAt = performance.now();
+  transfers.begin(to, timeoutMs, (outcome) => {
+    const tookMs = Math.round(performance.now() - startedAt);
+    if (outcome.type === 'done')
+      callback(null, { leader: outcome.leader, previous, term: outcome.term, tookMs });
+    else callback(toTransferError(config.name, to, outcome));
   });
 }
 
-function unfinished(
+function toTransferError(
   name: string,
   to: number,
-  end: Exclude<TransferOutcome, { readonly type: 'done' }>,
+  outcome: Exclude<TransferOutcome, { readonly type: 'done' }>,
 ): UnaryError {
-  if (end.type === 'lost') {
+  if (outcome.type === 'lost') {
     const message = `${name} gave up the leadership, but no new leader appeared in time; check with \`relevo cluster\``;
     return unaryError({ code: 'timeout', outcome: 'unknown', message });
   }
-  const whom = to === 0 ? 'another voter is' : `node ${to} is`;
+  const transferee = to === 0 ? 'another voter is' : `node ${to} is`;
   const message =
-    `${name} is still the leader: ${end.reason === '' ? 'no other node took over' : end.reason}; ` +
-    `check that ${whom} reachable and up to date, and try again`;
+    `${name} is still the leader: ${outcome.reason === '' ? 'no other node took over' : outcome.reason}; ` +
+    `check that ${transferee} reachable and up to date, and try again`;
   return unaryError({ code: 'not-handed-over', outcome: 'refused', message });
 }

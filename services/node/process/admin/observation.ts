@@ -1,7 +1,7 @@
 /**
- * Shows this node to people: its latest decisions as text, and its state, on the streams of
- * relevo.v1.Observer.Observe. Without a stream nothing is measured. A client that reads slowly misses some reports, so
- * its stream needs no more memory.
+ * Streams the status of this node and its feed (its latest decisions, as text) to the subscribers of
+ * relevo.v1.Observer.Observe. Proxies subscribe for the dashboard. Without a subscriber nothing is measured. A
+ * slow one misses some reports, so that its stream needs no more memory.
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { performance } from 'node:perf_hooks';
@@ -16,14 +16,15 @@ import type { PeerMessage, Report } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import { describeReport, type ReportDescription } from '../../core/status/report-text.js';
 import type { Peers } from '../peers/peers.js';
-import { rootProblem } from './operators.js';
+import { checkRoot } from './operators.js';
 import type { FaultInjector, NodeDisk } from '../environment.js';
 
 type ObserveCall = ServerWritableStream<ObserveRequest, NodeReport>;
 
 const REPORT_EVERY_MS = 100;
 /** The report interval while nothing changes. */
-const STILL_EVERY_MS = 1_000;
+const IDLE_REPORT_EVERY_MS = 1_000;
+/** The number of log entries in a report, by default and at most. */
 const CELLS = 60;
 const CELLS_MAX = 500;
 const NO_COUNTERS: CountersStatus = {
@@ -34,10 +35,10 @@ const NO_COUNTERS: CountersStatus = {
   commits: 0,
   commitMs: 0,
 };
-/** The number of past decisions that a new watcher gets. */
+/** The number of past decisions that a new subscriber gets. */
 const LINES_KEPT = 200;
 /** The maximum number of streams. A proxy needs one. */
-export const WATCHERS_MAX = 16;
+export const SUBSCRIBERS_MAX = 16;
 
 export interface Observed {
   readonly replica: Replica;
@@ -47,17 +48,19 @@ export interface Observed {
   readonly faultInjector: FaultInjector | null;
 }
 
-interface Watcher {
+interface Subscriber {
   readonly call: ObserveCall;
   readonly cells: number;
-  /** The number of feed lines that this watcher has got. */
-  told: number;
-  /** The messages to each peer that were not reported to this watcher yet, by peer and type. */
-  unsaid: Map<string, Sendings>;
+  /** The number of feed lines that this subscriber has got. */
+  sentLines: number;
+  /** The messages to each peer that were not reported to this subscriber yet, by peer and type. */
+  unreported: Map<string, Sendings>;
+  /** Whether the send buffer of the stream is full. */
   isFull: boolean;
   sequence: number;
-  looked: string;
-  lookedAt: number;
+  /** The `fingerprint` of the node at the last report. */
+  lastFingerprint: string;
+  lastSentAt: number;
 }
 
 export class Observation {
@@ -65,12 +68,11 @@ export class Observation {
   readonly #observed: () => Observed;
   /** The latest decisions, and the number of all since the start. */
   readonly #lines: FeedLine[] = [];
-  #said = 0;
-  /** The open streams. */
-  readonly watchers = new Set<Watcher>();
+  #lineCount = 0;
+  readonly #subscribers = new Set<Subscriber>();
   readonly #throttle = new UpdateThrottle();
   #timer: NodeJS.Timeout | null = null;
-  /** The syncs of the log until the last report. */
+  /** The number and the total time of the log's syncs at the last report. */
   #syncs = 0;
   #syncMs = 0;
   #counters = NO_COUNTERS;
@@ -81,14 +83,19 @@ export class Observation {
     this.#observed = observed;
   }
 
-  report(report: Report): void {
-    this.say(describeReport(report));
-    if (report.type === 'role') this.hurry();
+  get subscriberCount(): number {
+    return this.#subscribers.size;
   }
 
-  say(description: ReportDescription): void {
+  /** Adds a report of the replica to the feed. */
+  report(report: Report): void {
+    this.addLine(describeReport(report));
+    if (report.type === 'role') this.reportNow();
+  }
+
+  addLine(description: ReportDescription): void {
     this.#lines.push({ atMs: performance.now(), node: this.#node, ...description });
-    this.#said += 1;
+    this.#lineCount += 1;
     if (this.#lines.length > LINES_KEPT) this.#lines.shift();
   }
 
@@ -96,90 +103,95 @@ export class Observation {
   sent(to: number, message: PeerMessage): void {
     const kind = message.type === 'raft' ? message.message.type : message.type;
     const key = `${to} ${kind}`;
-    for (const { unsaid } of this.watchers) {
-      const found = unsaid.get(key);
-      if (found === undefined) unsaid.set(key, { to, kind, count: 1 });
+    for (const { unreported } of this.#subscribers) {
+      const found = unreported.get(key);
+      if (found === undefined) unreported.set(key, { to, kind, count: 1 });
       else found.count += 1;
     }
   }
 
+  /** Starts to send reports on this stream, until it ends. */
   add(call: ObserveCall): void {
     const { logCells } = call.request;
     const cells = Math.min(logCells === 0 ? CELLS : logCells, CELLS_MAX);
-    const watcher: Watcher = {
+    const subscriber: Subscriber = {
       call,
       cells,
-      told: 0,
-      unsaid: new Map(),
+      sentLines: 0,
+      unreported: new Map(),
       isFull: false,
       sequence: 0,
-      looked: '',
-      lookedAt: -Infinity,
+      lastFingerprint: '',
+      lastSentAt: -Infinity,
     };
-    this.watchers.add(watcher);
-    const leave = (): void => {
-      this.watchers.delete(watcher);
-      if (this.watchers.size === 0) this.#rest();
+    this.#subscribers.add(subscriber);
+    const unsubscribe = (): void => {
+      this.#subscribers.delete(subscriber);
+      if (this.#subscribers.size === 0) this.#stopTimer();
     };
-    call.on('cancelled', leave);
-    call.on('error', leave);
-    call.on('close', leave);
+    call.on('cancelled', unsubscribe);
+    call.on('error', unsubscribe);
+    call.on('close', unsubscribe);
     call.on('drain', () => {
-      watcher.isFull = false;
+      subscriber.isFull = false;
     });
     this.#timer ??= setInterval(() => {
-      if (!this.#throttle.shouldSkip(this.#observed().replica.store.appliedIndex)) this.#look();
+      if (!this.#throttle.shouldSkip(this.#observed().replica.store.appliedIndex))
+        this.#reportToAll();
     }, REPORT_EVERY_MS);
-    this.#tell(watcher);
+    this.#reportTo(subscriber);
   }
 
   /** Sends a report at once, for an important change. */
-  hurry(): void {
-    if (this.watchers.size > 0) setImmediate(() => this.#look());
+  reportNow(): void {
+    if (this.#subscribers.size > 0) setImmediate(() => this.#reportToAll());
   }
 
   close(): void {
-    for (const { call } of this.watchers) call.end();
-    this.watchers.clear();
-    this.#rest();
+    for (const { call } of this.#subscribers) call.end();
+    this.#subscribers.clear();
+    this.#stopTimer();
   }
 
-  #rest(): void {
+  #stopTimer(): void {
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = null;
   }
 
-  #look(): void {
+  #reportToAll(): void {
     this.#counters = this.#takeCounters();
-    for (const watcher of this.watchers) if (!watcher.isFull) this.#tell(watcher);
+    for (const subscriber of this.#subscribers) if (!subscriber.isFull) this.#reportTo(subscriber);
   }
 
-  #tell(watcher: Watcher): void {
-    const { call, cells, told, unsaid } = watcher;
+  #reportTo(subscriber: Subscriber): void {
+    const { call, cells, sentLines, unreported } = subscriber;
     const { replica, faultInjector, peers } = this.#observed();
     // Authentication may have been enabled since the stream began.
-    const problem = rootProblem(replica, call);
+    const problem = checkRoot(replica, call);
     if (problem !== null) {
       call.emit('error', problem);
       return;
     }
     const now = performance.now();
-    const looked = fingerprint(replica);
-    const isStill = looked === watcher.looked && unsaid.size === 0 && told === this.#said;
-    watcher.sequence += 1;
-    if (isStill && now - watcher.lookedAt < STILL_EVERY_MS) return;
-    watcher.looked = looked;
-    watcher.lookedAt = now;
-    watcher.told = this.#said;
-    watcher.unsaid = new Map();
-    watcher.isFull = !call.write({
-      sequence: watcher.sequence,
+    const current = fingerprint(replica);
+    const isUnchanged =
+      current === subscriber.lastFingerprint &&
+      unreported.size === 0 &&
+      sentLines === this.#lineCount;
+    subscriber.sequence += 1;
+    if (isUnchanged && now - subscriber.lastSentAt < IDLE_REPORT_EVERY_MS) return;
+    subscriber.lastFingerprint = current;
+    subscriber.lastSentAt = now;
+    subscriber.sentLines = this.#lineCount;
+    subscriber.unreported = new Map();
+    subscriber.isFull = !call.write({
+      sequence: subscriber.sequence,
       atMs: now,
       // The entries show keys and values. The rest says what the node is doing.
       status: replica.status(now, replica.completeness.knowsRights ? cells : 0),
-      feed: told === this.#said ? [] : this.#lines.slice(told - this.#said),
-      sent: [...unsaid.values()],
-      faults: [...(faultInjector?.ailments() ?? [])],
+      feed: sentLines === this.#lineCount ? [] : this.#lines.slice(sentLines - this.#lineCount),
+      sent: [...unreported.values()],
+      faults: [...(faultInjector?.diskFaults() ?? [])],
       cutTo: [...(faultInjector?.cuts() ?? [])],
       connected: replica.raft.membership.voters.filter((node) => peers.connectedTo(node)),
       counters: this.#counters,

@@ -1,4 +1,8 @@
-/** The gRPC service that shows this node, and injects faults if its entry point allows that (relevo.v1.Observer). */
+/**
+ * Implements the gRPC service relevo.v1.Observer, which proxies call for the dashboard. It streams the status of
+ * this node, shows its data files, and injects faults if the entry point allows that. With authentication, it
+ * needs the role root.
+ */
 import { status, type sendUnaryData } from '@grpc/grpc-js';
 import type {
   ObserverServer,
@@ -11,7 +15,7 @@ import {
   allowedPath,
 } from '../../../../runtime/rpc/admin/data-files.js';
 import type { Operators } from './operators.js';
-import { WATCHERS_MAX, type Observation } from './observation.js';
+import { SUBSCRIBERS_MAX, type Observation } from './observation.js';
 import type { FaultInjector } from '../environment.js';
 import { toEnglish } from '../../../../core/events/phrase.js';
 
@@ -32,25 +36,27 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
   const { dataDirectory, observation, faultInjector, operators } = dependencies;
   return {
     observe: (call) => {
-      const refusal = operators.checkRightsSoFar(call, 'observe');
+      const refusal = operators.checkRightsLeniently(call, 'observe');
       if (refusal !== null) call.emit('error', refusal);
-      else if (observation.watchers.size < WATCHERS_MAX) observation.add(call);
-      else call.emit('error', tooManyWatchers());
+      else if (observation.subscriberCount < SUBSCRIBERS_MAX) observation.add(call);
+      else call.emit('error', tooManySubscribers());
     },
     listFiles: (call, callback) => {
       const check = () => operators.checkRights(call, 'list files');
-      answer(callback, check, async () => ({ files: await listDataFiles(dataDirectory) }));
+      answerIfAllowed(callback, check, async () => ({
+        files: await listDataFiles(dataDirectory),
+      }));
     },
     readFile: (call, callback) => {
       const check = () => operators.checkRights(call, 'read file');
-      answer(callback, check, () => readFile(dataDirectory, call.request));
+      answerIfAllowed(callback, check, () => readFile(dataDirectory, call.request));
     },
     inflict: (call, callback) => {
       const { request } = call;
       // An injected fault may be the reason why the state is incomplete, so it must be possible to end it.
-      const notRoot = operators.checkRightsSoFar(call, 'inflict fault');
-      if (notRoot !== null) {
-        callback(notRoot);
+      const denial = operators.checkRightsLeniently(call, 'inflict fault');
+      if (denial !== null) {
+        callback(denial);
         return;
       }
       if (faultInjector === null) {
@@ -62,7 +68,7 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
         callback({ code: status.INVALID_ARGUMENT, details: refusal });
         return;
       }
-      operators.done(call, 'inflict fault', request.fault?.$case ?? '');
+      operators.auditSuccess(call, 'inflict fault', request.fault?.$case ?? '');
       callback(null, { faults: faultInjector.active().map(toEnglish) });
     },
   };
@@ -79,7 +85,7 @@ async function readFile(directory: string, { path, offset, bytesMax }: ReadFileR
 }
 
 /** Checks the rights before and after the work, because the files may get newer data meanwhile. */
-function answer<Response>(
+function answerIfAllowed<Response>(
   callback: sendUnaryData<Response>,
   check: () => UnaryError | null,
   work: () => Promise<Response>,
@@ -92,19 +98,19 @@ function answer<Response>(
   ifAllowed(() => {
     work().then(
       (response) => ifAllowed(() => callback(null, response)),
-      (error: unknown) => callback(grpcErrorOf(error)),
+      (error: unknown) => callback(toGrpcError(error)),
     );
   });
 }
 
-function grpcErrorOf(error: unknown): Refusal {
+function toGrpcError(error: unknown): Refusal {
   if (error instanceof Error && 'details' in error && 'code' in error)
     return error as Error & Refusal;
   return { code: status.INTERNAL, details: error instanceof Error ? error.message : String(error) };
 }
 
-function tooManyWatchers(): Refusal {
-  const details = `${WATCHERS_MAX} watch this node already; a proxy needs one stream for all its pages`;
+function tooManySubscribers(): Refusal {
+  const details = `this node has its maximum of ${SUBSCRIBERS_MAX} Observe streams; close one, or use the dashboard of a proxy that has one`;
   return { code: status.RESOURCE_EXHAUSTED, details };
 }
 

@@ -23,9 +23,9 @@ test('a change that is done, or may be, names its user, even if that was removed
   const call = { metadata: metadataOf({ certificate: 'ada' }), getPeer: () => '10.0.0.7:1' };
   expect(operators.checkRights(call, 'remove member')).toBeNull();
   leader.changeAuth({ change: 'remove-user', user: 'ada' });
-  operators.done(call, 'remove member', 'node 2');
+  operators.auditSuccess(call, 'remove member', 'node 2');
   for (const outcome of ['not-done', 'unknown'] as const) {
-    operators.failed(
+    operators.auditFailure(
       call,
       'remove member',
       'node 2',

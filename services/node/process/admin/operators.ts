@@ -1,4 +1,7 @@
-/** The services for operators need the role root, once authentication is enabled. */
+/**
+ * Checks the rights for the admin and observer services, which need the role root once authentication is enabled.
+ * It also writes to the audit log what operators did, and what they were denied.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { loginExpired, needsRoot, notAuthenticated } from '../../../../core/kv/index.js';
@@ -18,10 +21,9 @@ import { findUser } from '../../core/auth/users.js';
 type Rights = Pick<Replica, 'store' | 'raft' | 'caughtUp' | 'completeness'>;
 type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
-const LOGIN_LOOKS = 50;
-const LOGIN_LOOK_MS = 20;
+const LOGIN_POLLS_MAX = 50;
+const LOGIN_POLL_MS = 20;
 
-/** Admits operators, and writes to the audit log what they did, or were refused. */
 export class Operators {
   readonly #replica: Rights;
   readonly #handle: (event: ReplicaEvent) => void;
@@ -29,7 +31,7 @@ export class Operators {
   /** The user at the time of the check. Its login may end before the call does. */
   readonly #users = new WeakMap<OperatorCall, string | undefined>();
 
-  /** `audit`: undefined without an audit log. */
+  /** `audit` is undefined if the node has no audit log. */
   constructor(
     replica: Rights,
     handle: (event: ReplicaEvent) => void,
@@ -40,48 +42,60 @@ export class Operators {
     this.#audit = audit;
   }
 
-  /** Why the caller may not do this, or null. `act`: what it wants, in a few words. */
-  checkRights(call: OperatorCall, act: string): UnaryError | null {
-    return unknownRights(this.#replica) ?? this.checkRightsSoFar(call, act);
+  /**
+   * Returns an error if the caller is not allowed, and otherwise null. `action` names the request for the audit
+   * log.
+   */
+  checkRights(call: OperatorCall, action: string): UnaryError | null {
+    return checkRightsAreKnown(this.#replica) ?? this.checkRightsLeniently(call, action);
   }
 
-  /** The same by a state that may be incomplete, and then admits everybody. Only for calls that neither show nor change data. */
-  checkRightsSoFar(call: OperatorCall, act: string): UnaryError | null {
+  /**
+   * Like `checkRights`, but also works with an incomplete state, which may allow everybody. Use it only for calls
+   * that neither show nor change data.
+   */
+  checkRightsLeniently(call: OperatorCall, action: string): UnaryError | null {
     const { token } = callerOf(call);
     if (token !== undefined) this.#handle({ type: 'login-used', token });
-    const refusal = rootProblem(this.#replica, call);
+    const refusal = checkRoot(this.#replica, call);
     const code = String(refusal?.metadata.get(CODE_TRAILER)[0]);
     this.#users.set(call, findUser(callerOf(call), this.#replica.store.auth, { digest }));
-    if (isDenial(code)) this.#audit?.({ ...this.#record(call, act, ''), refusal: code });
+    if (isDenial(code)) this.#audit?.({ ...this.#record(call, action, ''), refusal: code });
     return refusal;
   }
 
   /** A follower may apply a login after the client has got its token. Waits about a second for a token that is unknown. */
   async awaitLogin(call: OperatorCall): Promise<void> {
-    for (let look = 0; look < LOGIN_LOOKS; look++) {
-      const code = rootProblem(this.#replica, call)?.metadata.get(CODE_TRAILER)[0];
+    for (let attempt = 0; attempt < LOGIN_POLLS_MAX; attempt++) {
+      const code = checkRoot(this.#replica, call)?.metadata.get(CODE_TRAILER)[0];
       if (code !== 'login-expired') return;
-      await pause(LOGIN_LOOK_MS);
+      await pause(LOGIN_POLL_MS);
     }
   }
 
-  done(call: OperatorCall, act: string, subject: string): void {
-    this.#audit?.(this.#record(call, act, subject));
+  /** Writes a successful action to the audit log. */
+  auditSuccess(call: OperatorCall, action: string, subject: string): void {
+    this.#audit?.(this.#record(call, action, subject));
   }
 
-  /** A change whose outcome is unknown may still happen, so the audit log must say who asked for it. */
-  failed(call: OperatorCall, act: string, subject: string, { metadata }: UnaryError): void {
+  /** Writes a failed action to the audit log if its outcome is unknown, because it may still take effect. */
+  auditFailure(
+    call: OperatorCall,
+    action: string,
+    subject: string,
+    { metadata }: UnaryError,
+  ): void {
     if (metadata.get(OUTCOME_TRAILER)[0] !== 'unknown') return;
-    this.#audit?.({ ...this.#record(call, act, subject), isUnknown: true });
+    this.#audit?.({ ...this.#record(call, action, subject), isUnknown: true });
   }
 
-  #record(call: OperatorCall, act: string, subject: string): AuditRecord {
+  #record(call: OperatorCall, action: string, subject: string): AuditRecord {
     const { address } = callerOf(call);
-    return { act, subject, user: this.#users.get(call), address, refusal: undefined };
+    return { act: action, subject, user: this.#users.get(call), address, refusal: undefined };
   }
 }
 
-function unknownRights({ completeness }: Rights): UnaryError | null {
+function checkRightsAreKnown({ completeness }: Rights): UnaryError | null {
   if (completeness.knowsRights) return null;
   const why = completeness.reason ?? 'it is enabling authentication.';
   const message = `this node does not know your rights yet: ${why} Try again, or ask another node.`;
@@ -89,8 +103,8 @@ function unknownRights({ completeness }: Rights): UnaryError | null {
   return unaryError({ code: 'no-leader', outcome: 'not-done', message });
 }
 
-/** Why the caller is not root by the present state, or null. */
-export function rootProblem(replica: Rights, call: OperatorCall): UnaryError | null {
+/** Returns an error if authentication is enabled and the caller is not root, and otherwise null. */
+export function checkRoot(replica: Rights, call: OperatorCall): UnaryError | null {
   const { raft, caughtUp } = replica;
   const { auth } = replica.store;
   if (!auth.enabled) return null;
@@ -101,7 +115,7 @@ export function rootProblem(replica: Rights, call: OperatorCall): UnaryError | n
   const caller = callerOf(call);
   const user = findUser(caller, auth, { digest });
   if (user !== undefined && auth.isRoot(user)) return null;
-  const nobody = caller.token === undefined ? notAuthenticated() : loginExpired();
-  const { code, message } = user === undefined ? nobody : needsRoot(user);
+  const unknownUser = caller.token === undefined ? notAuthenticated() : loginExpired();
+  const { code, message } = user === undefined ? unknownUser : needsRoot(user);
   return unaryError({ code, outcome: 'refused', message });
 }

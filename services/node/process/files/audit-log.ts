@@ -1,4 +1,8 @@
-/** The file of the audit log: one JSON object in each line (docs/operate.md). */
+/**
+ * Writes the file that AUDIT_LOG names, with one JSON object in each line (docs/operate.md). It implements
+ * `Ports.audit`. Requests never wait for this file: lines are buffered, a failed write is retried, and lost lines
+ * are counted in the process's log.
+ */
 import { appendFile, open } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { FILE_MODE } from '../../../../runtime/config/index.js';
@@ -7,11 +11,11 @@ import { ownerProblem, StartRefused } from '../../../../runtime/lifecycle/index.
 import type { AuditRecord } from '../../core/ports.js';
 
 const RETRY_MS = 1_000;
-/** If so many characters wait for the file, further lines are lost. */
-const WAITING_MAX = 32 * 1024 * 1024;
-/** From here on, refusals are lost and long subjects are cut. So a flood of either does not hide who did what. */
-const CROWDED = WAITING_MAX / 2;
-const CROWDED_SUBJECT_MAX = 1_024;
+/** When this many characters are buffered, further lines are lost. */
+const BUFFERED_MAX = 32 * 1024 * 1024;
+/** Above this size, refusals are dropped and long subjects are cut. So a flood of either cannot hide who did what. */
+const SHEDDING_FROM = BUFFERED_MAX / 2;
+const CUT_SUBJECT_LENGTH = 1_024;
 
 export class AuditLog {
   readonly #path: string;
@@ -19,14 +23,17 @@ export class AuditLog {
   readonly #log: Log;
   #lines: string[] = [];
   /** The characters in these lines, and in those that are being written. */
-  #waiting = 0;
+  #buffered = 0;
   #lost = 0;
   #writing: Promise<void> | null = null;
   #isClosed = false;
 
-  /** `node`: the name of this node. Rejects with a StartRefused if the file can't be written. */
+  /**
+   * Creates the file if necessary. `node` is the name of this node. Rejects with `StartRefused` if the file cannot
+   * be written.
+   */
   static async open(path: string, node: string, log: Log): Promise<AuditLog> {
-    await appendFile(path, '', FILE).catch((error: unknown) => {
+    await appendFile(path, '', { mode: FILE_MODE }).catch((error: unknown) => {
       throw new StartRefused(`AUDIT_LOG ${path}: ${ownerProblem(path, 'write') ?? String(error)}`);
     });
     return new AuditLog(path, node, log);
@@ -40,11 +47,11 @@ export class AuditLog {
 
   add(record: AuditRecord): void {
     const { act, subject, user, address, refusal } = record;
-    if (this.#waiting >= (refusal === undefined ? WAITING_MAX : CROWDED)) {
+    if (this.#buffered >= (refusal === undefined ? BUFFERED_MAX : SHEDDING_FROM)) {
       this.#lost += 1;
       return;
     }
-    const isCut = this.#waiting >= CROWDED && subject.length > CROWDED_SUBJECT_MAX;
+    const isCut = this.#buffered >= SHEDDING_FROM && subject.length > CUT_SUBJECT_LENGTH;
     const time = new Date().toISOString();
     const line = {
       time,
@@ -52,14 +59,14 @@ export class AuditLog {
       user,
       from: address,
       act,
-      subject: isCut ? subject.slice(0, CROWDED_SUBJECT_MAX) : subject,
+      subject: isCut ? subject.slice(0, CUT_SUBJECT_LENGTH) : subject,
       cut: isCut || undefined,
-      outcome: outcomeOf(record),
+      outcome: describeOutcome(record),
       code: refusal,
     };
     const text = `${escapeControl(JSON.stringify(line))}\n`;
     this.#lines.push(text);
-    this.#waiting += text.length;
+    this.#buffered += text.length;
     this.#writing ??= this.#write().finally(() => (this.#writing = null));
   }
 
@@ -78,7 +85,7 @@ export class AuditLog {
       try {
         const text = lines.join('');
         await append(this.#path, text);
-        this.#waiting -= text.length;
+        this.#buffered -= text.length;
         if (hasFailed) this.#log('info', 'audit log written again', { lost: this.#lost });
         else if (this.#lost > 0) this.#log('warn', 'audit lines lost', { lost: this.#lost });
         this.#lost = 0;
@@ -105,10 +112,8 @@ async function append(path: string, text: string): Promise<void> {
   }
 }
 
-function outcomeOf({ refusal, isUnknown, isRepeat }: AuditRecord): string {
+function describeOutcome({ refusal, isUnknown, isRepeat }: AuditRecord): string {
   if (isUnknown) return 'unknown';
   if (isRepeat) return 'repeated';
   return refusal === undefined ? 'done' : 'refused';
 }
-
-const FILE = { mode: FILE_MODE };

@@ -1,11 +1,14 @@
-/** Creates the data directory in such a way that it survives a power failure. */
+/**
+ * Creates the data directory at the start of a node, so that it survives a power failure, and checks who owns its
+ * files. A wrong owner would otherwise show up much later, as a failed write.
+ */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import process from 'node:process';
 import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
 import { ownerProblem, StartRefused, userName } from '../../../../runtime/lifecycle/index.js';
-import { syncDirectory } from './disk.js';
+import { syncDirectory, errorCode } from './disk.js';
+import process from 'node:process';
 
 /**
  * Creates `directory` and its missing parents, and syncs each parent that got a new entry. If the directory exists, its
@@ -13,19 +16,19 @@ import { syncDirectory } from './disk.js';
  * directories. Throws `StartRefused`.
  */
 export async function makeDataDirectory(directory: string): Promise<string[]> {
-  const whole = resolve(directory);
-  if (holdsOnlyEtcd(whole)) {
+  const absolute = resolve(directory);
+  if (holdsOnlyEtcd(absolute)) {
     throw new StartRefused(
       `DATA_DIR: ${directory} has the data of etcd, and a node would start without it. Save a snapshot of etcd, and restore it ` +
-        'into a new folder with relevo restore (see docs/moving.md)',
+        'into a new directory with relevo restore (see docs/moving.md)',
     );
   }
   try {
-    const synced = await makeWithParents(whole);
-    return synced.length > 0 ? synced : await syncParent(whole);
+    const synced = await makeWithParents(absolute);
+    return synced.length > 0 ? synced : await syncParent(absolute);
   } catch (error) {
     const reason =
-      ownerProblem(whole, 'write') ?? (error instanceof Error ? error.message : String(error));
+      ownerProblem(absolute, 'write') ?? (error instanceof Error ? error.message : String(error));
     throw new StartRefused(`DATA_DIR: can't make the data directory ${directory}: ${reason}`);
   }
 }
@@ -35,13 +38,13 @@ function holdsOnlyEtcd(directory: string): boolean {
   return has('member', 'snap', 'db') && !has('identity.json');
 }
 
-/** Null unless files of the node belong to another user, as they do after one start as root. */
-export function foreignFiles(directory: string): string | null {
-  return foreignFileIn(directory, directory);
+/** Returns a message if files of the node belong to another user, as after a start as root, and otherwise null. */
+export function checkOwners(directory: string): string | null {
+  return checkOwnersIn(directory, directory);
 }
 
-/** Null unless this process runs as root in the directory of another user. */
-export function rootWarning(directory: string): string | null {
+/** Returns a warning if this process runs as root in the directory of another user, and otherwise null. */
+export function warnIfRoot(directory: string): string | null {
   const { uid } = statSync(directory);
   if (process.geteuid?.() !== 0 || uid === 0) return null;
   const owner = userName(uid);
@@ -51,25 +54,28 @@ export function rootWarning(directory: string): string | null {
   );
 }
 
-/** Files that an operator or an editor has put there, and lost+found, do not disturb the node. */
+/** Only these names are checked. Other files, such as lost+found or those of an editor, do not disturb the node. */
 const OWN_NAMES =
   /^(?:log|data|quarantine|(?:identity|vote|lock|committed)\.json|cut\.json|\d{20}\.jsonl)$/;
 
-function foreignFileIn(folder: string, tree: string): string | null {
-  const own = ownerProblem(folder, 'write', tree);
+function checkOwnersIn(directory: string, root: string): string | null {
+  const own = ownerProblem(directory, 'write', root);
   if (own !== null) return own;
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
     if (!OWN_NAMES.test(entry.name)) continue;
-    const path = join(folder, entry.name);
+    const path = join(directory, entry.name);
     const problem = entry.isDirectory()
-      ? foreignFileIn(path, tree)
-      : ownerProblem(path, 'write', tree);
+      ? checkOwnersIn(path, root)
+      : ownerProblem(path, 'write', root);
     if (problem !== null) return problem;
   }
   return null;
 }
 
-/** One directory at a time: if a parent fails with ENOENT (as /proc does), `recursive` would never return. */
+/**
+ * Creates one directory at a time. If a parent fails with ENOENT (as /proc does), the option `recursive` would
+ * never return.
+ */
 async function makeWithParents(directory: string): Promise<string[]> {
   if (existsSync(directory)) return [];
   const parent = dirname(directory);
@@ -89,15 +95,9 @@ async function syncParent(directory: string): Promise<string[]> {
     await syncDirectory(parent);
     return [parent];
   } catch (error) {
-    if (isClosed(error)) return [];
+    if (NO_ACCESS_CODES.includes(errorCode(error))) return [];
     throw error;
   }
 }
 
-const CLOSED = ['EACCES', 'EPERM', 'EROFS', 'EINVAL'];
-
-const isClosed = (error: unknown): boolean =>
-  typeof error === 'object' &&
-  error !== null &&
-  'code' in error &&
-  CLOSED.includes(String(error.code));
+const NO_ACCESS_CODES = ['EACCES', 'EPERM', 'EROFS', 'EINVAL'];

@@ -1,4 +1,7 @@
-/** Makes sure that no other process can still write to the log. */
+/**
+ * Fences off the previous owner of a data directory. A node calls it when it takes over the lock from a process
+ * that has stopped renewing it, but may still be alive.
+ */
 import { copyFile, open, readdir, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { syncDirectory } from './disk.js';
@@ -13,7 +16,7 @@ export async function detachLog(directory: string): Promise<void> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw error;
   });
-  for (const name of names.filter((one) => one.endsWith('.jsonl'))) {
+  for (const name of names.filter((file) => file.endsWith('.jsonl'))) {
     const copy = path.join(log, `${name}.tmp`);
     await copyFile(path.join(log, name), copy);
     const file = await open(copy, 'r+');

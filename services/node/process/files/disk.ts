@@ -1,7 +1,10 @@
 /**
- * Performs the disk operations of a node in its data directory. Each lane is a separate queue, processed in order.
- * Files stay open after they were written to, and are repaired if another program changes them.
- * Completions are delivered in batches.
+ * The real disk of a node. The pure storage (`core/storage/`) decides what to write, and this class performs each
+ * operation in the data directory. A log line reaches the disk in `#append`.
+ *
+ * Each request names a lane: a queue whose operations run in order. Lanes run in parallel, so a snapshot does not
+ * delay the log. Completions are delivered in batches. Written files stay open, and are repaired if another
+ * program changes them (`guarded-file.ts`).
  */
 import { link, mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
@@ -34,16 +37,16 @@ import {
   type Steps,
 } from '../../../../core/storage/index.js';
 import { replaceFile } from '../../../../runtime/lifecycle/replace-file.js';
-import { GuardedFile, statusOf, type Change, type RepairPorts } from './guarded-file.js';
+import { GuardedFile, statOrUndefined, type Change, type RepairPorts } from './guarded-file.js';
 
 useNativeCrc32(zlib.crc32);
 
 type Failure = DiskResult & { readonly ok: false };
 
-/** Receives warnings for the log of the process. `next`: what happens now, or what to do. */
+/** Receives warnings for the log of the process. `next` says what happens now, or what to do. */
 export type DiskWarning = (event: string, data: { message: string; next: string }) => void;
 
-const FOLDERS = [LOG, DATA];
+const SUBDIRECTORIES = [LOG, DATA];
 
 class Lane {
   readonly queue: DiskRequest[] = [];
@@ -75,9 +78,9 @@ export class FileDisk implements Disk {
   #damage: Failure | null = null;
 
   /**
-   * `lease`: checked before each operation, because the process may have been paused, and another one may have taken
-   * over the directory. Default: no other process uses it. `warn`: called once for each operation that waits for a
-   * file descriptor, and for each repair.
+   * `deliver` receives the completed operations. `lease` is checked before each operation, because another process
+   * may have taken over the directory while this one was paused. `warn` is called for each repair, and once for
+   * each operation that waits for a file descriptor.
    */
   constructor(
     root: string,
@@ -91,44 +94,47 @@ export class FileDisk implements Disk {
     this.#warn = warn;
     this.#repairs = {
       root,
-      prepare: async (folder) => {
+      prepare: async (directory) => {
         await lease.renew();
-        await this.#restoreFolder(folder);
+        await this.#restoreDirectory(directory);
       },
-      keepForeign: (name, change) => this.#keepForeign(name, change),
+      quarantine: (name, change) => this.#quarantine(name, change),
       finish: (name, change, kept) => this.#finishRepair(name, change, kept),
     };
   }
 
+  /** Queues the operation in its lane. Its result arrives through `deliver`. */
   submit(request: DiskRequest): void {
     const lane = this.#lanes.get(request.lane) ?? new Lane();
     this.#lanes.set(request.lane, lane);
     lane.queue.push(request);
-    if (!lane.isWorking) lane.working = this.#work(lane);
+    if (!lane.isWorking) lane.working = this.#drain(lane);
   }
 
-  /** Each segment is open since it was written, or synced at the start. So this needs no further file descriptor. */
+  /** Reads from a log segment synchronously. All segments stay open, so this needs no further file descriptor. */
   readNow(name: string, offset: number, length: number): Uint8Array {
     const file = this.#open.get(name);
     if (file === undefined) throw new Error(`${name} cannot be read: it is not open`);
     return file.readNow(offset, length);
   }
 
+  /** Runs a procedure of the storage, such as the recovery, one operation after the other. */
   async runStart<Result>(steps: Steps<Result>): Promise<Result> {
     let step = steps.next();
     while (step.done !== true) step = steps.next(await this.#attempt(step.value));
     return step.value;
   }
 
+  /** Repairs the files that another program has changed (`NodeDisk.check`). */
   async check(isLast: boolean): Promise<void> {
     const checks = [
-      ...FOLDERS.map((folder) => () => this.#restoreFolder(folder)),
+      ...SUBDIRECTORIES.map((directory) => () => this.#restoreDirectory(directory)),
       ...[...this.#open.values()].map((file) => () => file.check(isLast)),
     ];
     // One damaged file must not prevent the repair of the others, because their copies end with this process.
     for (const check of checks) {
       await check().catch((error: unknown) => {
-        const failure = failureOf('repair', error);
+        const failure = toFailure('repair', error);
         const next =
           'make room on this disk, and do not stop the node before it has repaired the file';
         if (isLast || failure.code !== 'full') this.#damage ??= failure;
@@ -145,7 +151,7 @@ export class FileDisk implements Disk {
     await Promise.all(files.map((file) => file.close()));
   }
 
-  async #work(lane: Lane): Promise<void> {
+  async #drain(lane: Lane): Promise<void> {
     lane.isWorking = true;
     for (let next = lane.queue.shift(); next !== undefined; next = lane.queue.shift()) {
       const result = lane.failure ?? this.#damage ?? (await this.#attempt(next));
@@ -175,7 +181,7 @@ export class FileDisk implements Disk {
         return await this.#perform(operation);
       } catch (error) {
         const name = 'path' in operation ? operation.path : operation.from;
-        const failure = failureOf(`${operation.op} of ${name}`, error);
+        const failure = toFailure(`${operation.op} of ${name}`, error);
         // Every operation opens its file first, so nothing was changed yet, and it can be tried again.
         if (!isOutOfDescriptors(error)) return failure;
         const next = 'the node tries again until a file descriptor is free';
@@ -195,24 +201,24 @@ export class FileDisk implements Disk {
       case 'write-file':
         return this.#writeFile(operation.path, operation.data);
       case 'sync-directory':
-        await this.#restoreFolder(operation.path);
-        await syncDirectory(this.#at(operation.path));
+        await this.#restoreDirectory(operation.path);
+        await syncDirectory(this.#resolve(operation.path));
         return DONE;
       case 'rename':
         return this.#rename(operation.from, operation.to);
       case 'remove':
-        await this.#forget(operation.path);
+        await this.#closeFile(operation.path);
         if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
-        await rm(this.#at(operation.path), { force: true });
+        await rm(this.#resolve(operation.path), { force: true });
         return DONE;
       case 'truncate':
-        await (await this.#file(operation.path)).truncate(operation.size);
+        await (await this.#openFile(operation.path)).truncate(operation.size);
         return DONE;
       case 'make-directory':
-        await mkdir(this.#at(operation.path), { recursive: true, mode: DIRECTORY_MODE });
+        await mkdir(this.#resolve(operation.path), { recursive: true, mode: DIRECTORY_MODE });
         return DONE;
       case 'list':
-        return { ok: true, names: await list(this.#at(operation.path)) };
+        return { ok: true, names: await list(this.#resolve(operation.path)) };
       case 'read':
         return { ok: true, data: await this.#read(operation) };
     }
@@ -220,7 +226,7 @@ export class FileDisk implements Disk {
 
   async #append(operation: DiskOperation & { op: 'append' | 'append-sync' }): Promise<DiskResult> {
     const { path: name, size, data } = operation;
-    const file = this.#open.get(name) ?? (await this.#file(name));
+    const file = this.#open.get(name) ?? (await this.#openFile(name));
     if (file.size !== size) {
       const message = `${name} has ${file.size} bytes, and ${size} were expected: another process writes to this directory`;
       return { ok: false, code: 'failed', message };
@@ -233,23 +239,23 @@ export class FileDisk implements Disk {
   }
 
   async #sync(name: string): Promise<DiskResult> {
-    await (await this.#file(name)).sync();
-    if (isForPeople(name)) await this.#forget(name);
+    await (await this.#openFile(name)).sync();
+    if (isForPeople(name)) await this.#closeFile(name);
     return DONE;
   }
 
   async #writeFile(name: string, data: Uint8Array): Promise<DiskResult> {
-    const file = await this.#file(name);
+    const file = await this.#openFile(name);
     if (file.size > 0) await file.truncate(0);
     await file.append(data, false);
     return DONE;
   }
 
   async #rename(from: string, to: string): Promise<DiskResult> {
-    await this.#forget(to);
+    await this.#closeFile(to);
     if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
     const file = this.#open.get(from);
-    if (file === undefined) await replaceFile(this.#at(from), this.#at(to));
+    if (file === undefined) await replaceFile(this.#resolve(from), this.#resolve(to));
     else {
       await file.rename(to);
       this.#open.delete(from);
@@ -263,9 +269,9 @@ export class FileDisk implements Disk {
     await this.#open.get(operation.path)?.check();
     let handle: FileHandle;
     try {
-      handle = await open(this.#at(operation.path), 'r');
+      handle = await open(this.#resolve(operation.path), 'r');
     } catch (error) {
-      if (codeOf(error) === 'ENOENT') return null;
+      if (errorCode(error) === 'ENOENT') return null;
       throw error;
     }
     try {
@@ -286,10 +292,10 @@ export class FileDisk implements Disk {
   }
 
   /** Opens the file for reading and writing, and creates it if it does not exist. */
-  async #file(name: string): Promise<GuardedFile> {
+  async #openFile(name: string): Promise<GuardedFile> {
     const known = this.#open.get(name);
     if (known !== undefined) return known;
-    await this.#restoreFolder(path.dirname(name));
+    await this.#restoreDirectory(path.dirname(name));
     const file = await GuardedFile.open(name, this.#repairs);
     this.#open.set(name, file);
     this.#keepNewestSegment();
@@ -298,7 +304,7 @@ export class FileDisk implements Disk {
     return file;
   }
 
-  async #forget(name: string): Promise<void> {
+  async #closeFile(name: string): Promise<void> {
     const file = this.#open.get(name);
     if (file === undefined) return;
     this.#open.delete(name);
@@ -306,35 +312,42 @@ export class FileDisk implements Disk {
     await file.close();
   }
 
-  /** The newest segment grows while an editor shows it. So a save in place destroys its end, also for the open descriptor. */
+  /**
+   * Keeps a copy of the newest segment in memory. An editor that saves it in place cuts off the lines that were
+   * added meanwhile.
+   */
   #keepNewestSegment(): void {
     const newest = [...this.#open.keys()].filter(isSegment).sort().at(-1);
     for (const [name, file] of this.#open) file.keepInMemory(name === newest);
   }
 
-  /** The data directory itself is never made again: it may have been moved, and two copies of a node must not exist. */
-  async #restoreFolder(name: string): Promise<void> {
-    if (!FOLDERS.includes(name) || statusOf(this.#at(name)) !== undefined) return;
+  /**
+   * Recreates a removed subdirectory. The data directory itself is never recreated: it may have been moved, and
+   * two copies of a node must not exist.
+   */
+  async #restoreDirectory(name: string): Promise<void> {
+    if (!SUBDIRECTORIES.includes(name) || statOrUndefined(this.#resolve(name)) !== undefined)
+      return;
     await this.#lease.renew();
     await this.#repairStep({ op: 'make-directory', path: name });
     await this.#finishRepair(name, 'removed', null);
   }
 
-  async #keepForeign(name: string, change: Change): Promise<string | null> {
-    const foreign = this.#at(name);
-    if (statusOf(foreign) === undefined) return null;
+  async #quarantine(name: string, change: Change): Promise<string | null> {
+    const foreign = this.#resolve(name);
+    if (statOrUndefined(foreign) === undefined) return null;
     const steps = prepareQuarantine(
       name,
       `${name} was ${change} by another program while the node ran. The node wrote its own file again.`,
     );
     let step = steps.next();
     while (step.done !== true) step = steps.next(await this.#repairStep(step.value));
-    const kept = this.#at(step.value);
+    const kept = this.#resolve(step.value);
     // With a link, the name exists at every moment. Not every file system or owner allows one.
     await link(foreign, kept)
       .catch(() => replaceFile(foreign, kept))
       .catch((error: unknown) => {
-        if (codeOf(error) !== 'ENOENT') throw error;
+        if (errorCode(error) !== 'ENOENT') throw error;
       });
     await this.#repairStep({ op: 'sync-directory', path: QUARANTINE });
     return step.value;
@@ -356,7 +369,7 @@ export class FileDisk implements Disk {
     throw Object.assign(new Error(result.message), result.code === 'full' && { code: 'ENOSPC' });
   }
 
-  #at(name: string): string {
+  #resolve(name: string): string {
     return path.join(this.#root, name);
   }
 }
@@ -384,17 +397,18 @@ async function list(name: string): Promise<string[]> {
   try {
     return (await readdir(name)).sort();
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return [];
+    if (errorCode(error) === 'ENOENT') return [];
     throw error;
   }
 }
 
-const codeOf = (error: unknown): string =>
+/** Returns the code of a system error, such as `ENOENT`, or an empty string. */
+export const errorCode = (error: unknown): string =>
   typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
 
-function failureOf(what: string, error: unknown): Failure {
+function toFailure(what: string, error: unknown): Failure {
   const message = error instanceof Error ? error.message : String(error);
-  const isFull = ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(codeOf(error));
+  const isFull = ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(errorCode(error));
   const code: DiskErrorCode = isFull ? 'full' : 'failed';
   return { ok: false, code, message: `${what}: ${message}` };
 }

@@ -1,6 +1,7 @@
 /**
- * Checks the files of a running node each second, and before it stops. It also keeps committed.json up to date. With it,
- * the next start notices an older log that this process could not repair any more.
+ * Checks the files of a running node each second, and before it stops, because people open them in editors. It
+ * also keeps the commit index in committed.json. With that file, the next start notices a log that was shortened
+ * after the last check.
  */
 import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -40,14 +41,17 @@ export class FileChecks {
     this.#check();
   }
 
-  /** `index`: the last entry that is both committed and durable on this node. Cheap enough to call after each event. */
+  /**
+   * Plans to record `index`, the last entry that is committed and durable here. It is cheap enough to call after
+   * each event.
+   */
   noteCommitted(index: number): void {
     if (index <= this.#committed) return;
     this.#committed = index;
     this.#recording ??= this.#record();
   }
 
-  /** Rejects if a file cannot be repaired. */
+  /** Runs a last check. Rejects if a file cannot be repaired. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     this.#closing.abort();
@@ -64,7 +68,10 @@ export class FileChecks {
       .finally(() => (this.#checking = null));
   }
 
-  /** It needs no sync and may fail: an older index is still true, and recovery ignores a file that it cannot read. */
+  /**
+   * The write needs no sync and may fail: an older index is still true, and recovery ignores a file that it cannot
+   * read.
+   */
   async #record(): Promise<void> {
     const { directory, owner, lease } = this.#files;
     const inPlace = { flag: constants.O_WRONLY | constants.O_CREAT, mode: FILE_MODE };

@@ -1,4 +1,8 @@
-/** What a file must contain: its size and checksum, and a copy of its bytes while it is small enough. */
+/**
+ * What a file must contain: its size, its CRC-32, and a copy of its bytes while it is small enough. `GuardedFile`
+ * uses it to detect and repair a change by another program. The copy is kept in blocks, so that appending never
+ * moves it.
+ */
 import { crc32 } from '../../../../core/storage/index.js';
 
 const BLOCK_BYTES = 64 * 1024;
@@ -9,12 +13,12 @@ export class FileContent {
   #blocks: Uint8Array[] = [];
   #copyBytesMax: number;
 
-  /** `copyBytesMax`: a larger content has no copy. */
+  /** The copy is dropped when the content grows beyond `copyBytesMax`. */
   constructor(copyBytesMax: number) {
     this.#copyBytesMax = copyBytesMax;
   }
 
-  /** In bytes. */
+  /** The size of the content, in bytes. */
   get size(): number {
     return this.#size;
   }
@@ -27,6 +31,7 @@ export class FileContent {
     return this.#size <= this.#copyBytesMax;
   }
 
+  /** Appends these bytes. */
   add(data: Uint8Array): void {
     const start = this.#size;
     this.#size += data.length;

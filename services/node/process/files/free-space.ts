@@ -1,4 +1,7 @@
-/** Finds out whether the disk of a data directory has room. */
+/**
+ * Measures the free space on the disk of a data directory. A node whose disk was full restarts only when there is
+ * room again, and `KeysFile` leaves that room to the log.
+ */
 import { readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DATA, PARTIAL, UNFINISHED } from '../../../../core/storage/index.js';
@@ -7,11 +10,12 @@ const GIB = 1024 ** 3;
 /** A disk has room if this share of it is free, or a GiB if that is less. */
 const ROOM_SHARE = 0.05;
 
+/** Whether the disk will have room after a restart. */
 export async function hasRoom(dataDirectory: string): Promise<boolean> {
   return (await spareBytes(dataDirectory)) + (await unfinishedBytes(dataDirectory)) >= 0;
 }
 
-/** The free bytes beyond the room that a node needs; negative if it has less. */
+/** Returns the free bytes beyond the room that a node needs. The result is negative if the disk has less. */
 export async function spareBytes(dataDirectory: string): Promise<number> {
   const { bavail, blocks, bsize } = await statfs(dataDirectory);
   return bavail * bsize - Math.min(GIB, blocks * bsize * ROOM_SHARE);

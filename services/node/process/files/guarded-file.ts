@@ -1,6 +1,9 @@
 /**
- * An open file of a node. People open these files in editors, so it notices when another program replaces, changes or
- * removes it. It then writes itself again, from memory or from its descriptor, if that copy has the right checksum.
+ * A file that `FileDisk` keeps open, and protects against other programs. People open the text files of a node in
+ * editors, and one careless save could destroy acknowledged entries.
+ *
+ * The class notices when the file is replaced, changed or removed. It then writes the file again, from memory or
+ * from its old descriptor, if that copy has the right checksum. Otherwise it throws, and the node stops.
  */
 import {
   constants,
@@ -37,10 +40,10 @@ export type Change = 'removed' | 'replaced' | 'shortened' | 'extended' | 'overwr
 /** What a repair needs from the data directory. Names are relative to `root`. */
 export interface RepairPorts {
   readonly root: string;
-  /** Makes sure that the folder exists. Rejects if this process no longer owns the directory. */
-  prepare(folder: string): Promise<void>;
-  /** Keeps the file that has this name now in the quarantine. Returns its name there; null: there is no such file. */
-  keepForeign(name: string, change: Change): Promise<string | null>;
+  /** Makes sure that the directory exists. Rejects if this process no longer owns the data directory. */
+  prepare(directory: string): Promise<void>;
+  /** Saves the other program's file in quarantine/. Returns its name there, or null if there is no such file. */
+  quarantine(name: string, change: Change): Promise<string | null>;
   /** Makes the new name durable, and reports the repair. */
   finish(name: string, change: Change, kept: string | null): Promise<void>;
 }
@@ -52,7 +55,7 @@ export class GuardedFile {
   #path: string;
   #handle: FileHandle;
   /** A second descriptor with O_DSYNC: its writes return when they are durable. Opened when first needed. */
-  #syncing: FileHandle | null = null;
+  #dsyncHandle: FileHandle | null = null;
   /** The file has changes that no sync has covered yet. */
   #isUnsynced = true;
   /** A write is in progress or has failed, so the file may be longer than its content. */
@@ -61,7 +64,7 @@ export class GuardedFile {
   #copyBytesMax = SMALL_FILE_BYTES;
   #content = new FileContent(SMALL_FILE_BYTES);
   /** The status of the path when the file was last known to be right. */
-  #known: Stats | undefined;
+  #lastGoodStats: Stats | undefined;
   /** When the first write happened that was not read back yet, or null. */
   #writtenAt: number | null = null;
   #queue: Promise<unknown> = Promise.resolve();
@@ -71,8 +74,11 @@ export class GuardedFile {
     const flags = constants.O_RDWR | constants.O_CREAT;
     const handle = await open(join(ports.root, name), flags, FILE_MODE);
     const file = new GuardedFile(name, handle, ports);
-    file.#known = await handle.stat();
-    file.#content = await contentOf(partsOf(handle, file.#known.size), SMALL_FILE_BYTES);
+    file.#lastGoodStats = await handle.stat();
+    file.#content = await readContent(
+      readChunks(handle, file.#lastGoodStats.size),
+      SMALL_FILE_BYTES,
+    );
     return file;
   }
 
@@ -83,12 +89,12 @@ export class GuardedFile {
     this.#ports = ports;
   }
 
-  /** In bytes. */
+  /** The size that the file must have, in bytes. */
   get size(): number {
     return this.#content.size;
   }
 
-  /** Whether the file has a copy in memory even if it is not small. The next `check` reads a missing copy. */
+  /** Sets whether to keep a copy in memory even of a large file. The next `check` reads a missing copy. */
   keepInMemory(isKept: boolean): void {
     this.#copyBytesMax = isKept ? Infinity : SMALL_FILE_BYTES;
     this.#content.limitCopy(this.#copyBytesMax);
@@ -99,13 +105,14 @@ export class GuardedFile {
     return data.subarray(0, readSync(this.#handle.fd, data, 0, length, offset));
   }
 
+  /** Appends the bytes. With `isDurable`, it resolves only when the whole file is on the disk. */
   append(data: Uint8Array, isDurable: boolean): Promise<void> {
     return this.#write(async () => {
       // A write with O_DSYNC makes only its own bytes durable, not earlier ones.
       const isDirect = isDurable && !this.#isUnsynced;
-      const syncing = isDirect ? (this.#syncing ??= await openSyncing(this.#path)) : null;
-      await writeAll((syncing ?? this.#handle).fd, data, this.size);
-      if (isDurable && syncing === null) await syncData(this.#handle.fd);
+      const dsyncHandle = isDirect ? (this.#dsyncHandle ??= await openWithDsync(this.#path)) : null;
+      await writeAll((dsyncHandle ?? this.#handle).fd, data, this.size);
+      if (isDurable && dsyncHandle === null) await syncData(this.#handle.fd);
       this.#isUnsynced = !isDurable;
       this.#content.add(data);
     });
@@ -113,17 +120,17 @@ export class GuardedFile {
 
   truncate(size: number): Promise<void> {
     return this.#write(async () => {
-      this.#content = await contentOf(this.#parts(size), this.#copyBytesMax);
+      this.#content = await readContent(this.#parts(size), this.#copyBytesMax);
       this.#isUnsynced = true;
       await this.#handle.truncate(size);
     });
   }
 
   sync(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       await this.#handle.sync();
       this.#isUnsynced = false;
-      if (this.#isTouched()) await this.#verify();
+      if (this.#hasOtherStats()) await this.#verify();
     });
   }
 
@@ -136,28 +143,28 @@ export class GuardedFile {
     });
   }
 
-  /** Repairs the file if necessary. `isLast`: no later check follows. Rejects if that is not possible. */
+  /** Repairs the file if necessary, and rejects if that is not possible. `isLast` says that no later check follows. */
   async check(isLast = false): Promise<void> {
     const isSuspect = !(await this.#readsBack(isLast));
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       if (this.#isClosed) return;
-      if (isSuspect || this.#isTouched()) await this.#verify();
+      if (isSuspect || this.#hasOtherStats()) await this.#verify();
       if (this.#content.hasCopy || this.size > this.#copyBytesMax) return;
-      const content = await contentOf(this.#parts(this.size), this.#copyBytesMax);
+      const content = await readContent(this.#parts(this.size), this.#copyBytesMax);
       content.limitCopy(this.#copyBytesMax);
       if (isEqual(content, this.#content)) this.#content = content;
     });
   }
 
   close(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       this.#isClosed = true;
       await this.#handle.close();
-      await this.#syncing?.close();
+      await this.#dsyncHandle?.close();
     });
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
+  #enqueue(work: () => Promise<void>): Promise<void> {
     const done = this.#queue.then(work);
     this.#queue = done.catch(() => undefined);
     return done;
@@ -168,41 +175,45 @@ export class GuardedFile {
    * node may acknowledge only what a restart would find under this name.
    */
   #write(work: () => Promise<void>): Promise<void> {
-    return this.#inTurn(async () => {
-      if (this.#isTouched()) await this.#verify();
+    return this.#enqueue(async () => {
+      if (this.#hasOtherStats()) await this.#verify();
       this.#isTorn = true;
       await work();
       this.#isTorn = false;
       this.#writtenAt ??= performance.now();
-      const found = statusOf(this.#path);
-      if (isSameFile(found, this.#known) && found?.size === this.size) this.#known = found;
+      const found = statOrUndefined(this.#path);
+      if (isSameFile(found, this.#lastGoodStats) && found?.size === this.size)
+        this.#lastGoodStats = found;
       else await this.#verify();
     });
   }
 
-  #isTouched(): boolean {
-    return !isUnchanged(statusOf(this.#path), this.#known);
+  #hasOtherStats(): boolean {
+    return !isUnchanged(statOrUndefined(this.#path), this.#lastGoodStats);
   }
 
-  /** Only the bytes show a change that happened during a write of the node. Writes continue while this reads them. */
+  /**
+   * Returns false if the file has the wrong bytes. Only they reveal a change that happened during a write of the
+   * node.
+   */
   async #readsBack(isLast: boolean): Promise<boolean> {
     const { size, crc, hasCopy } = this.#content;
     if (this.#writtenAt === null || !hasCopy) return true;
     if (!isLast && performance.now() < this.#writtenAt + size / REREAD_BYTES_PER_MS) return true;
     this.#writtenAt = null;
-    const found = await contentOf(partsOf(this.#handle, size), 0).catch(() => null);
+    const found = await readContent(readChunks(this.#handle, size), 0).catch(() => null);
     return found !== null && isEqual(found, { size, crc });
   }
 
   /** Returns when the path leads to this descriptor, and the content is right and durable. */
   async #verify(): Promise<void> {
     for (;;) {
-      const found = statusOf(this.#path);
-      const change = await this.#change();
+      const found = statOrUndefined(this.#path);
+      const change = await this.#detectChange();
       if (change === null) {
         // Another program may have written the same bytes without a sync.
         if (!this.#isTorn) await this.#handle.sync();
-        this.#known = found;
+        this.#lastGoodStats = found;
         return;
       }
       await pause(SETTLE_MS);
@@ -214,7 +225,7 @@ export class GuardedFile {
         continue;
       }
       await pause(DAMAGED_MS);
-      if (!isUnchanged(statusOf(this.#path), found)) continue;
+      if (!isUnchanged(statOrUndefined(this.#path), found)) continue;
       throw new Error(
         `${this.#path} was ${change} by another program, and the node has no complete copy of it. It stops, so that it ` +
           `neither votes nor acknowledges. Run: relevo inspect ${this.#ports.root}`,
@@ -222,13 +233,13 @@ export class GuardedFile {
     }
   }
 
-  async #change(): Promise<Change | null> {
+  async #detectChange(): Promise<Change | null> {
     // Inode numbers may need all 64 bits. The quick checks use rounded ones, which cost less.
     const found = statSync(this.#path, { bigint: true, throwIfNoEntry: false });
     if (found === undefined) return 'removed';
     if (!isSameFile(found, await this.#handle.stat({ bigint: true }))) return 'replaced';
     if (found.size < this.size) return 'shortened';
-    const content = await contentOf(partsOf(this.#handle, this.size), 0);
+    const content = await readContent(readChunks(this.#handle, this.size), 0);
     if (!isEqual(content, this.#content)) return 'overwritten';
     return found.size > this.size && !this.#isTorn ? 'extended' : null;
   }
@@ -246,12 +257,12 @@ export class GuardedFile {
       }
       if (!isEqual(written, this.#content)) return false;
       await spare.sync();
-      const kept = await this.#ports.keepForeign(this.#name, change);
+      const kept = await this.#ports.quarantine(this.#name, change);
       // Windows cannot replace a file that is open.
       [this.#handle, spare] = [spare, this.#handle];
       await spare.close();
-      await this.#syncing?.close();
-      this.#syncing = null;
+      await this.#dsyncHandle?.close();
+      this.#dsyncHandle = null;
       await replaceFile(unfinished, this.#path);
       await this.#ports.finish(this.#name, change, kept);
       return true;
@@ -262,29 +273,31 @@ export class GuardedFile {
   }
 
   #parts(size: number): ByteSource {
-    return this.#content.copy(size) ?? partsOf(this.#handle, size);
+    return this.#content.copy(size) ?? readChunks(this.#handle, size);
   }
 }
 
-/** Undefined: there is no such file. It blocks, because the kernel answers from memory, faster than the thread pool could. */
-export const statusOf = (path: string): Stats | undefined =>
+/**
+ * Returns undefined for a missing file. It is synchronous, because the kernel answers faster than the thread pool
+ * could.
+ */
+export const statOrUndefined = (path: string): Stats | undefined =>
   statSync(path, { throwIfNoEntry: false });
 
-const isSameFile = (one?: StatsBase<unknown>, other?: StatsBase<unknown>): boolean =>
-  one?.ino === other?.ino && one?.dev === other?.dev;
+const isSameFile = (a?: StatsBase<unknown>, b?: StatsBase<unknown>): boolean =>
+  a?.ino === b?.ino && a?.dev === b?.dev;
 
 /** Compares the time of the last change of status, because `cp -p` and `touch` can set the other times. */
-export const isUnchanged = (one?: Stats, other?: Stats): boolean =>
-  isSameFile(one, other) && one?.size === other?.size && one?.ctimeMs === other?.ctimeMs;
+export const isUnchanged = (a?: Stats, b?: Stats): boolean =>
+  isSameFile(a, b) && a?.size === b?.size && a?.ctimeMs === b?.ctimeMs;
 
 type ByteSource = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 type Summary = Pick<FileContent, 'size' | 'crc'>;
 
-const isEqual = (one: Summary, other: Summary): boolean =>
-  one.size === other.size && one.crc === other.crc;
+const isEqual = (a: Summary, b: Summary): boolean => a.size === b.size && a.crc === b.crc;
 
 /** At most the first `size` bytes. Each part is valid until the next one is read. */
-async function* partsOf(handle: FileHandle, size: number): AsyncIterable<Uint8Array> {
+async function* readChunks(handle: FileHandle, size: number): AsyncIterable<Uint8Array> {
   const buffer = new Uint8Array(Math.min(size, READ_BYTES));
   for (let at = 0; at < size;) {
     const { bytesRead } = await handle.read(buffer, 0, Math.min(buffer.length, size - at), at);
@@ -294,7 +307,7 @@ async function* partsOf(handle: FileHandle, size: number): AsyncIterable<Uint8Ar
   }
 }
 
-async function contentOf(parts: ByteSource, copyBytesMax: number): Promise<FileContent> {
+async function readContent(parts: ByteSource, copyBytesMax: number): Promise<FileContent> {
   const content = new FileContent(copyBytesMax);
   for await (const part of parts) content.add(part);
   return content;
@@ -303,9 +316,9 @@ async function contentOf(parts: ByteSource, copyBytesMax: number): Promise<FileC
 /**
  * A descriptor whose writes return when the data is durable. It needs one trip through the thread pool, where a write
  * and a sync need two. Only on Linux, where a write with O_DSYNC equals a write and an fdatasync (open(2)); on macOS
- * it does not flush the drive's cache. Null if there is none now: a write and a sync have the same effect.
+ * it does not flush the drive's cache. Without one, it returns null, and the caller syncs.
  */
-async function openSyncing(path: string): Promise<FileHandle | null> {
+async function openWithDsync(path: string): Promise<FileHandle | null> {
   if (process.platform !== 'linux') return null;
   return open(path, constants.O_RDWR | constants.O_DSYNC).catch(() => null);
 }

@@ -1,6 +1,7 @@
 /**
- * Keeps keys.txt up to date: the current keys and values, for people. It is written beside the replica and not through its
- * storage, because nothing depends on it: the node never reads it, and a failure must not stop the node.
+ * Keeps keys.txt up to date, which shows the current keys and values to people (docs/decisions/keys-file.md). The
+ * process calls `update` after each event, and `KeysFileSchedule` decides when to write. The file does not go
+ * through the storage, because the node never reads it, and a failure must not stop the node.
  */
 import type { Stats } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
@@ -14,13 +15,13 @@ import type { DirectoryLease } from '../../../../runtime/lifecycle/index.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 import { bytesNeeded, KeysFileSchedule } from '../../core/keys-file-schedule.js';
 import { spareBytes } from './free-space.js';
-import { isUnchanged, statusOf } from './guarded-file.js';
+import { isUnchanged, statOrUndefined } from './guarded-file.js';
 
 /** A sync of the log may have to wait for all unsynced bytes on its disk, so there are never many. */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 
 export interface KeysSource {
-  /** A snapshot from another node replaces it. */
+  /** The current state. It becomes another object when the leader's snapshot is installed. */
   readonly store: Store;
   readonly raft: { readonly commitIndex: number; readonly leader: number | null };
 }
@@ -38,7 +39,7 @@ export class KeysFile {
   #isClosed = false;
   #isFailing = false;
   #failures = 0;
-  /** The status of the file after the last write; undefined: a write is due anyway. */
+  /** The status of the file after the last write. It is undefined while a write is due anyway. */
   #written: Stats | undefined;
 
   constructor(directory: string, source: KeysSource, lease: DirectoryLease, log: Log) {
@@ -55,7 +56,7 @@ export class KeysFile {
     return this.#failures;
   }
 
-  /** Plans a write if the keys have changed. It is cheap enough to call after each event. `now`: `performance.now()`. */
+  /** Plans a write if the keys have changed. It is cheap enough to call after each event. `now` is `performance.now()`. */
   update(now: number): void {
     this.#schedule.trackLeader(this.#source.raft.leader, now);
     if (this.#writing !== null || this.#isClosed) return;
@@ -68,7 +69,8 @@ export class KeysFile {
 
   /** Plans a write if another program has touched the file. Otherwise a quiet node would show wrong keys for ever. */
   check(): void {
-    if (this.#written === undefined || isUnchanged(statusOf(this.#path), this.#written)) return;
+    if (this.#written === undefined || isUnchanged(statOrUndefined(this.#path), this.#written))
+      return;
     const next = 'the node writes it again and never reads it; change keys with relevo set';
     this.#log('warn', 'keys.txt was touched by another program', { path: this.#path, next });
     this.#written = undefined;
@@ -76,7 +78,7 @@ export class KeysFile {
     this.update(performance.now());
   }
 
-  /** The log found the disk full. */
+  /** Call it when the disk is full. The file is then removed, to make room for the log. */
   diskFull(): void {
     this.#schedule.diskFull();
   }
@@ -94,7 +96,7 @@ export class KeysFile {
     this.#written = undefined;
     this.#schedule.onWriteBegun(store, performance.now());
     this.#writing = this.#replace(store)
-      .catch((error: unknown) => this.#failed(error))
+      .catch((error: unknown) => this.#handleFailure(error))
       .finally(() => {
         this.#writing = null;
         this.update(performance.now());
@@ -117,7 +119,7 @@ export class KeysFile {
         return;
       }
       await rename(unfinished, this.#path);
-      this.#written = statusOf(this.#path);
+      this.#written = statOrUndefined(this.#path);
     } finally {
       listing.close();
     }
@@ -152,7 +154,7 @@ export class KeysFile {
   }
 
   /** Also removes the old file: it would mislead, and the log may need its space. */
-  async #failed(error: unknown): Promise<void> {
+  async #handleFailure(error: unknown): Promise<void> {
     this.#failures += 1;
     this.#schedule.onWriteFailed(performance.now());
     if (!this.#isFailing) {

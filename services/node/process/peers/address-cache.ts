@@ -10,7 +10,8 @@ import type { Log } from '../../../../runtime/telemetry/index.js';
 
 const FILE = 'addresses.json';
 
-export async function rememberedNames(directory: string, log: Log): Promise<HostNames> {
+/** Returns the resolver for `Peers`. It starts with the saved addresses, and saves each change. */
+export async function openAddressCache(directory: string, log: Log): Promise<HostNames> {
   const path = join(directory, FILE);
   let writing = Promise.resolve();
   return new HostNames({

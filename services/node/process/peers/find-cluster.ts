@@ -1,4 +1,7 @@
-/** Finds out which cluster a node with an empty data directory belongs to. */
+/**
+ * Finds out at the start which cluster a node belongs to. A node with an empty data directory first asks the
+ * others in NODES, so that it joins their cluster instead of forming a second one.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointText, type NodeConfig } from '../../../../runtime/config/index.js';
 import { nodeId, type Entry, type NodeId } from '../../../../core/raft/index.js';
@@ -9,54 +12,54 @@ import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 import type { Replica } from '../../core/replica.js';
 
-/** See `Identity`. */
+/** The id of a cluster, and the voters with which it formed. A node keeps both in identity.json. */
 export interface FoundCluster {
   readonly clusterId: string;
   readonly voters: readonly NodeId[];
 }
 
 /** The other nodes of a new cluster start at the same time, so this must be short. */
-const ANSWER_MS_MAX = 1_000;
-const AGAIN_MS = 1_000;
+const TIMEOUT_MS = 1_000;
+const RETRY_MS = 1_000;
 
 /**
- * Asks the other nodes in NODES. If none of them has data, the cluster forms now, from the nodes in NODES. With
- * CLUSTER_STATE=existing, asks until one answers. `identity`: for these connections; null: no TLS. Throws `StartRefused`
- * if the cluster has another name.
+ * Asks the other nodes in NODES, with this TLS identity. If none has data, the cluster forms now from the nodes in
+ * NODES. With CLUSTER_STATE=existing, it retries until one answers. Throws `StartRefused` if the cluster has
+ * another name.
  */
 export async function findCluster(
   config: NodeConfig,
   identity: TlsIdentity | null,
   log: Log,
 ): Promise<FoundCluster> {
-  for (let asked = 0; ; asked += 1) {
+  for (let attempt = 0; ; attempt += 1) {
     const found = await askNodes(config, identity);
     if (found !== null) {
-      refuseOther(config, found.clusterId);
+      checkClusterName(config, found.clusterId);
       return found;
     }
     if (config.clusterIsNew) {
       return { clusterId: config.clusterId, voters: config.nodes.map(({ id }) => nodeId(id)) };
     }
     const message = `CLUSTER_STATE is existing, and no node in NODES has answered: ${config.nodeList}`;
-    if (asked === 0) log('warn', 'looks for its cluster', { message });
-    await sleep(AGAIN_MS);
+    if (attempt === 0) log('warn', 'looks for its cluster', { message });
+    await sleep(RETRY_MS);
   }
 }
 
 /**
- * For a node that formed a cluster and has no data yet: whether the others in NODES have formed one without it, because its
- * list was another one when it first started. Its votes never counted there, so it may forget its own cluster. Throws
- * `StartRefused` if the other cluster has another name.
+ * Returns whether the others in NODES have formed a cluster without this node, which happens if it first started
+ * with another list. A node without data may then join them, because its votes never counted there. Throws
+ * `StartRefused` if their cluster has another name.
  */
-export async function isElsewhere(
+export async function haveOthersFormedCluster(
   config: NodeConfig,
   identity: TlsIdentity | null,
   { clusterId }: Pick<FoundCluster, 'clusterId'>,
 ): Promise<boolean> {
   const found = await askNodes(config, identity);
   if (found === null || found.clusterId === clusterId) return false;
-  refuseOther(config, found.clusterId);
+  checkClusterName(config, found.clusterId);
   return true;
 }
 
@@ -64,7 +67,7 @@ export async function isElsewhere(
  * Throws `StartRefused` if this node has always been a cluster of its own, but NODES lists others. It would serve alone, and its operator
  * would believe that the data is replicated. That happens with a machine image that was made after a trial.
  */
-export function refuseLoneData(
+export function refuseSingleNodeData(
   config: NodeConfig,
   { raft, store, firstVoters }: Replica,
   log: readonly Entry[],
@@ -87,18 +90,18 @@ async function askNodes(
   const others = nodes.filter(({ id }) => id !== self);
   const answers = await Promise.all(
     others.map(({ host, port }) =>
-      listMembers(endpointText(host, port), identity, ANSWER_MS_MAX).catch(() => null),
+      listMembers(endpointText(host, port), identity, TIMEOUT_MS).catch(() => null),
     ),
   );
   // The node with the longest log knows the newest cluster.
   const [newest] = answers
     .filter((answer) => answer !== null && answer.lastIndex > 0)
-    .sort((one, other) => (other?.lastIndex ?? 0) - (one?.lastIndex ?? 0));
+    .sort((a, b) => (b?.lastIndex ?? 0) - (a?.lastIndex ?? 0));
   if (!newest) return null;
   return { clusterId: newest.clusterId, voters: newest.firstVoters.map(nodeId) };
 }
 
-function refuseOther({ clusterName, nodeList }: NodeConfig, clusterId: string): void {
+function checkClusterName({ clusterName, nodeList }: NodeConfig, clusterId: string): void {
   const found = clusterNameOf(clusterId);
   if (found === clusterName) return;
   throw new StartRefused(

@@ -1,14 +1,21 @@
-/** Several nodes on one machine, started by hand and without settings that name them. */
+/**
+ * Supports a cluster that is started by hand on one machine, with `npm run leader` and `npm run follower` and no
+ * further settings. Each command then takes the first node that is not running yet. `runNode` uses this file to
+ * order those candidates.
+ */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeConfig } from '../../../../runtime/config/index.js';
 import { LOCK_FILE, readLock } from '../../../../runtime/lifecycle/lock/record.js';
 
-/** A running node writes its lock file each second. */
-const SILENT_MS = 5_000;
+/** A lock file that is older than this has no owner, because a running node writes it each second. */
+const LOCK_STALE_MS = 5_000;
 
-/** Followers leave the first node to the leader, so that each command gets the same node again after a stop. */
-export function inOrderOfChoice(
+/**
+ * Orders the candidates. Followers leave the first node to the leader, so that it gets the same node after a
+ * restart.
+ */
+export function orderCandidates(
   nodes: readonly NodeConfig[],
   asksToLead: boolean,
 ): readonly NodeConfig[] {
@@ -24,11 +31,11 @@ export async function isClusterRestart(
   local: readonly NodeConfig[],
 ): Promise<boolean> {
   if (local.length === 1 || local.length < own.nodes.length) return false;
-  const lockOf = (directory: string) => stat(join(directory, LOCK_FILE)).catch(() => null);
-  const stoppedAt = (await lockOf(own.dataDirectory))?.mtimeMs ?? 0;
+  const statLock = (directory: string) => stat(join(directory, LOCK_FILE)).catch(() => null);
+  const stoppedAt = (await statLock(own.dataDirectory))?.mtimeMs ?? 0;
   for (const { dataDirectory } of local.filter((node) => node !== own)) {
-    const file = await lockOf(dataDirectory);
-    if (file === null || file.birthtimeMs > stoppedAt || Date.now() - file.mtimeMs > SILENT_MS)
+    const file = await statLock(dataDirectory);
+    if (file === null || file.birthtimeMs > stoppedAt || Date.now() - file.mtimeMs > LOCK_STALE_MS)
       continue;
     if ((await readLock(dataDirectory)).record?.state === 'held') return false;
   }

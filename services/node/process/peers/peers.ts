@@ -1,4 +1,10 @@
-/** The streams between this node and its peers: to each peer one outgoing and one incoming stream. */
+/**
+ * Connects a replica to the other nodes. It has one outgoing and one incoming gRPC stream for each peer, follows
+ * the membership, and turns what happens on the streams into events of the replica.
+ *
+ * Each stream begins with a greeting, in which a node names its cluster, its data directory and its release. No
+ * messages are exchanged with a peer whose data directory the replica rejects (`core/members.ts`).
+ */
 import {
   isMember,
   nodeId,
@@ -52,13 +58,13 @@ export interface PeersConfig extends Pick<
   readonly program: Program;
 }
 
-export interface PeersEvents {
-  /** The TLS identity of this node for its peers; null: connections without TLS. */
+export interface PeersDependencies {
+  /** The TLS identity that this node presents to its peers, or null without TLS. */
   readonly identity: TlsIdentity | null;
   /** Resolves the host names of the peers. */
   readonly names: HostNames;
   readonly event: (event: ReplicaEvent) => void;
-  /** This node was removed from the cluster. The process must stop. */
+  /** Is called when this node was removed from the cluster. The process must then stop. */
   readonly removed: (error: StartRefused) => void;
   readonly log: Log;
 }
@@ -67,7 +73,7 @@ const clock = (): number => performance.now();
 
 export class Peers {
   readonly #config: PeersConfig;
-  readonly #events: PeersEvents;
+  readonly #dependencies: PeersDependencies;
   readonly #replica: Replica;
   readonly #links = new Map<number, PeerLink>();
   /** The last greeting of each peer. */
@@ -77,7 +83,7 @@ export class Peers {
   /** Ends the incoming stream of a peer. */
   readonly #disconnect: (peer: number) => void;
   readonly #malformed = new RejectionLog(({ address, why, count }) => {
-    this.#events.log('warn', 'malformed peer message', { address, message: why, count });
+    this.#dependencies.log('warn', 'malformed peer message', { address, message: why, count });
   });
   /** The peers that have a stream to this node. */
   readonly #incoming = new Set<number>();
@@ -85,18 +91,27 @@ export class Peers {
   readonly #watch: ConnectionWatch;
   #isClosed = false;
 
-  constructor(server: GrpcServer, config: PeersConfig, replica: Replica, events: PeersEvents) {
+  constructor(
+    server: GrpcServer,
+    config: PeersConfig,
+    replica: Replica,
+    events: PeersDependencies,
+  ) {
     this.#config = config;
-    this.#events = events;
+    this.#dependencies = events;
     this.#replica = replica;
     const own = config.nodes.find(({ id }) => id === config.nodeId);
     this.#address = own === undefined ? '' : formatNodeAddress(own);
-    this.#watch = new ConnectionWatch(() => this.#missing(), events.names, events.log);
+    this.#watch = new ConnectionWatch(
+      () => this.#findMissingConnections(),
+      events.names,
+      events.log,
+    );
     const refusals = new RejectionLog(({ address, why, count }) => {
       events.log('warn', 'peer refused', { address, message: why, count });
     });
     const handler: PeerServerHandler = {
-      greeting: () => this.#greeting(0),
+      greeting: () => this.#createGreeting(0),
       refusal: (greeting) => replica.checkDirectory(nodeId(greeting.nodeId), greeting),
       exclusion: ({ nodeId: peer, address }) =>
         this.#isExcluded(peer) ? notMemberText(nodeId(peer), address) : null,
@@ -104,7 +119,7 @@ export class Peers {
         refusals.forget();
         this.#incoming.add(greeting.nodeId);
         this.trafficOf(greeting.nodeId).broken();
-        this.#greeted(greeting);
+        this.#receiveGreeting(greeting);
         this.#links.get(greeting.nodeId)?.hurry();
       },
       messages: (from, messages) => {
@@ -116,7 +131,7 @@ export class Peers {
         this.trafficOf(from).broken();
         events.log('info', 'peer stream closed', { peer: from });
         events.event({ type: 'peer-broken', peer: nodeId(from) });
-        // Ends the link to a peer that is no member.
+        // Ends the link to a peer that is not a member.
         if (this.#links.has(from) && !this.#isClosed) this.connect();
       },
       refused: (address, message) => {
@@ -129,7 +144,7 @@ export class Peers {
   }
 
   /**
-   * Connects to the other members. Call it again when the members change. A node that is no member also connects to the
+   * Connects to the other members. Call it again when the members change. A node that is not a member also connects to the
    * nodes in NODES, to say where it is.
    */
   connect(): void {
@@ -144,15 +159,15 @@ export class Peers {
       this.#links.delete(id);
       this.#traffic.delete(id);
     }
-    for (const id of wanted) if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
+    for (const id of wanted) if (!this.#links.has(id)) this.#links.set(id, this.#openLink(id));
   }
 
   /** Returns false if the message was certainly not sent. */
   send(to: NodeId, message: PeerMessage): boolean {
     const link = this.#links.get(to);
     const traffic = this.trafficOf(to);
-    // Checked before encoding, to save the work. Raft repeats important messages.
-    if (link?.connected === true && !this.#isStranger(to)) {
+    // This check comes first, to save the encoding. Raft retries important messages.
+    if (link?.connected === true && !this.#isRejected(to)) {
       const envelope = toWire(message, this.#replica.storage);
       if (link.send(envelope)) {
         traffic.sent(message, envelopeBytes(envelope), clock);
@@ -163,14 +178,14 @@ export class Peers {
     return false;
   }
 
-  /** Since the start. */
+  /** Returns the counters for the traffic with this peer. */
   trafficOf(peer: number): PeerTraffic {
     let traffic = this.#traffic.get(peer);
     if (traffic === undefined) this.#traffic.set(peer, (traffic = new PeerTraffic()));
     return traffic;
   }
 
-  /** Also false for a peer that this node rejects, because nothing is sent to it. */
+  /** Whether the stream to the peer is open, and this node accepts the peer. */
   connectedTo(peer: number): boolean {
     return (this.#links.get(peer)?.connected ?? false) && this.checkPeer(peer) === null;
   }
@@ -186,7 +201,7 @@ export class Peers {
     return this.#links.get(peer)?.pendingBytes ?? 0;
   }
 
-  /** Adds why peers can't be reached to the state of this node. */
+  /** Returns the state of this node, with the reasons why peers cannot be reached. */
   withProblems(state: NodeState): NodeState {
     const connectionProblems = this.#watch.problems;
     return connectionProblems === undefined ? state : { ...state, connectionProblems };
@@ -198,7 +213,7 @@ export class Peers {
     for (const link of this.#links.values()) link.close();
   }
 
-  /** Whether this node leads, and the peer is certainly no member. */
+  /** Whether this node leads, and the peer is certainly not a member. */
   #isExcluded(peer: number): boolean {
     const { raft, isConfirmedLeader } = this.#replica;
     const isIn = (membership: Membership): boolean => isMember(membership, nodeId(peer));
@@ -213,7 +228,8 @@ export class Peers {
     return (known.length > 0 ? known : [greeted]).flatMap((text) => parseNodeAddress(text) ?? []);
   }
 
-  #missing(): MissingConnection[] {
+  /** Lists the peers with a missing stream in either direction, so that the cause can be diagnosed and logged. */
+  #findMissingConnections(): MissingConnection[] {
     const { raft, store } = this.#replica;
     return [...this.#links].flatMap(([node, { connected, failure }]): MissingConnection[] => {
       if (connected && this.#incoming.has(node)) return [];
@@ -227,7 +243,7 @@ export class Peers {
       }
       const own = parseNodeAddress(this.#address);
       const isExpected = isMember(raft.membership, nodeId(this.#config.nodeId));
-      if (own === null || !isExpected || this.#isStranger(nodeId(node))) return [];
+      if (own === null || !isExpected || this.#isRejected(nodeId(node))) return [];
       const incoming =
         `this node reaches ${name}, but ${name} does not reach ${endpointText(own.host, own.peerPort)}. Allow TCP ` +
         `port ${own.peerPort} in the firewall or security group of this host, and check that address`;
@@ -235,8 +251,8 @@ export class Peers {
     });
   }
 
-  #link(peer: number): PeerLink {
-    const { event, log, identity, names } = this.#events;
+  #openLink(peer: number): PeerLink {
+    const { event, log, identity, names } = this.#dependencies;
     const events: PeerLinkEvents = {
       connected: (greeting) => {
         const protocol = commonProtocol(greeting, this.#config.program);
@@ -249,7 +265,7 @@ export class Peers {
         if (theirs !== ours) {
           log(isWrong ? 'warn' : 'info', 'NODES of a peer differs', { peer, theirs, ours });
         }
-        this.#greeted(greeting);
+        this.#receiveGreeting(greeting);
       },
       lost: ({ redialRefused, newIncarnation, message }) => {
         this.trafficOf(peer).broken();
@@ -260,20 +276,20 @@ export class Peers {
       refused: (message, isNoMember) => {
         log('warn', 'refused by peer', { peer, message });
         if (isNoMember && this.#replica.raft.lastIndex > 0) {
-          this.#events.removed(new StartRefused(`this node was removed. ${message}`));
+          this.#dependencies.removed(new StartRefused(`this node was removed. ${message}`));
         }
         event({ type: 'peer-admission', peer: nodeId(peer), refusal: message });
       },
     };
     return new PeerLink(
       () => this.#addressesOf(peer).map(({ host, peerPort }) => endpointText(host, peerPort)),
-      () => this.#greeting(peer),
+      () => this.#createGreeting(peer),
       events,
       { identity, names },
     );
   }
 
-  #greeting(toNodeId: number): PeerGreeting {
+  #createGreeting(toNodeId: number): PeerGreeting {
     const { nodeId: id, name, clusterId, storeId, incarnation, nodeList } = this.#config;
     const { release, protocolMin, protocolMax, formatMax } = this.#config.program;
     const { recordedAt, recordedStores, origin } = this.#replica.directory;
@@ -300,16 +316,16 @@ export class Peers {
     };
   }
 
-  #greeted(greeting: PeerGreeting): void {
+  #receiveGreeting(greeting: PeerGreeting): void {
     const { storeId, name, address, capacity, hasHistory, formatMax } = greeting;
     const peer = nodeId(greeting.nodeId);
     this.#greetings.set(peer, greeting);
     const refusal = this.#replica.checkDirectory(peer, greeting);
     if (refusal !== null) {
-      this.#events.log('warn', 'stranger', { peer, message: refusal });
+      this.#dependencies.log('warn', 'peer has another data directory', { peer, message: refusal });
       return;
     }
-    this.#events.event({
+    this.#dependencies.event({
       type: 'peer-greeted',
       peer,
       storeId,
@@ -322,20 +338,20 @@ export class Peers {
   }
 
   /** Whether the peer has a known id but another data directory. No messages are exchanged with such a peer. */
-  #isStranger(peer: NodeId): boolean {
+  #isRejected(peer: NodeId): boolean {
     return this.checkPeer(peer) !== null;
   }
 
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */
   #receive(from: NodeId, batch: readonly Envelope[]): void {
-    if (this.#isStranger(from)) return;
+    if (this.#isRejected(from)) return;
     if (this.#isExcluded(from)) {
       // It connects again, and learns that it was removed.
       this.#disconnect(from);
       return;
     }
     // A node that was away may not know its leader as a member yet, and must still answer it.
-    if (!this.#links.has(from) && !this.#isClosed) this.#links.set(from, this.#link(from));
+    if (!this.#links.has(from) && !this.#isClosed) this.#links.set(from, this.#openLink(from));
     let messages: PeerMessage[];
     try {
       messages = batch.map(fromWire);
@@ -347,6 +363,6 @@ export class Peers {
     messages.forEach((message, at) =>
       traffic.received(message, envelopeBytes(batch[at] as Envelope), clock),
     );
-    this.#events.event({ type: 'peer', from, messages });
+    this.#dependencies.event({ type: 'peer', from, messages });
   }
 }

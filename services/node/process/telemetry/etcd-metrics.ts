@@ -1,4 +1,7 @@
-/** The metrics of a node that have etcd's names, labels and buckets. */
+/**
+ * Exports the metrics of a node that have etcd's names, labels and buckets, so that dashboards and alerts for etcd
+ * work with Relevo. `addNodeMetrics` adds them beside Relevo's own.
+ */
 import { bucketReading } from '../../../../runtime/lifecycle/index.js';
 import { isHalted } from '../../../../runtime/rpc/admin/cluster-health.js';
 import {
@@ -10,9 +13,11 @@ import { allMembers } from '../../../../core/raft/index.js';
 import { ROUND_TRIP_BOUNDS_MS, type PeerTraffic } from '../../core/status/peer-traffic.js';
 import type { RunningNode } from '../start.js';
 
-const seconds = (boundsMs: readonly number[]): number[] =>
+/** Converts the bounds of buckets. They are rounded, so that their labels equal etcd's. */
+const toSeconds = (boundsMs: readonly number[]): number[] =>
   boundsMs.map((ms) => Number((ms / 1_000).toPrecision(10)));
 
+/** `self` is the id of this node. */
 export function addEtcdMetrics(metrics: Metrics, node: RunningNode, self: number): void {
   const { replica, disk } = node;
   const { raft, counters } = replica;
@@ -20,7 +25,7 @@ export function addEtcdMetrics(metrics: Metrics, node: RunningNode, self: number
   const peers = () =>
     allMembers(raft.membership)
       .filter((id) => id !== self)
-      .map((id) => [id, node.trafficOf(id)] as const);
+      .map((id) => [id, node.peers.trafficOf(id)] as const);
   addEtcdServerMetrics(metrics, {
     get hasLeader() {
       return raft.leader !== null && takesPart();
@@ -88,7 +93,7 @@ export function addEtcdMetrics(metrics: Metrics, node: RunningNode, self: number
   metrics.bucketed(
     'etcd_disk_wal_fsync_duration_seconds',
     'Duration of one write and sync of the log.',
-    seconds(disk.syncs.boundsMs),
+    toSeconds(disk.syncs.boundsMs),
     [],
     () => [bucketReading(disk.syncs)],
   );
@@ -121,7 +126,7 @@ function addPeerMetrics(metrics: Metrics, peers: () => (readonly [number, PeerTr
   metrics.bucketed(
     'etcd_network_peer_round_trip_time_seconds',
     'Time from a heartbeat to its reply, while this node leads.',
-    seconds(ROUND_TRIP_BOUNDS_MS),
+    toSeconds(ROUND_TRIP_BOUNDS_MS),
     ['To'],
     () => peers().map(([id, { roundTrips }]) => bucketReading(roundTrips, { To: memberLabel(id) })),
   );

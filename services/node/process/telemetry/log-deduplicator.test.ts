@@ -5,7 +5,7 @@ const WORDS = 'refuses its heartbeat';
 /** What is told of words that come every `everyMs`, `count` times, from 0 on. */
 function told(count: number, everyMs: number, repeats = new LogDeduplicator()): string[] {
   const times = Array.from({ length: count }, (_, at) => at * everyMs);
-  return times.flatMap((now) => repeats.tell(WORDS, now) ?? []);
+  return times.flatMap((now) => repeats.filter(WORDS, now) ?? []);
 }
 
 test('a few are told one by one', () => {
@@ -31,8 +31,8 @@ test('other words are told meanwhile, and no more of them are kept than so many'
   const repeats = new LogDeduplicator();
   told(20, 1, repeats);
 
-  expect(repeats.tell('votes', 21)).toBe('votes');
-  expect(repeats.tell(WORDS, 22)).toBeNull();
-  for (let at = 0; at < 64; at += 1) repeats.tell(`other ${at}`, 23);
-  expect(repeats.tell(WORDS, 24)).toBe(WORDS);
+  expect(repeats.filter('votes', 21)).toBe('votes');
+  expect(repeats.filter(WORDS, 22)).toBeNull();
+  for (let at = 0; at < 64; at += 1) repeats.filter(`other ${at}`, 23);
+  expect(repeats.filter(WORDS, 24)).toBe(WORDS);
 });

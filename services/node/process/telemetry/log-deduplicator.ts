@@ -1,12 +1,13 @@
 /**
- * Limits repeated log texts. For example, a node that rejects an old leader makes this decision at each heartbeat. The
- * first `LOGGED_EACH` times are logged, later ones every 10 s, with the number of those left out.
+ * Keeps repeated texts from flooding the log of a node. For example, a node that rejects an old leader makes this
+ * decision at each heartbeat. The first three occurrences are logged. After that, one line in 10 s says how many
+ * were left out.
  */
 
-const LOGGED_EACH = 3;
+const UNLIMITED_TIMES = 3;
 const QUIET_MS = 10_000;
 /** The maximum number of texts that are remembered; the oldest are dropped. */
-const KEPT = 64;
+const TEXTS_MAX = 64;
 
 interface RepeatCount {
   times: number;
@@ -16,28 +17,28 @@ interface RepeatCount {
 }
 
 export class LogDeduplicator {
-  readonly #heard = new Map<string, RepeatCount>();
+  readonly #counts = new Map<string, RepeatCount>();
 
-  /** Returns the text to log, or null to leave it out. `now`: ms. */
-  tell(text: string, now: number): string | null {
-    const heard = this.#heard.get(text);
-    if (heard === undefined || (heard.omitted === 0 && now - heard.loggedAt >= QUIET_MS)) {
-      this.#heard.delete(text);
-      this.#heard.set(text, { times: 1, omitted: 0, loggedAt: now });
-      const [oldest = ''] = this.#heard.keys();
-      if (this.#heard.size > KEPT) this.#heard.delete(oldest);
+  /** Returns the text to log, or null to leave it out. `now` is in ms. */
+  filter(text: string, now: number): string | null {
+    const count = this.#counts.get(text);
+    if (count === undefined || (count.omitted === 0 && now - count.loggedAt >= QUIET_MS)) {
+      this.#counts.delete(text);
+      this.#counts.set(text, { times: 1, omitted: 0, loggedAt: now });
+      const [oldest = ''] = this.#counts.keys();
+      if (this.#counts.size > TEXTS_MAX) this.#counts.delete(oldest);
       return text;
     }
-    heard.times += 1;
-    const isDue = heard.times <= LOGGED_EACH || now - heard.loggedAt >= QUIET_MS;
+    count.times += 1;
+    const isDue = count.times <= UNLIMITED_TIMES || now - count.loggedAt >= QUIET_MS;
     if (!isDue) {
-      heard.omitted += 1;
+      count.omitted += 1;
       return null;
     }
     const more =
-      heard.omitted === 0 ? '' : ` (and ${heard.omitted} times since the last such line)`;
-    heard.omitted = 0;
-    heard.loggedAt = now;
+      count.omitted === 0 ? '' : ` (and ${count.omitted} times since the last such line)`;
+    count.omitted = 0;
+    count.loggedAt = now;
     return text + more;
   }
 }

@@ -1,4 +1,7 @@
-/** The Prometheus metrics of a node. */
+/**
+ * Exports the Prometheus metrics of a node, for `runNode`. Each metric is a function that reads the replica when
+ * the metrics are scraped, so a request costs at most the increment of a counter.
+ */
 import { isHalted } from '../../../../runtime/rpc/admin/cluster-health.js';
 import { statfsSync } from 'node:fs';
 import type { LeaderTimeout } from '../../../../core/session/frames.js';
@@ -10,6 +13,7 @@ import { allMembers } from '../../../../core/raft/index.js';
 import { addEtcdMetrics } from './etcd-metrics.js';
 import type { RunningNode } from '../start.js';
 
+/** Registers all metrics. The TLS `identities` provide those about certificates. */
 export function addNodeMetrics(
   metrics: Metrics,
   node: RunningNode,
@@ -36,7 +40,7 @@ export function addNodeMetrics(
     () =>
       allMembers(node.replica.raft.membership)
         .filter((peer) => peer !== config.nodeId)
-        .map((peer) => ({ labels: { peer }, value: node.connectedTo(peer) ? 1 : 0 })),
+        .map((peer) => ({ labels: { peer }, value: node.peers.connectedTo(peer) ? 1 : 0 })),
     ['peer'],
   );
   const { syncs } = node.disk;
@@ -142,14 +146,14 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
       'How often this node saw the leader change or disappear.',
       'leaderChanges',
     ],
-    ['relevo_proposals_total', 'Entries proposed while it led.', 'proposed'],
+    ['relevo_proposals_total', 'Entries proposed as the leader.', 'proposed'],
     ['relevo_commits_measured_total', 'Entries whose commit time was measured.', 'commits'],
     ['relevo_applied_total', 'Entries applied.', 'applied'],
     ['relevo_reads_total', 'Linearizable reads answered by this node.', 'readsServed'],
     ['relevo_stale_reads_total', 'Stale reads answered by this node.', 'staleReadsServed'],
-    ['relevo_forwarded_total', 'Requests sent on to the leader.', 'forwarded'],
-    ['relevo_sessions_expired_total', 'Idle sessions it ended while it led.', 'sessionsExpired'],
-    ['relevo_leases_expired_total', 'Leases it ended while it led.', 'leasesExpired'],
+    ['relevo_forwarded_total', 'Requests forwarded to the leader.', 'forwarded'],
+    ['relevo_sessions_expired_total', 'Sessions expired as the leader.', 'sessionsExpired'],
+    ['relevo_leases_expired_total', 'Leases expired as the leader.', 'leasesExpired'],
     ['relevo_snapshots_saved_total', 'Snapshots written.', 'snapshotsSaved'],
     ['relevo_snapshots_installed_total', 'Snapshots received.', 'snapshotsInstalled'],
     [
@@ -172,55 +176,58 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
   );
   metrics.gauge(
     'relevo_event_work_max',
-    'The most work that one event did, in units: keys touched, and bytes by 256.',
+    'The most work that one event did, in units of one key or 256 bytes.',
     () => counters.workOfEventMax,
   );
   metrics.gauge('relevo_revision', "The state's revision.", () => replica.store.revision);
-  metrics.gauge('relevo_data_bytes', 'Memory that the data takes, approximately.', () => {
-    return replica.store.memory;
-  });
+  metrics.gauge(
+    'relevo_data_bytes',
+    'Memory that the data takes, approximately.',
+    () => replica.store.memory,
+  );
   metrics.gauge(
     'relevo_data_limit_bytes',
     'The limit of the data size. Above it, writes that add data are refused.',
-    () => {
-      return replica.store.quota;
-    },
+    () => replica.store.quota,
   );
   metrics.gauge('relevo_sessions', 'Open client sessions.', () => replica.store.sessionCount);
   metrics.gauge('relevo_leases', 'Leases that exist.', () => replica.store.leaseCount);
-  metrics.gauge('relevo_waiting_reads', 'Reads that wait on this node.', () => {
-    return replica.load.waitingReads;
-  });
+  metrics.gauge(
+    'relevo_waiting_reads',
+    'Reads that wait on this node.',
+    () => replica.load.waitingReads,
+  );
   metrics.gauge(
     'relevo_open_ranges',
     'Long ranges that are being read, and hold on to history.',
-    () => {
-      return replica.load.openRanges;
-    },
+    () => replica.load.openRanges,
   );
-  metrics.gauge('relevo_connections', 'Proxies and clients connected.', () => node.connections());
-  metrics.gauge('relevo_snapshot_index', 'Index of the newest snapshot.', () => {
-    return replica.state().snapshotIndex;
-  });
+  metrics.gauge('relevo_connections', 'Proxies and clients connected.', () => node.clients.size);
+  metrics.gauge(
+    'relevo_snapshot_index',
+    'Index of the newest snapshot.',
+    () => replica.state().snapshotIndex,
+  );
 }
 
-/** How large the state is. All of it is in memory. */
 function addSizeMetrics(metrics: Metrics, { replica }: RunningNode): void {
   const { counters } = replica;
   metrics.gauge('relevo_keys', 'Current keys.', () => replica.store.keyCount);
   metrics.gauge(
     'relevo_history_bytes',
     'Older versions of keys, which a compaction removes.',
-    () => {
-      return replica.store.sizes.historyBytes;
-    },
+    () => replica.store.sizes.historyBytes,
   );
-  metrics.gauge('relevo_snapshot_bytes', 'Size of the newest snapshot.', () => {
-    return replica.raft.snapshot?.size ?? 0;
-  });
-  metrics.gauge('relevo_snapshot_seconds', 'How long writing the newest snapshot took.', () => {
-    return counters.snapshotMs / 1_000;
-  });
+  metrics.gauge(
+    'relevo_snapshot_bytes',
+    'Size of the newest snapshot.',
+    () => replica.raft.snapshot?.size ?? 0,
+  );
+  metrics.gauge(
+    'relevo_snapshot_seconds',
+    'How long writing the newest snapshot took.',
+    () => counters.snapshotMs / 1_000,
+  );
 }
 
 /** The free bytes on the disk of the directory; -1 if they are unknown. */

@@ -1,4 +1,7 @@
-/** Writes the reports of a replica to the log. */
+/**
+ * Writes the reports of a replica to the log of the process, for `startNode`. The replica is pure code and cannot
+ * log. This file chooses the level and the name of each line, and adds a remedy where an operator must act.
+ */
 import { loggedRequestId } from '../../../../core/diagnostics/request-log.js';
 import type { Report } from '../../core/ports.js';
 import { describeReport, named, type Names } from '../../core/status/report-text.js';
@@ -14,11 +17,11 @@ export function logReport(
   log: Log,
   names: Names,
   /** Returns the text to log for a decision, or null to leave out a repeated one. */
-  tell: (text: string) => string | null,
+  deduplicate: (text: string) => string | null,
 ): void {
   switch (report.type) {
     case 'decision': {
-      const text = tell(named(toEnglish(report.phrase), names));
+      const text = deduplicate(named(toEnglish(report.phrase), names));
       if (text !== null) log('info', 'decision', { text });
       return;
     }
@@ -45,25 +48,7 @@ export function logReport(
         why: 'these were also refused or have an unknown outcome; they have no lines of their own',
       });
       return;
-    case 'disk-full':
-    case 'failed':
-    case 'unreadable-entry':
-    case 'command-refused':
-    case 'snapshot-failed':
-    case 'state-differs':
-    case 'state-agrees':
-    case 'entries-lost':
-      logFailure(report, log, tell);
-  }
-}
 
-type Routine = 'decision' | 'role' | 'membership' | 'snapshot' | 'recovered';
-type AboutRequests = 'request' | 'request-error' | 'more-requests';
-/** The reports about failures of this node, its disk or its data. */
-type FailureReport = Exclude<Report, { readonly type: Routine | AboutRequests }>;
-
-function logFailure(report: FailureReport, log: Log, tell: (text: string) => string | null): void {
-  switch (report.type) {
     case 'disk-full':
       log('error', 'disk full', {
         message: report.message,
@@ -79,7 +64,7 @@ function logFailure(report: FailureReport, log: Log, tell: (text: string) => str
       log('error', 'unreadable entry', { message: report.message });
       return;
     case 'command-refused': {
-      const message = tell(report.message);
+      const message = deduplicate(report.message);
       if (message !== null) log('error', 'command refused', { message, remedy: BUG });
       return;
     }

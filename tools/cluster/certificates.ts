@@ -11,7 +11,7 @@ const VALIDITY_DAYS = 90;
 const RENEW_DAYS = 30;
 const AUTHORITY_DAYS = 3_650;
 
-/** The processes that need certificates, and the folder for them. */
+/** The processes that need certificates, and the directory for them. */
 interface Members {
   readonly dataDirectory: string;
   readonly record: { readonly host: string; readonly nodes: readonly NodeRecord[] };

@@ -59,7 +59,7 @@ export class Cluster {
   /** The nodes, sorted by id. The first one campaigns once, on its first start. */
   nodes: readonly ClusterNode[];
   readonly proxies: readonly ClusterProxy[];
-  /** The data folder comes from an earlier run. */
+  /** The data directory comes from an earlier run. */
   readonly reused: boolean;
   /** The data of an earlier run was removed. */
   readonly wiped: boolean;
@@ -82,7 +82,7 @@ export class Cluster {
     }));
   }
 
-  /** Chooses ports and folders, or reads them from an earlier run. Starts no process. */
+  /** Chooses ports and directories, or reads them from an earlier run. Starts no process. */
   static async create(options: ClusterOptions): Promise<Cluster> {
     const isFresh = options.fresh === true;
     refuseWrongSettings(draftLayout(options, isFresh));

@@ -30,7 +30,7 @@ export class ControlSocket implements Control {
   #server: Server | null = null;
 
   constructor() {
-    // Socket paths must be short, but the path of a data folder may be long. Only this user can open a folder of
+    // Socket paths must be short, but the path of a data directory may be long. Only this user can open a directory of
     // mkdtemp.
     this.#directory = process.platform === 'win32' ? null : mkdtempSync(join(tmpdir(), 'relevo-'));
     this.socketPath =

@@ -4,7 +4,7 @@
  */
 export type ClusterErrorCode =
   | 'bad-record'
-  | 'foreign-folder'
+  | 'foreign-directory'
   | 'unwritable'
   | 'wrong-node-count'
   | 'port-busy'
@@ -33,20 +33,20 @@ export class ClusterError extends Error {
 
 const USAGE_CODES: ReadonlySet<ClusterErrorCode> = new Set([
   'bad-record',
-  'foreign-folder',
+  'foreign-directory',
   'unwritable',
   'wrong-node-count',
   'port-busy',
   'wrong-settings',
 ]);
 
-/** Explains an error of the file system about a folder. Returns null for other errors. */
+/** Explains an error of the file system about a directory. Returns null for other errors. */
 export function explainFileError(error: unknown): ClusterError | null {
   if (!(error instanceof Error)) return null;
   const { code, path } = error as NodeJS.ErrnoException;
   const reason = FILE_ERROR_REASONS[code ?? ''];
   if (reason === undefined || path === undefined) return null;
-  const remedy = `correct this, or use another folder with --data DIR`;
+  const remedy = `correct this, or use another directory with --data DIR`;
   return new ClusterError('unwritable', `cannot use ${path} (${code}): ${reason}; ${remedy}.`);
 }
 
@@ -55,5 +55,5 @@ const FILE_ERROR_REASONS: Readonly<Record<string, string>> = {
   EPERM: 'this user has no permission',
   EROFS: 'the file system is read-only',
   ENOSPC: 'the disk is full',
-  ENOTDIR: 'a part of the path is a file, not a folder',
+  ENOTDIR: 'a part of the path is a file, not a directory',
 };

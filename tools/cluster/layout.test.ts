@@ -78,7 +78,7 @@ describe('an existing data folder', () => {
   test('of another program is never used or wiped', async () => {
     writeFileSync(join(folder, 'thesis.txt'), 'mine');
 
-    expect(await codeOf(plan())).toBe('foreign-folder');
+    expect(await codeOf(plan())).toBe('foreign-directory');
     await expect(wipe(folder)).rejects.toThrow(ClusterError);
     expect(readFileSync(join(folder, 'thesis.txt'), 'utf8')).toBe('mine');
   });

@@ -46,13 +46,13 @@ export const PROXY_PORT = 2379;
 export const PROXY_HTTP_PORT = 8080;
 
 export interface LayoutOptions {
-  /** The data folder; created if it does not exist. */
+  /** The data directory; created if it does not exist. */
   readonly dataDirectory: string;
   /** The number of nodes. The default is the number in the data directory, or 3 for a new one. */
   readonly nodes?: number;
   /** The number of proxies. The default is 1. */
   readonly proxies?: number;
-  /** How to choose new ports. A data folder keeps its ports. Default `standard`. */
+  /** How to choose new ports. A data directory keeps its ports. Default `standard`. */
   readonly ports?: PortChoice;
   /** One value for all nodes, such as `300-600ms`, or values by node id or name. Default: that of the setting. */
   readonly electionTimeout?: string | Readonly<Record<string, string>>;
@@ -61,10 +61,10 @@ export interface LayoutOptions {
    * describe the cluster. Every process gets the others.
    */
   readonly environment?: Readonly<Record<string, string | undefined>>;
-  /** The working directory of the processes, where they look for a `.env`. Default: the data folder, which has none. */
+  /** The working directory of the processes, where they look for a `.env`. Default: the data directory, which has none. */
   readonly workingDirectory?: string;
   readonly clusterName?: string;
-  /** Use TLS for every connection, with certificates in the data folder. */
+  /** Use TLS for every connection, with certificates in the data directory. */
   readonly tls?: boolean;
   /** The first node campaigns once, on its first start. Default true; otherwise the election timers decide. */
   readonly leaderBorn?: boolean;
@@ -90,12 +90,12 @@ export interface Layout {
   readonly proxies: readonly ProxyPorts[];
   /** The settings of the user for the whole cluster. */
   readonly local: LocalCluster;
-  /** The data folder comes from an earlier run. */
+  /** The data directory comes from an earlier run. */
   readonly reused: boolean;
   readonly options: LayoutOptions;
 }
 
-/** Reads the layout from the data folder, or chooses one and saves it. Starts no process. */
+/** Reads the layout from the data directory, or chooses one and saves it. Starts no process. */
 export async function planLayout(
   options: LayoutOptions,
   isFree: IsFree = isPortFree,
@@ -310,7 +310,7 @@ function checkReuse(
     throw new ClusterError(
       'wrong-node-count',
       `${dataDirectory} contains a cluster of ${String(count)} node(s), not ${String(options.nodes)}; ` +
-        `remove --nodes, use another folder with --data DIR, or delete the data with --fresh.`,
+        `remove --nodes, use another directory with --data DIR, or delete the data with --fresh.`,
     );
   }
   const { clusterName } = local;
@@ -324,7 +324,7 @@ function checkReuse(
   } else return;
   throw new ClusterError(
     'wrong-settings',
-    `${dataDirectory} was created for ${problem}; remove the setting, use another folder with --data DIR, or ` +
+    `${dataDirectory} was created for ${problem}; remove the setting, use another directory with --data DIR, or ` +
       'delete the data with --fresh.',
   );
 }
@@ -336,7 +336,7 @@ async function refuseBusyPorts(record: ClusterRecord, isFree: IsFree): Promise<v
       throw new ClusterError(
         'port-busy',
         `port ${String(port)} of ${node.name} is in use by ${portHolder(port)}; ` +
-          'stop that process, or use another folder with --data DIR, for which free ports are chosen.',
+          'stop that process, or use another directory with --data DIR, for which free ports are chosen.',
       );
     }
   }
@@ -392,7 +392,7 @@ function filterEnvironment(
   );
 }
 
-/** The folder of the compiled programs: two levels above this file, or dist/ if this runs from its source. */
+/** The directory of the compiled programs: two levels above this file, or dist/ if this runs from its source. */
 function programRoot(): string {
   const above = join(dirname(fileURLToPath(import.meta.url)), '../..');
   const built = join(above, 'dist');

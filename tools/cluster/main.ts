@@ -31,7 +31,7 @@ import { smokeLines } from './smoke/smoke-report.js';
 import { wrapLines } from './wrap.js';
 import { onSignals } from '../../runtime/lifecycle/signals.js';
 
-// npm runs this in the package's folder, but paths are relative to the user's folder.
+// npm runs this in the package's directory, but paths are relative to the user's directory.
 const workingDirectory = settingsDirectory(process.env, process.cwd());
 process.chdir(invocationDirectory(process.env, process.cwd()));
 
@@ -82,7 +82,7 @@ async function runCluster(options: StartOptions): Promise<number> {
 async function runUntilShutdown(cluster: Cluster, control: Control): Promise<number> {
   const shutdown = listenForShutdown();
   printWrapped(startLines(cluster));
-  // Commands in this folder find the cluster through this file, wherever its data is.
+  // Commands in this directory find the cluster through this file, wherever its data is.
   process.on(
     'exit',
     registerProxies(join(process.cwd(), DATA_ROOT), {

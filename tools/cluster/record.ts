@@ -48,7 +48,7 @@ export function readRecord(dataDirectory: string): ClusterRecord | null {
     throw new ClusterError(
       'bad-record',
       `cannot use ${file} (${error instanceof Error ? error.message : String(error)}); ` +
-        'restore the file, or use another folder with --data DIR.',
+        'restore the file, or use another directory with --data DIR.',
     );
   }
 }
@@ -93,7 +93,7 @@ export function newRecord(
 }
 
 /**
- * Removes what a cluster created in the folder, and nothing else. Returns whether there was anything. Throws if one of
+ * Removes what a cluster created in the directory, and nothing else. Returns whether there was anything. Throws if one of
  * its nodes may still run, because that node would write into the new data.
  */
 export async function wipe(dataDirectory: string): Promise<boolean> {
@@ -104,7 +104,7 @@ export async function wipe(dataDirectory: string): Promise<boolean> {
     throw new ClusterError(
       'port-busy',
       `nothing was deleted, because port ${port} of ${name} in ${dataDirectory} is in use by ` +
-        `${portHolder(port)}; stop that process first, or use another folder with --data DIR.`,
+        `${portHolder(port)}; stop that process first, or use another directory with --data DIR.`,
     );
   }
   const names = [...record.nodes.map((node) => node.name), LOG_DIRECTORY, RECORD_FILE];
@@ -112,21 +112,21 @@ export async function wipe(dataDirectory: string): Promise<boolean> {
   return true;
 }
 
-/** Throws if the folder has files but no record, because it then belongs to another program. */
+/** Throws if the directory has files but no record, because it then belongs to another program. */
 function refuseForeignDirectory(dataDirectory: string): void {
   if (!existsSync(dataDirectory)) return;
   if (!statSync(dataDirectory).isDirectory()) {
     throw new ClusterError(
-      'foreign-folder',
-      `${dataDirectory} is not a folder; choose one with --data DIR.`,
+      'foreign-directory',
+      `${dataDirectory} is not a directory; choose one with --data DIR.`,
     );
   }
   const found = readdirSync(dataDirectory).find((name) => !name.startsWith('.'));
   if (found === undefined) return;
   throw new ClusterError(
-    'foreign-folder',
+    'foreign-directory',
     `${dataDirectory} contains "${found}" but no ${RECORD_FILE}, so npm start did not make it; ` +
-      'choose an empty folder with --data DIR.',
+      'choose an empty directory with --data DIR.',
   );
 }
 
@@ -148,7 +148,7 @@ function validateRecord(value: unknown): ClusterRecord {
 
 function isNodeRecord(node: NodeRecord): boolean {
   const numbers = [node.id, node.port, node.peerPort, node.httpPort];
-  // The name is also a folder name, and `--fresh` deletes that folder.
+  // The name is also a directory name, and `--fresh` deletes that directory.
   return (
     numbers.every((number) => Number.isInteger(number) && number > 0) && /^[\w-]+$/.test(node.name)
   );

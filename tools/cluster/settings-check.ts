@@ -44,8 +44,8 @@ function checkSingleHost({ local, options }: Layout): readonly Problem[] {
   const tls = unread.find((each) => each.startsWith('TLS_DIR '));
   if (tls !== undefined && options.tls !== true) {
     const expected =
-      'this folder is for one process, but npm start runs several; remove the setting and use --tls, which creates a ' +
-      'folder for each';
+      'this directory is for one process, but npm start runs several; remove the setting and use --tls, which creates a ' +
+      'directory for each';
     problems.push(problem(tls, '', expected));
   }
   const certificateSetting = unread.find((each) =>

@@ -33,7 +33,7 @@ export interface CliEnvironment {
   /** The versions of protocol and formats that a node of this release supports. */
   readonly program: Versions;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The folder that may contain a `.env`. */
+  /** The directory that may contain a `.env`. */
   readonly directory: string;
   /** The directory in which the user typed the command. A cluster that `npm start` runs there is the default target. */
   readonly userDirectory: string;

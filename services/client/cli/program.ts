@@ -20,7 +20,7 @@ export async function runProgram(commands: readonly Command[]): Promise<void> {
   });
   const cli = terminalEnvironment();
   for (const remark of misspeltVariables(process.env)) cli.stderr.write(`relevo: ${remark}\n`);
-  // Relative paths begin in the user's folder, but npm runs this program in another one.
+  // Relative paths begin in the user's directory, but npm runs this program in another one.
   process.chdir(invocationDirectory(process.env, process.cwd()));
   const terminal = {
     input: process.stdin,

@@ -39,7 +39,7 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
   const options = [
     new Option(
       '--endpoints <list>',
-      "proxies as host:port,... (RELEVO_ENDPOINTS; default: this folder's cluster, or 127.0.0.1:2379)",
+      "proxies as host:port,... (RELEVO_ENDPOINTS; default: this directory's cluster, or 127.0.0.1:2379)",
     ),
     new Option('--node <node>', 'connect to a node instead of a proxy; give its port or host:port'),
     new Option(
@@ -53,7 +53,7 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
     new Option('--user <name:password>', 'log in as this user (RELEVO_USER; default: no login)'),
     new Option(
       '--tls-dir <path>',
-      'folder with the certificate of this client (TLS_DIR; default: no TLS)',
+      'directory with the certificate of this client (TLS_DIR; default: no TLS)',
     ),
     new Option('--cacert <file>', 'use TLS, and trust these authorities (RELEVO_CACERT)'),
     new Option('--cert <file>', 'the certificate of this client (RELEVO_CERT)'),

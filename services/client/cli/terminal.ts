@@ -63,7 +63,7 @@ function reportLostOutput(
   return ExitCode.notWritten;
 }
 
-/** Searches upwards for package.json, because the built file is in another folder than the source. */
+/** Searches upwards for package.json, because the built file is in another directory than the source. */
 function readVersion(): string {
   let directory = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(directory, 'package.json'))) directory = dirname(directory);

@@ -15,7 +15,7 @@ export type Data = string | Uint8Array;
 export type LeaseId = number | bigint;
 
 /**
- * The PEM files of this client: a folder (made by `relevo certs`, or a Kubernetes secret), or single files. Changed files are
+ * The PEM files of this client: a directory (made by `relevo certs`, or a Kubernetes secret), or single files. Changed files are
  * loaded while it runs.
  */
 export type TlsFiles =

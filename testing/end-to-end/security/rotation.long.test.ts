@@ -133,7 +133,7 @@ test('both authorities are replaced under load in three steps: no request fails,
     if (step === 'issue')
       await expect(rotate('drop')).rejects.toThrow(/--rotate-authority issue` first/);
     const { stdout } = await rotate(step);
-    expect(stdout).toMatch(/copy each folder to its host/);
+    expect(stdout).toMatch(/copy each directory to its host/);
     await untilRenewed(since);
     // A restarted node and a new client are accepted, and reach the others.
     await cluster.stop('bob');

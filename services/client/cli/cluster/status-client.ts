@@ -96,7 +96,7 @@ export class StatusClient {
     const view = toClusterView(response);
     if (isOfCluster(response.clusterId, this.#clusterId ?? '')) return view;
     throw new WrongCluster(
-      `${this.#endpoints[this.#preferred] ?? ''} belongs to cluster ${view.clusterId}, but the cluster of this folder ` +
+      `${this.#endpoints[this.#preferred] ?? ''} belongs to cluster ${view.clusterId}, but the cluster of this directory ` +
         `is ${this.#clusterId}; choose one with --endpoints HOST:PORT`,
     );
   }

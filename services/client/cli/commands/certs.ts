@@ -76,7 +76,7 @@ export const certs: Command = {
         `${directory} has no certificates yet; list the processes that need one: --nodes 6787=ada@10.0.0.1,... --proxies p1@10.0.0.9 --clients me`,
       );
     }
-    const hint = `copy the folder of each process to its host, and set TLS_DIR to it; keep ${directory}/authorities secret`;
+    const hint = `copy the directory of each process to its host, and set TLS_DIR to it; keep ${directory}/authorities secret`;
     try {
       return await whileLocked(directory, async () => {
         if (typeof rotateAuthority === 'string') return rotate(invocation, store, rotateAuthority);
@@ -92,10 +92,10 @@ export const certs: Command = {
 /** What the user must do after each step. */
 const NEXT_STEPS = {
   trust:
-    'copy each folder to its host. When `relevo doctor` shows two authorities on every host, and the clients have their files, continue with --rotate-authority issue',
+    'copy each directory to its host. When `relevo doctor` shows two authorities on every host, and the clients have their files, continue with --rotate-authority issue',
   issue:
-    'copy each folder to its host. When every process has its new certificates, continue with --rotate-authority drop. After that, old certificates are refused',
-  drop: 'copy each folder to its host. Until then, the host still accepts certificates of the old authority',
+    'copy each directory to its host. When every process has its new certificates, continue with --rotate-authority drop. After that, old certificates are refused',
+  drop: 'copy each directory to its host. Until then, the host still accepts certificates of the old authority',
 } as const;
 
 async function rotate(

@@ -64,7 +64,7 @@ test.each([
   [['lease', 'revoke', '9223372036854775808'], 2, 'is not a lease id'],
   [['lease', 'renew', '5'], 2, 'use grant TIME, revoke ID, keep-alive ID, timetolive ID, list'],
   [['set', 'a', '1', '--ttl', '10ms'], 2, 'such as 30s'],
-  [['set', 'a', '1', '--ttl', '10s', '--lease', '5'], 2, 'does not fit --lease'],
+  [['set', 'a', '1', '--ttl', '10s', '--lease', '5'], 2, 'cannot be combined with --lease'],
 ])('%j is answered with what is wrong', async (words, exit, why) => {
   const result = await world.run(...words);
   expect(result.exit).toBe(exit);

@@ -40,7 +40,7 @@ test('each node gets the same state, also from the file of a stopped member', as
   await restore(DATABASE, 2, '--keep-revisions', '--skip-hash-check');
   expect(first).toMatchObject({ exit: ExitCode.ok, err: '' });
   expect(first.out).toMatch(
-    /123 keys of revision 13; the revisions go on.*\n.*2 leases and 3 users/,
+    /123 keys of revision 13; the revisions continue.*\n.*2 leases and 3 users/,
   );
   expect(stateOf(1)).toContain('"source":"moved"');
   expect(stateOf(2)).toBe(stateOf(1));

@@ -68,7 +68,7 @@ function formatShortHelp(commands: readonly Command[]): string {
 }
 
 /**
- * The settings of the prompt become the environment of its lines. If the prompt uses the cluster of this folder, each
+ * The settings of the prompt become the environment of its lines. If the prompt uses the cluster of this directory, each
  * line looks for this cluster again, because it may have moved.
  */
 function createLineEnvironment(cli: CliEnvironment, settings: Settings): CliEnvironment {

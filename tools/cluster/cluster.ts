@@ -35,6 +35,8 @@ import { explainExit } from './log-reader.js';
 const FAILOVER_BASE_MS = 20_000;
 /** How many elections to allow for, because votes may be split. */
 const ELECTIONS = 3;
+/** A node or proxy exits with this code if it cannot use its settings or its data directory. */
+const WRONG_SETTINGS_EXIT_CODE = 2;
 const POLL_MS = 20;
 const STATUS_TIMEOUT_MS = 1_000;
 
@@ -77,7 +79,7 @@ export class Cluster {
     this.nodes = layout.record.nodes.map((node) => this.#createNode(node));
     this.proxies = layout.proxies.map((proxy) => ({
       ...proxy,
-      address: `${connectableHost(proxy.host, processHost(layout, proxy.name))}:${String(proxy.port)}`,
+      address: `${connectableHost(proxy.host, processHost(layout, proxy.name))}:${proxy.port}`,
       process: this.#newProcess(proxySettings(layout, proxy)),
     }));
   }
@@ -223,7 +225,7 @@ export class Cluster {
       if (performance.now() > deadline) {
         throw new ClusterError(
           'not-ready',
-          `the cluster is not ready after ${String(timeoutMs / 1_000)} s: ${problem}; ` +
+          `the cluster is not ready after ${timeoutMs / 1_000} s: ${problem}; ` +
             `the logs are in ${this.logDirectory}.`,
         );
       }
@@ -268,7 +270,7 @@ export class Cluster {
     const layout = this.#layout;
     return {
       ...node,
-      address: `${processHost(layout, node.name)}:${String(node.port)}`,
+      address: `${processHost(layout, node.name)}:${node.port}`,
       dataDirectory: nodeDirectory(layout, node),
       process: this.#newProcess(nodeSettings(layout, node)),
     };
@@ -361,8 +363,7 @@ export class Cluster {
   #throwIfAnyDied(): void {
     const dead = this.#processes().find((process) => process.died);
     if (dead === undefined) return;
-    // Processes exit with status 2 if their settings or their data directory can't be used.
-    const code = dead.exit?.code === 2 ? 'wrong-settings' : 'ended-early';
+    const code = dead.exit?.code === WRONG_SETTINGS_EXIT_CODE ? 'wrong-settings' : 'ended-early';
     throw new ClusterError(code, `${describeDeath(dead)}:\n${explainExit(dead.settings.logFile)}`);
   }
 

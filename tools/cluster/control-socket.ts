@@ -151,9 +151,7 @@ function readBody(request: IncomingMessage): Promise<string> {
       if (text.length + chunk.length > BODY_BYTES_MAX) reject(new Error('the request is too long'));
       else text += chunk;
     });
-    request.on('end', () => {
-      resolve(text);
-    });
+    request.on('end', () => resolve(text));
     request.on('error', reject);
   });
 }

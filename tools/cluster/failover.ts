@@ -1,6 +1,6 @@
 /**
- * Kills, stops or pauses a node, and measures the failover from the logs and with a real write. The prompt of `npm
- * start` and the smoke test use it to show how long clients had to wait.
+ * Kills, stops or pauses a node, and measures the failover from the logs and with a real write. The prompt of
+ * `npm start` and the smoke test use it to show how long clients had to wait.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { findLeader, type ClusterResponse } from '../../services/client/cli/index.js';
@@ -73,15 +73,8 @@ export async function endNode(
   if (client === null || !majorityLeft) return baseReport;
   try {
     const deadlineMs = sent.atMs + cluster.failoverTimeoutMs;
-    const measurement = {
-      cluster,
-      oldTerm: before?.term ?? 0,
-      sent,
-      deadlineMs,
-      logs,
-      client,
-      signal,
-    };
+    const oldTerm = before?.term ?? 0;
+    const measurement = { cluster, oldTerm, sent, deadlineMs, logs, client, signal };
     const takeover = await measureTakeover(measurement);
     return { ...baseReport, takeover, measurementProblem: takeover === null ? NOT_MEASURED : null };
   } catch (error) {
@@ -105,33 +98,31 @@ function hasMajority({ nodes }: Cluster, before: ClusterResponse | null): boolea
 
 /** Lists the events in order: `ada killed (SIGKILL, pid 4121) · gone 3 ms · bob elected 62 ms, term 2 · ...` */
 export function describeEnd(report: EndReport): string {
-  const { name, pid, stopSignal, exitedMs, takeover, majorityLeft, wasLeader, measurementProblem } =
-    report;
-  const isPaused = stopSignal === 'SIGSTOP';
-  const restartCommand = isPaused ? `resume ${name}` : `start ${name}`;
-  const gone =
-    exitedMs === null ? [] : [{ ms: exitedMs, text: wasLeader ? 'leader gone' : 'gone' }];
-  const parts = [`${name} ${SIGNAL_EFFECTS[stopSignal]} (${stopSignal}, pid ${pid})`];
-  if (takeover === null) {
-    parts.push(...gone.map(({ ms, text }) => `${text} ${formatMs(ms)}`));
-    if (!majorityLeft)
-      parts.push(`no majority is left, so writes wait; to continue: ${restartCommand}`);
-    else if (measurementProblem !== null)
-      parts.push(`${measurementProblem}; to see the leader: cluster`);
-    else if (report.hadLeader === null)
-      parts.push('the proxy does not answer, so the leader is unknown');
-    else if (!report.hadLeader) parts.push('there is no leader yet, so writes wait');
-    else parts.push('it was not the leader; writes continue');
-    return parts.join(' · ');
+  const { name, pid, stopSignal, exitedMs, takeover, wasLeader } = report;
+  const events: [ms: number, text: string][] = [];
+  if (exitedMs !== null) {
+    events.push([exitedMs, `${wasLeader ? 'leader gone' : 'gone'} ${formatMs(exitedMs)}`]);
   }
-  const { leader, term, electedMs, firstWriteMs } = takeover;
-  const times = [
-    ...gone.map(({ ms, text }) => ({ ms, text: `${text} ${formatMs(ms)}` })),
-    { ms: electedMs, text: `${leader} elected ${formatMs(electedMs)}, term ${term}` },
-    { ms: firstWriteMs, text: `first write acknowledged ${formatMs(firstWriteMs)}` },
-  ];
-  times.sort((a, b) => a.ms - b.ms);
-  return [...parts, ...times.map(({ text }) => text)].join(' · ');
+  if (takeover !== null) {
+    const { leader, term, electedMs, firstWriteMs } = takeover;
+    events.push([electedMs, `${leader} elected ${formatMs(electedMs)}, term ${term}`]);
+    events.push([firstWriteMs, `first write acknowledged ${formatMs(firstWriteMs)}`]);
+  }
+  const parts = events.sort(([a], [b]) => a - b).map(([, text]) => text);
+  if (takeover === null) parts.push(explainNoTakeover(report));
+  return [`${name} ${SIGNAL_EFFECTS[stopSignal]} (${stopSignal}, pid ${pid})`, ...parts].join(
+    ' · ',
+  );
+}
+
+function explainNoTakeover(report: EndReport): string {
+  const { name, stopSignal, majorityLeft, measurementProblem, hadLeader } = report;
+  const command = stopSignal === 'SIGSTOP' ? 'resume' : 'start';
+  if (!majorityLeft) return `no majority is left, so writes wait; to continue: ${command} ${name}`;
+  if (measurementProblem !== null) return `${measurementProblem}; to see the leader: cluster`;
+  if (hadLeader === null) return 'the proxy does not answer, so the leader is unknown';
+  if (!hadLeader) return 'there is no leader yet, so writes wait';
+  return 'it was not the leader; writes continue';
 }
 
 const SIGNAL_EFFECTS: Readonly<Record<StopSignal, string>> = {
@@ -188,13 +179,8 @@ interface Election {
   readonly reportedMs: number;
 }
 
-async function waitForElection({
-  cluster,
-  oldTerm,
-  sent,
-  deadlineMs,
-  signal,
-}: Measurement): Promise<Election | null> {
+async function waitForElection(measurement: Measurement): Promise<Election | null> {
+  const { cluster, oldTerm, sent, deadlineMs, signal } = measurement;
   while (performance.now() < deadlineMs) {
     if (signal?.aborted === true) return null;
     const leader = await cluster.status().then(findLeader, () => null);
@@ -222,11 +208,8 @@ function findElectionTime(log: LogReader | undefined, wonTerm: number): number |
  * goes through the log but changes nothing. The loop is needed because an election may take longer than the proxy keeps
  * a write in its queue.
  */
-async function waitForFirstWrite({
-  client,
-  deadlineMs,
-  signal,
-}: Measurement): Promise<number | null> {
+async function waitForFirstWrite(measurement: Measurement): Promise<number | null> {
+  const { client, deadlineMs, signal } = measurement;
   for (;;) {
     const timeoutMs = Math.max(1, Math.round(deadlineMs - performance.now()));
     try {

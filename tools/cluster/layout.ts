@@ -67,7 +67,7 @@ export interface LayoutOptions {
   /** Use TLS for every connection, with certificates in the data directory. */
   readonly tls?: boolean;
   /** The first node campaigns once, on its first start. Default true; otherwise the election timers decide. */
-  readonly leaderBorn?: boolean;
+  readonly hasInitialLeader?: boolean;
   /** Lets the dashboard control the cluster, and enables fault injection in the nodes. Default: neither. */
   readonly control?: Control;
   /** Enables fault injection in the nodes, without control by the dashboard. */
@@ -159,15 +159,15 @@ export function slowestElectionMs(layout: Layout): number {
  * first start.
  */
 export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings {
-  const { electionTimeout, leaderBorn: firstCampaigns = true } = layout.options;
-  const leaderBorn = firstCampaigns && node === layout.record.nodes[0];
+  const { electionTimeout, hasInitialLeader = true } = layout.options;
+  const campaigns = hasInitialLeader && node === layout.record.nodes[0];
   const timeout =
     typeof electionTimeout === 'object'
       ? (electionTimeout[node.id] ?? electionTimeout[node.name])
       : electionTimeout;
   const { control, breakable = control !== undefined } = layout.options;
   const programDirectory = breakable ? join('services', 'node', 'faults') : 'services';
-  const program = join(programDirectory, leaderBorn ? 'leader' : 'follower');
+  const program = join(programDirectory, campaigns ? 'leader' : 'follower');
   return buildProcessSettings(layout, 'node', node.name, program, {
     NODE_ID: String(node.id),
     NODE_NAME: node.name,
@@ -215,7 +215,7 @@ export function nodesSetting(layout: Pick<Layout, 'record' | 'options'>): string
 /** The first name that no other node has. */
 export function chooseNodeName(id: number, others: readonly NodeRecord[]): string {
   const free = NODE_NAMES.find((name) => others.every((other) => other.name !== name));
-  return free ?? `node-${String(id)}`;
+  return free ?? `node-${id}`;
 }
 
 function localCluster({ environment = {}, workingDirectory, dataDirectory }: LayoutOptions) {
@@ -249,14 +249,18 @@ function buildProcessSettings(
     ...(tls === true && { TLS_DIR: certificateDirectory(layout.dataDirectory, kind, name) }),
     ...environment,
   };
+  // The user's RELEVO_PORT would win over our PORT, so such variables are not passed on.
   const overridden = new Set(Object.keys(own).map(prefixedName));
+  const inherited = Object.entries(layout.options.environment ?? {}).filter(
+    (entry): entry is [string, string] => entry[1] !== undefined && !overridden.has(entry[0]),
+  );
   return {
     name,
     kind,
     launcher: placement?.launcher ?? [],
     program: join(programRoot(), programDirectory, 'main.js'),
     environment: {
-      ...filterEnvironment(layout.options.environment ?? {}, overridden),
+      ...Object.fromEntries(inherited),
       ...placement?.environment,
       ...own,
     },
@@ -284,18 +288,13 @@ function buildRecord(
 ): ClusterRecord {
   const clusterName = options.clusterName ?? local.clusterName ?? 'relevo';
   const configured = configuredNodes(options, local);
-  if (configured !== null) {
-    const nodes = configured.map(({ id, port, peerPort }, position): NodeRecord => {
-      const name = NODE_NAMES[position] ?? `node-${String(id)}`;
-      return { id, name, ...portsFrom(port), peerPort };
-    });
-    return newRecord(clusterName, configured[0]?.host ?? HOST, nodes);
-  }
-  const nodes = ports.map((chosen, position): NodeRecord => {
-    const id = FIRST_NODE_PORT + position;
-    return { id, name: NODE_NAMES[position] ?? `node-${String(id)}`, ...chosen };
+  const addresses =
+    configured?.map(({ id, port, peerPort }) => ({ id, ...portsFrom(port), peerPort })) ??
+    ports.map((chosen, position) => ({ id: FIRST_NODE_PORT + position, ...chosen }));
+  const nodes = addresses.map(({ id, ...nodePorts }, position): NodeRecord => {
+    return { id, name: NODE_NAMES[position] ?? `node-${id}`, ...nodePorts };
   });
-  return newRecord(clusterName, HOST, nodes);
+  return newRecord(clusterName, configured?.[0]?.host ?? HOST, nodes);
 }
 
 /** Throws a ClusterError if the options or settings contradict the cluster that the data directory already has. */
@@ -309,7 +308,7 @@ function checkReuse(
   if (options.nodes !== undefined && options.nodes !== count) {
     throw new ClusterError(
       'wrong-node-count',
-      `${dataDirectory} contains a cluster of ${String(count)} node(s), not ${String(options.nodes)}; ` +
+      `${dataDirectory} contains a cluster of ${count} node(s), not ${String(options.nodes)}; ` +
         `remove --nodes, use another directory with --data DIR, or delete the data with --fresh.`,
     );
   }
@@ -335,7 +334,7 @@ async function refuseBusyPorts(record: ClusterRecord, isFree: IsFree): Promise<v
       if (await isFree(port)) continue;
       throw new ClusterError(
         'port-busy',
-        `port ${String(port)} of ${node.name} is in use by ${portHolder(port)}; ` +
+        `port ${port} of ${node.name} is in use by ${portHolder(port)}; ` +
           'stop that process, or use another directory with --data DIR, for which free ports are chosen.',
       );
     }
@@ -364,7 +363,7 @@ async function chooseProxies(
         : await choosePort(proxyHttpPort ?? PROXY_HTTP_PORT, choice, taken, isFree);
     taken.add(httpPort);
     proxies.push({
-      name: position === 0 ? 'proxy' : `proxy-${String(position + 1)}`,
+      name: position === 0 ? 'proxy' : `proxy-${position + 1}`,
       host: proxyHost,
       port,
       httpPort,
@@ -378,17 +377,7 @@ async function requireFreePort(setting: string, port: number, isFree: IsFree): P
   if (await isFree(port)) return port;
   throw new ClusterError(
     'port-busy',
-    `port ${String(port)} (${setting}) is in use by ${portHolder(port)}; stop that process, or set ${setting} to a free port.`,
-  );
-}
-
-function filterEnvironment(
-  environment: Readonly<Record<string, string | undefined>>,
-  excluded: ReadonlySet<string>,
-): Record<string, string> {
-  const entries = Object.entries(environment).filter(([name]) => !excluded.has(name));
-  return Object.fromEntries(
-    entries.filter((entry): entry is [string, string] => entry[1] !== undefined),
+    `port ${port} (${setting}) is in use by ${portHolder(port)}; stop that process, or set ${setting} to a free port.`,
   );
 }
 

@@ -125,12 +125,8 @@ async function runPrompt(cluster: Cluster, shutdown: Shutdown): Promise<void> {
     input: process.stdin,
     output: process.stdout,
   });
-  const stopWatching = cluster.onDeath((text) => {
-    prompt.note(text);
-  });
-  void shutdown.requested.then(() => {
-    prompt.close();
-  });
+  const stopWatching = cluster.onDeath((text) => prompt.note(text));
+  void shutdown.requested.then(() => prompt.close());
   await prompt.run();
   stopWatching();
 }
@@ -170,9 +166,7 @@ function listenForShutdown(): Shutdown {
     controller.abort();
   });
   const requested = new Promise<undefined>((resolve) => {
-    signal.addEventListener('abort', () => {
-      resolve(undefined);
-    });
+    signal.addEventListener('abort', () => resolve(undefined));
   });
   return { signal, requested };
 }

@@ -6,12 +6,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { MemberChangeType, type Member } from '../../proto/generated/relevo/v1/admin.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
+import { poll } from './until.js';
 
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;
 const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE } = MemberChangeType;
 
 const REQUEST_TIMEOUT_MS = 10_000;
-const POLL_MS = 200;
+const RETRY_INTERVAL_MS = 200;
 /** A change is retried for this time, because the previous one may not be committed yet, or the leader may die. */
 const CHANGE_TIMEOUT_MS = 5_000;
 /** How long a new node may take to get the log, and a removed one to end. */
@@ -50,12 +51,8 @@ export async function removeMember(cluster: Cluster, name: string): Promise<void
   if ((await cluster.leader()) === name) await cluster.admin.transfer(0, REQUEST_TIMEOUT_MS);
   await changeWithRetry(cluster, REMOVE, node, CHANGE_TIMEOUT_MS, (member) => member === undefined);
   process.expectEnd();
-  const deadline = performance.now() + NODE_TIMEOUT_MS;
-  while (process.state === 'running') {
-    if (performance.now() > deadline) {
-      throw new ClusterError('not-ready', `${name} was removed, but its process still runs.`);
-    }
-    await pause(POLL_MS);
+  if ((await poll(NODE_TIMEOUT_MS, () => process.state !== 'running' || null)) === null) {
+    throw new ClusterError('not-ready', `${name} was removed, but its process still runs.`);
   }
   if (process.state === 'paused') await cluster.kill(name);
   cluster.forgetNode(name);
@@ -81,7 +78,7 @@ async function changeWithRetry(
       const list = await admin.members(REQUEST_TIMEOUT_MS).catch(() => null);
       if (list !== null && isDone(list.members.find((member) => member.id === id))) return;
       if (performance.now() > deadline) throw error;
-      await pause(POLL_MS);
+      await pause(RETRY_INTERVAL_MS);
     }
   }
 }

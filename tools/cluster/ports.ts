@@ -58,8 +58,8 @@ export async function chooseNodePorts(
     if (await allFree(block, isFree)) return block;
   }
   throw new Error(
-    `found no ${String(count)} free ports in a row between ${String(RANDOM_FIRST)} and ` +
-      `${String(BLOCK_LAST)}; stop the processes that use them, and try again.`,
+    `found no ${count} free ports in a row between ${RANDOM_FIRST} and ` +
+      `${BLOCK_LAST}; stop the processes that use them, and try again.`,
   );
 }
 
@@ -81,7 +81,7 @@ export async function choosePort(
     if (await isFree(port)) return port;
   }
   throw new Error(
-    `found no free port from ${String(first)} on; stop the processes that use them, and try again.`,
+    `found no free port from ${first} on; stop the processes that use them, and try again.`,
   );
 }
 
@@ -89,13 +89,9 @@ export async function choosePort(
 export function isPortFree(port: number, host = '127.0.0.1'): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
-    server.once('error', () => {
-      resolve(false);
-    });
+    server.once('error', () => resolve(false));
     server.listen({ port, host, exclusive: true }, () => {
-      server.close(() => {
-        resolve(true);
-      });
+      server.close(() => resolve(true));
     });
   });
 }

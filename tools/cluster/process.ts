@@ -102,9 +102,7 @@ export class ClusterProcess {
     this.#exit = null;
     this.#isExitExpected = false;
     this.#exitPromise = new Promise((resolve) => {
-      child.once('exit', (code, signal) => {
-        resolve(this.#handleExit(code, signal));
-      });
+      child.once('exit', (code, signal) => resolve(this.#handleExit(code, signal)));
     });
     await new Promise<void>((resolve, reject) => {
       child.once('spawn', resolve);

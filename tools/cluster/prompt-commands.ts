@@ -179,8 +179,8 @@ async function rejoinAndReport(
   const work = rejoin(cluster, node, begin, invocation.signal);
   const result = await showNoteIfSlow(invocation, `waiting for ${node} to follow a leader`, work);
   print(invocation, describeRejoin(node, cluster, result));
-  if (result.type === 'unwatched') return ExitCode.interrupted;
-  return result.type === 'back' ? ExitCode.ok : ExitCode.negative;
+  if (result.type === 'interrupted') return ExitCode.interrupted;
+  return result.type === 'rejoined' ? ExitCode.ok : ExitCode.negative;
 }
 
 /** Shows a note if the work takes long, so that the user knows why. */

@@ -33,12 +33,12 @@ export async function findReadinessProblemOverHttp(
 ): Promise<string | null> {
   for (const { name, httpPort } of expected) {
     try {
-      const url = `http://${host}:${String(httpPort)}/readyz`;
+      const url = `http://${host}:${httpPort}/readyz`;
       const response = await fetch(url, { signal: AbortSignal.timeout(HTTP_TIMEOUT_MS) });
       const text = await response.text();
       if (!response.ok) return `${name} is not ready (${text.trim()})`;
     } catch {
-      return `${name} does not answer on port ${String(httpPort)}`;
+      return `${name} does not answer on port ${httpPort}`;
     }
   }
   return null;

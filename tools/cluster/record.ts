@@ -133,7 +133,7 @@ function refuseForeignDirectory(dataDirectory: string): void {
 function validateRecord(value: unknown): ClusterRecord {
   const record = value as ClusterRecord;
   if (typeof value !== 'object' || value === null || record.format !== FORMAT) {
-    throw new Error(`the format is not ${String(FORMAT)}`);
+    throw new Error(`the format is not ${FORMAT}`);
   }
   const isValid =
     typeof record.clusterName === 'string' &&

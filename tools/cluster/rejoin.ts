@@ -13,7 +13,7 @@ const POLL_MS = 20;
 export type RejoinResult =
   /** The node follows or leads. Times are in milliseconds since it was started or resumed. */
   | {
-      readonly type: 'back';
+      readonly type: 'rejoined';
       readonly tookMs: number;
       readonly role: string;
       readonly term: number;
@@ -26,7 +26,7 @@ export type RejoinResult =
   /** The node has ended again. `message` is its last error. */
   | { readonly type: 'ended'; readonly message: string }
   /** `signal` was aborted. The node continues to start. */
-  | { readonly type: 'unwatched'; readonly problem: string };
+  | { readonly type: 'interrupted'; readonly problem: string };
 
 /**
  * Calls `start`, which must start or resume the node, and waits for the result. Rejects with a ClusterError after a
@@ -47,7 +47,7 @@ export async function rejoin(
     const result =
       detectFailure(cluster, node, log) ?? (await checkReadiness(cluster, node, startedMs));
     if (typeof result !== 'string') return result;
-    if (signal.aborted) return { type: 'unwatched', problem: result };
+    if (signal.aborted) return { type: 'interrupted', problem: result };
     if (performance.now() - startedMs > failoverTimeoutMs) {
       throw new ClusterError(
         'not-ready',
@@ -63,7 +63,7 @@ export async function rejoin(
 export function describeRejoin(name: string, cluster: Cluster, result: RejoinResult): string {
   const { pid, settings } = cluster.node(name).process;
   switch (result.type) {
-    case 'back': {
+    case 'rejoined': {
       const { role, term, appliedIndex, tookMs } = result;
       const took = `after ${Math.round(tookMs)} ms (pid ${pid})`;
       return `${name} is back ${took}: ${role}, term ${term}, applied ${appliedIndex}`;
@@ -86,7 +86,7 @@ export function describeRejoin(name: string, cluster: Cluster, result: RejoinRes
     }
     case 'ended':
       return `${name} stopped unexpectedly: ${result.message}\nIts log is ${settings.logFile}`;
-    case 'unwatched':
+    case 'interrupted':
       return `${name} is still running (pid ${pid}), but is not ready: ${result.problem}`;
   }
 }
@@ -122,5 +122,5 @@ async function checkReadiness(
   if (state === undefined) return `the proxy does not know ${node.name}`;
   const role = state.leader === state.nodeId ? 'leader' : 'follower';
   const { term, appliedIndex } = state;
-  return { type: 'back', tookMs: performance.now() - startedMs, role, term, appliedIndex };
+  return { type: 'rejoined', tookMs: performance.now() - startedMs, role, term, appliedIndex };
 }

@@ -67,7 +67,7 @@ function checkElectionTimes({ record, options }: Layout): readonly Problem[] {
     return times.trim() === '' ? [problem(ELECTION_FLAG, 'empty', ELECTION_FORM)] : [];
   }
   const known = record.nodes.flatMap(({ id, name }) => [String(id), name]);
-  const nodes = record.nodes.map(({ id, name }) => `${String(id)} (${name})`).join(', ');
+  const nodes = record.nodes.map(({ id, name }) => `${id} (${name})`).join(', ');
   return Object.entries(times).flatMap(([key, time]) => {
     if (key.includes('=')) return [problem(ELECTION_FLAG, quote(key), 'this node appears twice')];
     if (time === '') return [problem(ELECTION_FLAG, quote(key), ELECTION_FORM)];

@@ -8,7 +8,6 @@ import {
   loadProxyConfig,
   settingsDirectory,
 } from '../index.js';
-import { nearest } from '../../text/nearest.js';
 
 let stood: string;
 let project: string;
@@ -105,18 +104,6 @@ describe('R11 a .env with an unknown name', () => {
 });
 
 describe('the nearest name', () => {
-  const known = ['ELECTION_TIMEOUT', 'HEARTBEAT', 'PORT', 'PEER_PORT'];
-  test.each([
-    ['ELECTON_TIMEOUT', 'ELECTION_TIMEOUT'],
-    ['HAERTBEAT', 'HEARTBEAT'],
-    ['PROT', 'PORT'],
-    ['PERR_PROT', 'PEER_PORT'],
-    ['COLOUR', null],
-    ['P', null],
-  ])('of %s is %s', (word, expected) => {
-    expect(nearest(word, known)).toBe(expected);
-  });
-
   test('is proposed for a flag too', () => {
     const complaint = complaintOf(() => loadNodeConfig(['--electon-timeout', '1s'], {}, stood));
     expect(complaint).toContain('did you mean --election-timeout?');

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+// The command `relevo` of a checkout. It starts the built program, or says how to build it.
 import { existsSync } from 'node:fs';
 import process from 'node:process';
 

@@ -4,7 +4,7 @@
  */
 import { InvalidArgumentError } from 'commander';
 import { int64Of } from '../../../core/protobuf/index.js';
-import { type LeaseId } from '../index.js';
+import type { LeaseId } from '../index.js';
 
 export function parseWholeNumber(text: string): number {
   const value = Number(text);

@@ -165,13 +165,8 @@ function addCommand(
     const settings = loadSettings(flags, context.cli);
     const monitor = new OutageMonitor(settings, context.cli, command.failsFast === true);
     const exit = await monitor.run(context.signal, (signal) => {
-      const invocation = new Invocation(
-        settings,
-        context.cli,
-        context.connections,
-        signal,
-        monitor.onConnecting,
-      );
+      const { cli, connections } = context;
+      const invocation = new Invocation(settings, cli, connections, signal, monitor.onConnecting);
       return command.run(invocation, args, flags);
     });
     onExit(exit);

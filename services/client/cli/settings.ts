@@ -36,42 +36,42 @@ const CONFIG_FLAGS = {
 } as const;
 
 export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table'): Parser {
-  const options = [
-    new Option(
+  return parser
+    .option(
       '--endpoints <list>',
       "proxies as host:port,... (RELEVO_ENDPOINTS; default: this directory's cluster, or 127.0.0.1:2379)",
-    ),
-    new Option('--node <node>', 'connect to a node instead of a proxy; give its port or host:port'),
-    new Option(
+    )
+    .option('--node <node>', 'connect to a node instead of a proxy; give its port or host:port')
+    .option(
       '--timeout <time>',
       'time limit of each call, such as 500ms (RELEVO_TIMEOUT; default: 30s)',
-    ),
-    new Option(
+    )
+    .option(
       '--consistency <level>',
       'how to read: linearizable or stale (RELEVO_CONSISTENCY; default: linearizable)',
-    ),
-    new Option('--user <name:password>', 'log in as this user (RELEVO_USER; default: no login)'),
-    new Option(
+    )
+    .option('--user <name:password>', 'log in as this user (RELEVO_USER; default: no login)')
+    .option(
       '--tls-dir <path>',
       'directory with the certificate of this client (TLS_DIR; default: no TLS)',
-    ),
-    new Option('--cacert <file>', 'use TLS, and trust these authorities (RELEVO_CACERT)'),
-    new Option('--cert <file>', 'the certificate of this client (RELEVO_CERT)'),
-    new Option('--key <file>', 'the private key of that certificate (RELEVO_KEY)'),
-    new Option(
+    )
+    .option('--cacert <file>', 'use TLS, and trust these authorities (RELEVO_CACERT)')
+    .option('--cert <file>', 'the certificate of this client (RELEVO_CERT)')
+    .option('--key <file>', 'the private key of that certificate (RELEVO_KEY)')
+    .option(
       '--plaintext <where>',
       'where connections without TLS are allowed (PLAINTEXT; default: loopback)',
-    ),
-    new Option('-o, --output <format>', 'output format').choices(OUTPUT_FORMATS).default(format),
-    new Option(
+    )
+    .addOption(
+      new Option('-o, --output <format>', 'output format').choices(OUTPUT_FORMATS).default(format),
+    )
+    .option(
       '--request-id <id>',
-      'repeat a write whose outcome is unknown; it happens only once',
-    ).argParser(checkRequestId),
-    new Option('--key64', 'keys and prefixes in the command are base64'),
-    new Option('--value64', 'values in the command are base64'),
-  ];
-  for (const option of options) parser.addOption(option);
-  return parser;
+      'retry a write whose outcome is unknown; it is applied at most once',
+      checkRequestId,
+    )
+    .option('--key64', 'keys and prefixes in the command are base64')
+    .option('--value64', 'values in the command are base64');
 }
 
 /** Combines the parsed options with the environment. Throws a ConfigError that names all mistakes. */

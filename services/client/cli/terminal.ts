@@ -1,6 +1,6 @@
 /**
- * Implements `CliEnvironment` for a real process, with its standard streams and real connections. `relevo` and `npm
- * start` use it.
+ * Implements `CliEnvironment` for a real process, with its standard streams and real connections. `relevo` and
+ * `npm start` use it.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';

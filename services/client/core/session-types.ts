@@ -144,7 +144,7 @@ export type Settlement =
       readonly requestId: RequestId | null;
     }
   | {
-      /** `not-done`: it did not happen. `refused`: it can't be done. `unknown`: it may have happened. */
+      /** The call did not happen (`not-done`), cannot be done (`refused`), or may have happened (`unknown`). */
       readonly outcome: 'not-done' | 'refused' | 'unknown';
       /** The code of a reply, or `cancelled` or `closed`. */
       readonly code: string;

@@ -7,8 +7,8 @@ import { escapeControl } from '../../../core/text/safe-text.js';
 import { nearest } from '../../../runtime/text/nearest.js';
 
 /**
- * Returns null for a valid value. Otherwise it returns the text that follows the name of the value, such as `.ttl has
- * to be ...`. It names only the type of a wrong value, because the value itself may be a secret.
+ * Returns null for a valid value. Otherwise it returns the text that follows the name of the value, such as
+ * `.ttl has to be ...`. It names only the type of a wrong value, because the value itself may be a secret.
  */
 export interface Check<Value, Names = keyof NonNullable<Value>> {
   (value: unknown): string | null;

@@ -73,8 +73,12 @@ test('JSON values come back as they were', async () => {
   await relevo.put('text', 'hello');
   expect(await relevo.getJson('a')).toEqual({ port: 25, tags: ['é'] });
   expect([await relevo.getJson('null'), await relevo.getJson('none')]).toEqual([null, undefined]);
-  await expect(relevo.getJson('text')).rejects.toThrow('the value of the key "text" is not valid JSON');
-  await expect(relevo.putJson('a', undefined)).rejects.toThrow(/undefined cannot be written as JSON/);
+  await expect(relevo.getJson('text')).rejects.toThrow(
+    'the value of the key "text" is not valid JSON',
+  );
+  await expect(relevo.putJson('a', undefined)).rejects.toThrow(
+    /undefined cannot be written as JSON/,
+  );
 });
 
 test('a range can be sorted', async () => {

@@ -1,4 +1,7 @@
-/** Turns the arguments of the library's methods into etcd's requests. They have passed the checks of `signatures.ts`. */
+/**
+ * Turns the arguments of the library's methods into etcd's requests, which are the only wire model. The arguments have
+ * already passed the checks of `signatures.ts`. `results.ts` does the same for the responses.
+ */
 import type { NewRequest } from '../../../core/api/methods.js';
 import { int64Of, type Encodable } from '../../../core/protobuf/index.js';
 import {

@@ -47,7 +47,7 @@ export interface ConnectOptions {
 }
 
 /**
- * `linearizable` (the default): a read sees every write that was acknowledged before it. `stale`: a read gets the state
+ * A `linearizable` read (the default) sees every write that was acknowledged before it. A `stale` read gets the state
  * of the node that answers. It may be old, even older than in the read before, but it is available without a leader.
  */
 export type Consistency = 'linearizable' | 'stale';

@@ -113,7 +113,7 @@ export class ProcessStage {
       fresh: true,
       ports: 'random',
       nodes: world.names.length,
-      leaderBorn: false,
+      hasInitialLeader: false,
       breakable: true,
       electionTimeout: electionTimeouts(world, this.options.fast),
       environment: {

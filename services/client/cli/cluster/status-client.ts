@@ -267,7 +267,7 @@ function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { code, details } = error as Partial<ServiceError>;
   if (code === status.UNIMPLEMENTED) {
-    return 'the process there has an older release that does not know this request; use another with --endpoints HOST:PORT or --node PORT';
+    return 'this endpoint does not support the request; use another with --endpoints HOST:PORT or --node PORT';
   }
   return details ?? error.message;
 }

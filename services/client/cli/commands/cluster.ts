@@ -223,9 +223,9 @@ function failoverLines({ nodes, lastFailover }: ClusterView): readonly string[] 
       ? []
       : [{ name: state.name, isLeader: state.leader === state.nodeId, timeout: state.timeout }],
   );
-  const nameOf = (id: number): string =>
+  const findName = (id: number): string =>
     nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
-  const failovers = lastFailover === undefined ? [] : [explainFailover(lastFailover, nameOf)];
+  const failovers = lastFailover === undefined ? [] : [explainFailover(lastFailover, findName)];
   return [...explainTimeouts(timeouts), ...failovers].flatMap(({ summary, details }) =>
     details === '' ? [summary] : [summary, `  ${details}`],
   );

@@ -45,7 +45,7 @@ export const doctor: Command = {
   name: 'doctor',
   usage: '',
   summary:
-    'check this host, its connections and the cluster for problems; exit codes as for cluster, or 1 for any other problem',
+    'check this host, its connections and the cluster for problems; exit code 5 to 7 for unhealthy nodes, 3 if nothing answers, 1 for other problems',
   completes: 'none',
   options(parser) {
     parser.option(

@@ -69,12 +69,8 @@ async function revoke(invocation: Invocation, argument: string): Promise<ExitCod
   const client = await invocation.client();
   const startedMs = invocation.cli.now();
   return catchMissingLease(invocation, id, async () => {
-    reportWritten(
-      invocation,
-      'OK',
-      await client.lease.revoke(id, invocation.writeOptions()),
-      startedMs,
-    );
+    const result = await client.lease.revoke(id, invocation.writeOptions());
+    reportWritten(invocation, 'OK', result, startedMs);
   });
 }
 
@@ -129,12 +125,9 @@ async function timetolive(
 async function listLeases(invocation: Invocation): Promise<ExitCode> {
   const client = await invocation.client();
   const leases = await client.lease.list(invocation.callOptions());
+  const rows = leases.map((each) => [String(each.lease), `${each.ttl}s`]);
   if (invocation.print.isJson) invocation.print.json({ leases });
-  else
-    invocation.print.table(
-      ['LEASE', 'TIME'],
-      leases.map((each) => [String(each.lease), `${each.ttl}s`]),
-    );
+  else invocation.print.table(['LEASE', 'TIME'], rows);
   return ExitCode.ok;
 }
 

@@ -136,7 +136,9 @@ describe('add', () => {
     world.environment = { TLS_DIR: '/nowhere' };
     const { err } = await world.run('member', 'add', 'dee', 'dee.example:7000');
     expect(err).toContain('relevo certs DIRECTORY --nodes 4=dee@dee.example\n');
-    expect(err).toMatch(/,4=dee.example:7000 --join --certificates NODE_CERTS\n[^]* TLS_DIR=NODE_CERTS\n/);
+    expect(err).toMatch(
+      /,4=dee.example:7000 --join --certificates NODE_CERTS\n[^]* TLS_DIR=NODE_CERTS\n/,
+    );
     expect(err).not.toMatch(/plaintext/i);
   });
 

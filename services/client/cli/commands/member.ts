@@ -28,7 +28,7 @@ const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } =
 type Action = (invocation: Invocation, change: MemberArguments) => Promise<MemberList>;
 
 interface MemberArguments {
-  /** The id or the name of a member; for `add`: a new name, or `ID=HOST:PORT`. */
+  /** The id or the name of a member. For `add` it is a new name, or `ID=HOST:PORT`. */
   readonly node: string;
   readonly address: string;
   readonly waitMs: number;
@@ -37,26 +37,10 @@ interface MemberArguments {
 const ACTIONS: Actions<Action> = {
   list: ['', (invocation) => invocation.members()],
   add: ['NAME [HOST]', add],
-  promote: [
-    'NODE',
-    async (invocation, { node, waitMs }) =>
-      promoteMember(invocation, findMember(await invocation.members(), node).id, waitMs),
-  ],
-  remove: [
-    'NODE',
-    async (invocation, { node }) =>
-      removeMember(invocation, findMember(await invocation.members(), node).id),
-  ],
+  promote: ['NODE', promote],
+  remove: ['NODE', remove],
   replace: ['NODE', replace],
-  update: [
-    'NODE HOST:PORT',
-    async (invocation, { node, address }) =>
-      changeWithRetry(invocation, {
-        type: UPDATE,
-        id: findMember(await invocation.members(), node).id,
-        address,
-      }),
-  ],
+  update: ['NODE HOST:PORT', update],
 };
 
 export const member = withSubcommands(
@@ -98,6 +82,21 @@ async function add(
   const after = isAdded ? before : await changeWithRetry(invocation, { type: ADD, ...joining });
   invocation.print.note(joinInstructions(invocation, after, joining));
   return after;
+}
+
+async function promote(invocation: Invocation, args: MemberArguments): Promise<MemberList> {
+  const { id } = findMember(await invocation.members(), args.node);
+  return promoteMember(invocation, id, args.waitMs);
+}
+
+async function remove(invocation: Invocation, args: MemberArguments): Promise<MemberList> {
+  const { id } = findMember(await invocation.members(), args.node);
+  return removeMember(invocation, id);
+}
+
+async function update(invocation: Invocation, args: MemberArguments): Promise<MemberList> {
+  const { id } = findMember(await invocation.members(), args.node);
+  return changeWithRetry(invocation, { type: UPDATE, id, address: args.address });
 }
 
 /** Removes a node, adds it again as a learner, and promotes it. It skips the steps that an interrupted run has done. */

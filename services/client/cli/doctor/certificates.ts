@@ -39,7 +39,7 @@ export function checkCertificates(profiles: Profiles | TlsProblem): Finding[] {
   const checked: Profile[] = [];
   const findings = ROLES.flatMap((role) => {
     const profile = profiles[role] ?? null;
-    if (profile === null || checked.some((b) => haveSameFiles(profile, b))) return [];
+    if (profile === null || checked.some((other) => haveSameFiles(profile, other))) return [];
     checked.push(profile);
     return checkProfile(role, profile);
   });

@@ -19,7 +19,7 @@ export function okFinding(what: string, seen: string): Finding {
   return { grade: 'ok', what, seen, remedy: '' };
 }
 
-/** Reports a problem that does not change the exit code. */
+/** Reports a problem that needs attention, although the service still works. */
 export function warnFinding(what: string, seen: string, remedy: string): Finding {
   return { grade: 'warn', what, seen, remedy };
 }

@@ -1,6 +1,7 @@
 /**
- * `inspect --cluster`: compares the keys of all nodes. Nodes under writes are at different revisions. So it first asks for
- * their revisions, and then for the checksum at the highest one, which each node computes from its history.
+ * `relevo inspect --cluster` verifies that all nodes have the same keys. While clients write, the nodes are at different
+ * revisions. So it first asks for their revisions, and then for the checksum at the highest one, which each node
+ * computes from its history.
  */
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';

@@ -5,7 +5,7 @@ import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 
 /**
- * Reports a key that does not exist. Scripts must be able to tell it from an empty value (R57), so it has its own exit
+ * Reports a key that does not exist. Scripts must be able to tell it from an empty value (requirement R57), so it has its own exit
  * code, and only the JSON formats write to standard output.
  */
 export function reportMissing(invocation: Invocation, argument: string): ExitCode {

@@ -1,6 +1,6 @@
 /**
- * Wraps standard output or standard error of a real process, and detects every failed write. Without this, `relevo
- * backup -` into a full disk could exit with 0. `terminal.ts` uses it.
+ * Wraps standard output or standard error of a real process, and detects every failed write. Without this,
+ * `relevo backup -` into a full disk could exit with 0. `terminal.ts` uses it.
  */
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';

@@ -4,7 +4,7 @@
  */
 import { createInterface, type Interface } from 'node:readline';
 import { findLeader } from '../cluster/status-client.js';
-import { Completer } from './complete.js';
+import { Completer, type Completion } from './complete.js';
 import { Connections } from '../connections.js';
 import { ExitCode } from '../exit-code.js';
 import { readHistory, saveHistory } from './history.js';
@@ -82,10 +82,7 @@ export class Prompt {
       history: readHistory(historyFile),
       historySize: HISTORY_LINES,
       removeHistoryDuplicates: true,
-      completer: (
-        line: string,
-        answer: (error: Error | null, found: [string[], string]) => void,
-      ) => {
+      completer: (line: string, answer: (error: null, found: Completion) => void) => {
         void this.#completer.complete(line).then((found) => answer(null, found));
       },
     });

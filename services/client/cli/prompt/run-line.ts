@@ -26,7 +26,7 @@ const SUMMARY =
 
 /** Returns the exit code of the line. Errors are printed and not thrown. */
 export async function runLine(line: string, context: LineContext): Promise<ExitCode> {
-  const { settings, commands, connections, signal } = context;
+  const { settings, commands } = context;
   const cli = createLineEnvironment(context.cli, settings);
   try {
     const words = splitWords(line);
@@ -38,14 +38,7 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
       cli.stdout.write(formatShortHelp(commands));
       return ExitCode.ok;
     }
-    return await runCommand(args, {
-      cli,
-      connections,
-      commands,
-      signal,
-      summary: SUMMARY,
-      format: settings.format,
-    });
+    return await runCommand(args, { ...context, cli, summary: SUMMARY, format: settings.format });
   } catch (error) {
     if (error instanceof UsageError) {
       cli.stderr.write(`${error.message}\n`);
@@ -72,22 +65,13 @@ function formatShortHelp(commands: readonly Command[]): string {
  * line looks for this cluster again, because it may have moved.
  */
 function createLineEnvironment(cli: CliEnvironment, settings: Settings): CliEnvironment {
-  const {
-    endpoints,
-    clusterId,
-    unreachableReason,
-    timeoutMs,
-    consistency,
-    tlsDirectory,
-    plaintext,
-    user,
-  } = settings;
+  const { endpoints, timeoutMs, consistency, tlsDirectory, plaintext, user } = settings;
   // If the TLS files follow from TLS_DIR, their variables stay empty, so that a line can name another directory.
   const hasExplicitFiles =
     tlsDirectory === null ||
     !isDeepStrictEqual(settings.tls, toTlsProfile({ directory: tlsDirectory }));
   const files = hasExplicitFiles ? settings.tls?.files : undefined;
-  const usesLocalCluster = clusterId !== null || unreachableReason !== null;
+  const usesLocalCluster = settings.clusterId !== null || settings.unreachableReason !== null;
   return {
     ...cli,
     now: () => cli.now(),

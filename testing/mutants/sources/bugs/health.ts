@@ -48,7 +48,7 @@ export const HEALTH: readonly SourceBug[] = [
     file: 'tools/cluster/failover.ts',
     edits: [
       {
-        text: 'if (!isWaiting || performance.now() > endMs) throw error;',
+        text: 'if (!isRetryable || performance.now() > deadlineMs) throw error;',
         replacement: 'throw error;',
       },
     ],

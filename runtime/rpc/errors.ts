@@ -1,14 +1,19 @@
 /**
- * Converts our errors to gRPC statuses. The trailer `relevo-outcome` names the outcome, and `relevo-code` is our own error code.
+ * Converts Relevo's errors to gRPC statuses, for the handlers of nodes and proxies. The trailer `relevo-code` has our own
+ * error code. The trailer `relevo-outcome` has the outcome, which tells a client whether a retry is safe.
  *
- * Ordinary gRPC clients retry UNAVAILABLE. So here it always means that the operation was *not done*. An unknown outcome is
- * DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise. The methods of etcd differ in this, because its clients expect
- * etcd's statuses (services/proxy/api/errors.ts).
+ * Ordinary gRPC clients retry UNAVAILABLE. So here it always means that the operation was *not done*. An unknown outcome
+ * is DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise. The methods of etcd differ in this, because its
+ * clients expect etcd's statuses (see services/proxy/api).
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import { errorRule } from '../../core/api/errors.js';
 import { Outcome } from '../../core/session/frames.js';
 
+/**
+ * After `not-done` a retry may succeed. After `refused` it fails again. After `unknown` the operation may have taken
+ * effect.
+ */
 export type OutcomeName = 'ok' | 'not-done' | 'refused' | 'unknown';
 
 export const OUTCOME_TRAILER = 'relevo-outcome';
@@ -27,31 +32,31 @@ export function outcomeName(outcome: Outcome): OutcomeName {
   }
 }
 
-/** The same number in the enum of grpc-js; UNKNOWN if it has none. */
+/** Converts a number to the status enum of grpc-js. A number that is not a status becomes UNKNOWN. */
 export function grpcStatus(number: number): status {
   return STATUSES.get(number) ?? status.UNKNOWN;
 }
 
 const STATUSES = new Map<number, status>(
-  Object.values(status).flatMap((each) => (typeof each === 'string' ? [] : [[each, each]])),
+  Object.values(status).flatMap((value) => (typeof value === 'string' ? [] : [[value, value]])),
 );
 
-/** If this release does not know the code, the outcome alone decides. */
+/** Returns the gRPC status for one of our error codes. If this release does not know the code, the outcome alone decides. */
 export function statusOf(code: string, outcome: OutcomeName): status {
   const rule = errorRule(code);
-  const known = rule && grpcStatus(rule.status);
+  const statusOfCode = rule && grpcStatus(rule.status);
   switch (outcome) {
     case 'ok':
       return status.OK;
     case 'unknown':
       return code === 'timeout' ? status.DEADLINE_EXCEEDED : status.UNKNOWN;
     case 'not-done':
-      return known ?? status.UNAVAILABLE;
+      return statusOfCode ?? status.UNAVAILABLE;
     case 'refused':
       // UNAVAILABLE would invite a retry, but a refused operation fails again.
-      return known === undefined || known === status.UNAVAILABLE
+      return statusOfCode === undefined || statusOfCode === status.UNAVAILABLE
         ? status.FAILED_PRECONDITION
-        : known;
+        : statusOfCode;
   }
 }
 
@@ -69,6 +74,7 @@ export interface UnaryError {
   readonly metadata: Metadata;
 }
 
+/** Builds the gRPC error for a failure, with both trailers. */
 export function unaryError({ code, outcome, message }: Failure): UnaryError {
   const metadata = new Metadata();
   metadata.set(OUTCOME_TRAILER, outcome);

@@ -1,16 +1,16 @@
 /**
- * Counts and logs unexpected errors that ended one request. Each is a bug of ours, but the process goes on. A broken invariant
+ * Counts and logs unexpected errors that ended one request. Each is a bug of ours, but the process continues. A broken invariant
  * of a state machine is not one of them: `EventLoop` stops the process for it.
  */
 import type { EventEmitter } from 'node:events';
 
-/** Where an error was caught: at a kind of port, or in a node's handling of a request. */
+/** The places that catch such errors: a gRPC port, an HTTP port, or a node's handling of a request. */
 export const ERROR_SOURCES = ['grpc', 'http', 'node'] as const;
 export type ErrorSource = (typeof ERROR_SOURCES)[number];
 
 export interface RequestErrorReport {
   readonly source: ErrorSource;
-  /** The method or step that failed. Never input of a client. */
+  /** The method or step that failed. It never contains input of a client. */
   readonly during: string;
   /** The beginning of the error's text, and its stack. */
   readonly error: string;
@@ -18,38 +18,38 @@ export interface RequestErrorReport {
   readonly count: number;
 }
 
-/** What the caller gets. The error itself may quote data of other clients. */
+/** The caller gets only this text, because the error itself may quote data of other clients. */
 export const INTERNAL_ERROR = 'the server failed to handle this request; its log has the error';
 
-const EVERY_MS = 1_000;
-/** The text of an error may quote a request. */
-const TEXT_MAX = 120;
+const LOG_INTERVAL_MS = 1_000;
+/** The log has only this many characters of an error's text, because the text may quote a request. */
+const TEXT_LENGTH_MAX = 120;
 
 export class RequestErrors {
-  /** Since the start of the process. */
+  /** The number of errors since the start of the process. */
   readonly counts: Record<ErrorSource, number> = { grpc: 0, http: 0, node: 0 };
   #log: (report: RequestErrorReport) => void = () => undefined;
-  #unlogged = 0;
+  #countSinceLog = 0;
   #loggedAt = -Infinity;
 
-  /** `log` is called at most once a second. */
+  /** Sets the function that logs the errors. It is called at most once a second. */
   logTo(log: (report: RequestErrorReport) => void): void {
     this.#log = log;
   }
 
-  /** `error`: what was thrown, or a text. `now` in ms, from a monotonic clock. */
+  /** Records an error, which is a thrown value or a text. `now` is in ms, from a monotonic clock. */
   add(source: ErrorSource, during: string, error: unknown, now = performance.now()): void {
     this.counts[source] += 1;
-    this.#unlogged += 1;
-    if (now < this.#loggedAt + EVERY_MS) return;
-    const count = this.#unlogged;
-    this.#unlogged = 0;
+    this.#countSinceLog += 1;
+    if (now < this.#loggedAt + LOG_INTERVAL_MS) return;
+    const count = this.#countSinceLog;
+    this.#countSinceLog = 0;
     this.#loggedAt = now;
     this.#log({ source, during, error: describe(error), count });
   }
 }
 
-/** Those of this process. `runService` logs them, and `addProcessMetrics` shows their number. */
+/** The errors of this process. `runService` logs them, and `addProcessMetrics` shows their number. */
 export const requestErrors = new RequestErrors();
 
 /** Passes the first error that a listener throws to `fail`, which must end the request. No `data` is emitted after it. */
@@ -70,8 +70,8 @@ export function guardListeners(emitter: EventEmitter, fail: (error: unknown) => 
 }
 
 function describe(error: unknown): string {
-  if (typeof error === 'string') return error.slice(0, TEXT_MAX);
+  if (typeof error === 'string') return error.slice(0, TEXT_LENGTH_MAX);
   const { name = 'Error', message = '', stack = '' } = Object(error) as Partial<Error>;
   const frames = stack.slice(stack.indexOf(message) + message.length);
-  return `${name}: ${message.slice(0, TEXT_MAX)}${frames}`;
+  return `${name}: ${message.slice(0, TEXT_LENGTH_MAX)}${frames}`;
 }

@@ -6,7 +6,7 @@
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
-import { placeOf } from '../rpc/limits/connection-limit.js';
+import { findSlot } from '../rpc/limits/connection-limit.js';
 import { RequestMemory } from '../rpc/limits/request-memory.js';
 
 /** How many requests of one connection may wait for the answers to earlier ones. */
@@ -43,7 +43,7 @@ export function guardedHttp(
   return (request, response) => {
     const fail = failResponse(response, context);
     const begin = (): void => {
-      const place = placeOf(request.socket);
+      const place = findSlot(request.socket);
       place?.setIdle(false);
       response.once('close', () => place?.setIdle(true));
       guardListeners(request, fail);

@@ -1,10 +1,13 @@
-/** The calling side of a connection. It makes one attempt to connect, and never repeats a call. */
+/**
+ * The client's side of our own HTTP/2. A proxy uses it to call its nodes or the members of etcd, because it needs far
+ * less CPU time for a call than grpc-js. It makes one attempt to connect, and never retries a call.
+ */
 import { connect, isIP, Socket, type LookupFunction } from 'node:net';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { experimental, status } from '@grpc/grpc-js';
 import { CLIENT_LIMITS } from '../transport/channel.js';
 import { PREFACE } from '../server/first-bytes.js';
-import { HOST_NAMES, unresolved, type HostNames } from '../transport/host-names.js';
+import { HOST_NAMES, explainLookupError, type HostNames } from '../transport/host-names.js';
 import { goAwayReason } from '../transport/stream-end.js';
 import { Connection, LENT_DATA } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
@@ -13,6 +16,7 @@ import {
   Flag,
   FRAME_BYTES_MAX,
   FrameType,
+  GOAWAY_FIXED_BYTES,
   INT31_MAX,
   NO_BYTES,
   Setting,
@@ -22,28 +26,28 @@ import { encodeFields, HeaderDecoder, type Field } from './hpack.js';
 import { Stream, type CallStatus, type StreamListener } from './stream.js';
 
 export interface ClientOptions {
-  /** Default: a plaintext connection. */
+  /** Without TLS options, the connection is plaintext. */
   readonly tls?: ConnectionOptions | null;
-  /** Default: the resolver that this process shares. */
+  /** The default is the resolver that this process shares. */
   readonly names?: HostNames | undefined;
-  /** The largest answer. Default: 4 MiB. */
+  /** The size of the largest response. The default is in CLIENT_LIMITS. */
   readonly messageBytesMax?: number;
-  /** A connection on which the preface was sent. Default: it dials. */
+  /** An open connection to use, on which the preface was already sent. The fuzzer and tests pass one in memory. */
   readonly socket?: Socket;
 }
 
 export interface CallEvents {
-  /** The memory of a message that has not arrived completely. */
+  /** Reports the memory of a message that has not arrived completely. */
   readonly buffered?: (bytes: number) => void;
   readonly received: (message: Buffer) => void;
   /** More bytes of a message have arrived, but not all. */
   readonly receiving?: () => void;
-  /** The last event. Never called before `open` has returned. */
+  /** This is the last event. It never comes before `open` has returned. */
   ended(end: CallStatus): void;
 }
 
 /** A call has ended with a status other than OK. */
-export class CallError extends Error implements CallStatus {
+class CallError extends Error implements CallStatus {
   readonly code: number;
   readonly details: string;
 
@@ -55,6 +59,8 @@ export class CallError extends Error implements CallStatus {
 }
 
 const TICK_MS = 1_000;
+/** A client trusts its server. So a message of up to 1 MiB gets its whole buffer with its first full frame. */
+const RESPONSE_BUFFER_FACTOR = 64;
 const NO_FIELDS: readonly Field[] = [];
 const NO_STATUS: CallStatus = {
   code: status.INTERNAL,
@@ -64,10 +70,10 @@ const NO_MEMORY: CallStatus = {
   code: status.CANCELLED,
   details: 'there is no memory for the response',
 };
-const TOO_LATE: CallStatus = { code: status.DEADLINE_EXCEEDED, details: 'Deadline exceeded' };
+const TIMED_OUT: CallStatus = { code: status.DEADLINE_EXCEEDED, details: 'Deadline exceeded' };
 
 export class ClientConnection extends Connection {
-  /** Why it takes no more calls; null: it takes them. */
+  /** Why the connection accepts no more calls, or null while it accepts them. */
   refusal: CallStatus | null = null;
   readonly #address: string;
   readonly #isSecure: boolean;
@@ -77,7 +83,7 @@ export class ClientConnection extends Connection {
   /** Calls that wait until the server accepts more streams, with their header blocks. */
   readonly #waiting = new Map<Stream, Buffer>();
 
-  /** `address`: `host:port`. Calls may begin at once. If the connection fails, they end as UNAVAILABLE. */
+  /** Connects to `address` (`host:port`). Calls may begin at once. If the connection fails, they end as UNAVAILABLE. */
   constructor(address: string, options: ClientOptions = {}) {
     const {
       tls = null,
@@ -102,13 +108,12 @@ export class ClientConnection extends Connection {
     return this.socket.remoteAddress ?? '';
   }
 
-  /** Begins a call. `path`: such as `/etcdserverpb.KV/Put`. */
+  /** Begins a call of the method `path`, such as `/etcdserverpb.KV/Put`. */
   open(path: string, events: CallEvents, metadata = NO_FIELDS): Stream {
     const stream = new Stream(this);
-    // A client has chosen its server. So a part of a long range gets its whole buffer with its first frame.
-    stream.bufferFactor = 64;
+    stream.bufferFactor = RESPONSE_BUFFER_FACTOR;
     stream.listener = new ClientCall(this, stream, events);
-    const block = this.#blockOf(path, metadata);
+    const block = this.#encodeHeaders(path, metadata);
     if (this.refusal !== null) setImmediate(() => stream.close(this.refusal));
     else if (this.#waiting.size === 0 && this.#hasRoom) this.#begin(stream, block);
     else this.#waiting.set(stream, block);
@@ -116,8 +121,8 @@ export class ClientConnection extends Connection {
   }
 
   /**
-   * Makes a unary call. Rejects with a CallError. `timeoutMs` 0: no time limit. `mayHold` gets the memory of the response while it
-   * arrives; false cancels the call.
+   * Makes a unary call, and rejects with a CallError if it fails. A `timeoutMs` of 0 means no timeout. `mayHold` is
+   * called with the memory of the response while it arrives, and cancels the call by returning false.
    */
   call(
     path: string,
@@ -129,7 +134,7 @@ export class ClientConnection extends Connection {
     return new Promise((resolve, reject) => {
       let response: Buffer | null = null;
       const timer =
-        timeoutMs === 0 ? undefined : setTimeout(() => this.end(stream, TOO_LATE), timeoutMs);
+        timeoutMs === 0 ? undefined : setTimeout(() => this.end(stream, TIMED_OUT), timeoutMs);
       const events: CallEvents = {
         received: (message) => {
           response = message;
@@ -161,41 +166,46 @@ export class ClientConnection extends Connection {
   }
 
   finished(): void {
-    // The call goes on until the server ends it.
+    // The call continues until the server ends it.
   }
 
-  protected headers({ stream: id, flags, bytes, start, end }: FrameReader): void {
-    const found = this.#decoder.decode(bytes, start, end);
-    const stream = this.streamOf(id);
+  protected handleHeaders({ stream: id, flags, bytes, start, end }: FrameReader): void {
+    const callStatus = this.#decoder.decode(bytes, start, end);
+    const stream = this.findStream(id);
     if (!(stream?.listener instanceof ClientCall) || (flags & Flag.endStream) === 0) return;
-    stream.listener.status = found ?? NO_STATUS;
+    stream.listener.status = callStatus ?? NO_STATUS;
     this.deliver(stream, NO_BYTES, 0, 0, true);
   }
 
   /** A call whose answer is complete still delivers it. */
-  protected override lose(details: string): void {
+  protected override handleDisconnect(details: string): void {
     for (const [id, stream] of this.streams) if (stream.hasReceivedEnd) this.streams.delete(id);
-    super.lose(details);
+    super.handleDisconnect(details);
   }
 
-  protected override wasReset(stream: Stream, code: number): void {
+  protected override handleReset(stream: Stream, code: number): void {
     // After a complete answer, a reset only says that the server reads no more (RFC 9113, 8.1).
-    if (!stream.hasReceivedEnd) super.wasReset(stream, code);
+    if (!stream.hasReceivedEnd) super.handleReset(stream, code);
   }
 
-  protected control({ type, content }: FrameReader): void {
-    if (type === FrameType.settings) this.removed();
+  protected handleControl({ type, content }: FrameReader): void {
+    if (type === FrameType.settings) this.#advanceQueue();
     if (type !== FrameType.goAway) return;
     const code = content.readUInt32BE(4);
-    const why = goAwayReason(code, content.subarray(8));
+    const reason = goAwayReason(code, content.subarray(GOAWAY_FIXED_BYTES));
     const lastStream = code === ErrorCode.none ? content.readInt32BE(0) & INT31_MAX : 0;
-    this.#refuse(why);
+    this.#refuse(reason);
     for (const stream of this.streams.values())
-      if (stream.id > lastStream) this.remove(stream, why);
-    this.removed();
+      if (stream.id > lastStream) this.remove(stream, reason);
+    this.#advanceQueue();
   }
 
-  protected removed(): void {
+  protected onStreamRemoved(): void {
+    this.#advanceQueue();
+  }
+
+  /** Begins the waiting calls that now have room, or closes a connection that has finished its last call. */
+  #advanceQueue(): void {
     if (this.refusal !== null && this.streams.size === 0) this.destroy(this.refusal.details);
     if (this.#waiting.size === 0) return;
     for (const [stream, block] of this.#waiting) {
@@ -210,19 +220,19 @@ export class ClientConnection extends Connection {
     super.tick(this.streams.size + this.#waiting.size === 0 ? 0 : ms);
   }
 
-  protected override close(why: CallStatus): void {
-    this.#refuse(why);
-    super.close(why);
+  protected override close(reason: CallStatus): void {
+    this.#refuse(reason);
+    super.close(reason);
   }
 
-  #refuse(why: CallStatus): void {
-    this.refusal ??= why;
+  #refuse(reason: CallStatus): void {
+    this.refusal ??= reason;
     const waiting = [...this.#waiting.keys()];
     this.#waiting.clear();
-    for (const stream of waiting) stream.close(why);
+    for (const stream of waiting) stream.close(reason);
   }
 
-  /** SETTINGS arrive only after the certificate of the server was checked, so no call is sent to a stranger. */
+  /** SETTINGS arrive only after the certificate of the server was checked, so no call is sent to an impostor. */
   get #hasRoom(): boolean {
     return this.hasSettings && this.streams.size < Math.min(this.theirStreamsMax, STREAMS_MAX);
   }
@@ -238,7 +248,7 @@ export class ClientConnection extends Connection {
       });
   }
 
-  #blockOf(path: string, metadata: readonly Field[]): Buffer {
+  #encodeHeaders(path: string, metadata: readonly Field[]): Buffer {
     const last = this.#blocks.get(path);
     if (last?.metadata === metadata) return last.block;
     const head = last?.head ?? encodeRequest(path, this.#address, this.#isSecure);
@@ -255,9 +265,13 @@ interface HeaderBlock {
   readonly block: Buffer;
 }
 
-/** Also if the server has no limit: headers have no flow control, and must fit into the buffer of the connection. */
+/**
+ * This limit applies even if the server has none, because headers have no flow control and must fit into the output
+ * buffer.
+ */
 const STREAMS_MAX = 1_024;
 
+/** Passes the events of a stream to the caller, and ends the call with the status from its trailers. */
 class ClientCall implements StreamListener {
   status = NO_STATUS;
   readonly received: CallEvents['received'];
@@ -286,32 +300,35 @@ class ClientCall implements StreamListener {
     this.connection.end(this.stream, problem);
   }
 
-  closed(why: CallStatus | null): void {
-    this.events.ended(why ?? NO_STATUS);
+  closed(reason: CallStatus | null): void {
+    this.events.ended(reason ?? NO_STATUS);
   }
 }
 
-/** With a new buffer for each read, V8 would collect the whole heap for each long list. */
+/** Plaintext connections share this buffer. With a new one for each read, V8 would collect the whole heap for each long list. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024);
 
-/** Returns true, so that the socket reads on unless it was paused. */
+/**
+ * Passes bytes of the read buffer to the connection, or queues a copy while it is paused. The result tells Node to keep
+ * reading.
+ */
 function lend(socket: Socket, bytes: Buffer): true {
   if (socket.isPaused() || socket.readableLength > 0) socket.push(Buffer.from(bytes));
   else socket.emit(LENT_DATA, bytes);
   return true;
 }
 
-/** Never throws: the socket emits the error. */
+/** Opens a socket and sends the preface. It never throws: the socket emits the error. */
 function dial(address: string, tls: ConnectionOptions | null, names: HostNames): Socket {
   const { host = '', port = 0 } = experimental.splitHostPort(address) ?? {};
-  const lookup: LookupFunction = (_host, _options, found) => {
+  const lookup: LookupFunction = (_host, _options, callback) => {
     names.addressesOf(host).then(
-      (all) =>
-        found(
+      (addresses) =>
+        callback(
           null,
-          all.map((each) => ({ address: each, family: isIP(each) })),
+          addresses.map((ip) => ({ address: ip, family: isIP(ip) })),
         ),
-      (error: unknown) => found(new Error(unresolved(error)), []),
+      (error: unknown) => callback(new Error(explainLookupError(error)), []),
     );
   };
   try {

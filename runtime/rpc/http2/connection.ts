@@ -1,4 +1,10 @@
-/** What both sides of an HTTP/2 connection do: settings, flow control, keepalive and errors. Source: RFC 9113. */
+/**
+ * The base class of `ClientConnection` and `ServerConnection`, our own HTTP/2 (RFC 9113). It does what both sides need:
+ * settings, flow control, keepalive and errors. docs/decisions/fast-http2.md says why this code exists.
+ *
+ * For speed, the frames of one event leave in one system call. For fairness, a connection handles a limited number of
+ * frames in one turn, and then lets the event loop serve other connections.
+ */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
@@ -15,6 +21,7 @@ import {
   FrameType,
   INT31_MAX,
   NO_BYTES,
+  PING_BYTES,
   readSettings,
   Setting,
 } from './frames.js';
@@ -22,7 +29,7 @@ import { EMPTY_TABLE } from './hpack.js';
 import type { CallStatus, StreamConnection, Stream } from './stream.js';
 
 export interface Http2Limits {
-  /** The flow-control window for received data, of each stream and of the connection. More than 64 KiB. */
+  /** The flow-control window for received data, of each stream and of the connection. It must exceed 64 KiB. */
   readonly windowBytes: number;
   /** The largest message that this side accepts. */
   readonly messageBytesMax: number;
@@ -32,12 +39,12 @@ export interface Http2Limits {
   readonly keepaliveTimeoutMs: number;
 }
 
-/** An event of a socket like `data`, whose bytes are overwritten afterwards. */
+/** A socket emits this event in place of `data` if it reuses its read buffer. The bytes are valid only during the event. */
 export const LENT_DATA = 'lentData';
 
 /** If the kernel has not taken this many bytes, messages wait in their streams. */
 const CONGESTED_BYTES = 256 * 1024;
-/** Other frames have no flow control. If the other side causes so many and does not read them, its frames are not read either. */
+/** Other frames have no flow control. If the other side causes this many bytes and does not read them, its frames are not read either. */
 const UNREAD_BYTES_MAX = 8 * CONGESTED_BYTES;
 /** After this many frames, other connections get their turn. A header block counts once for each 64 bytes. */
 const FRAMES_PER_TURN = 4_096;
@@ -46,7 +53,7 @@ const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
 /** DATA of this size may hold hundreds of requests. The turn also ends if such frames, or those without data, have taken this long. */
 const LONG_FRAME_BYTES = 1_024;
 const TURN_MS = 10;
-/** When a connection closes, so many of its calls end in one turn. */
+/** When a connection closes, at most this many of its calls end in one turn. */
 const CLOSED_PER_TURN = 1_024;
 /** How long the other side may take to read a GOAWAY. */
 const CLOSING_MS = 1_000;
@@ -70,11 +77,12 @@ export abstract class Connection implements StreamConnection {
   readonly #scheduled = new Set<Stream>();
   readonly #timer: NodeJS.Timeout;
   /** The last buffer that the kernel did not take at once. It is used again when the socket has nothing left to write. */
-  #lent: Buffer = NO_BYTES;
+  #spareBuffer: Buffer = NO_BYTES;
   #theirWindowBytes = DEFAULT_WINDOW_BYTES;
-  /** Since the last WINDOW_UPDATE of the connection. */
+  /** The bytes of DATA that were received since the last WINDOW_UPDATE of the connection. */
   #receivedBytes = 0;
-  #frames = 0;
+  /** The work of this turn, counted in frames. */
+  #turnCost = 0;
   /** For how long nothing is read after this turn. */
   #delayMs = 0;
   /** Nothing is read until the other side has read our frames. */
@@ -84,7 +92,7 @@ export abstract class Connection implements StreamConnection {
   #sincePingMs = 0;
   #awaitsPing = false;
 
-  /** `tickMs`: how often time limits are checked. They count ticks, so a pause of this process ends no connection. */
+  /** Timeouts are checked every `tickMs`. They count ticks, so a pause of this process ends no connection. */
   constructor(
     socket: Socket,
     limits: Http2Limits,
@@ -102,18 +110,18 @@ export abstract class Connection implements StreamConnection {
     socket.on('drain', this.#flush);
     // If all addresses of a host fail, the error has a code but no message.
     socket.on('error', (error: NodeJS.ErrnoException) =>
-      this.lose(error.message || String(error.code)),
+      this.handleDisconnect(error.message || String(error.code)),
     );
     for (const event of ['end', 'close'])
-      socket.on(event, () => this.lose('the connection was closed'));
+      socket.on(event, () => this.handleDisconnect('the connection was closed'));
   }
 
   /** A complete header block has arrived. */
-  protected abstract headers(frame: FrameReader): void;
+  protected abstract handleHeaders(frame: FrameReader): void;
   /** A frame has arrived that carries no part of a call. `frame.type` says which. It may throw a ConnectionError. */
-  protected abstract control(frame: FrameReader): void;
-  /** A stream no longer counts as open. `wasAborted`: the other side reset it, or broke its rules, before its end. */
-  protected abstract removed(stream: Stream, wasAborted: boolean): void;
+  protected abstract handleControl(frame: FrameReader): void;
+  /** A stream no longer counts as open. `wasAborted` says that the other side reset it, or broke its rules, before its end. */
+  protected abstract onStreamRemoved(stream: Stream, wasAborted: boolean): void;
   abstract mayOpenWindow(stream: Stream): boolean;
   abstract finished(stream: Stream): void;
 
@@ -148,7 +156,7 @@ export abstract class Connection implements StreamConnection {
   /** Closes the connection now. Open calls end as UNAVAILABLE, with this text. */
   destroy(details: string): void {
     const { bytes, length } = this.#output;
-    // The last answers of this turn, as far as the kernel takes them at once.
+    // Send the last answers of this turn, as far as the kernel takes them at once.
     if (length > 0 && this.socket.writable) this.socket.write(bytes.subarray(0, length));
     this.#output.length = 0;
     this.#output.bytes = NO_BYTES;
@@ -157,18 +165,18 @@ export abstract class Connection implements StreamConnection {
   }
 
   /** The other side or the network has closed the connection. */
-  protected lose(details: string): void {
+  protected handleDisconnect(details: string): void {
     this.destroy(details);
   }
 
   /** The handling of a frame has thrown an unexpected error. */
-  protected failed(error: unknown): void {
+  protected handleInternalError(error: unknown): void {
     throw error;
   }
 
   /** Counts work that the size of a frame does not show, in the unit of FRAMES_PER_TURN. */
   protected charge(frames: number): void {
-    this.#frames += frames;
+    this.#turnCost += frames;
   }
 
   /** Ends this turn after the current frame, and reads nothing for this time. */
@@ -192,13 +200,13 @@ export abstract class Connection implements StreamConnection {
   }
 
   /** Ends all calls. Nothing is sent or handled afterwards. */
-  protected close(why: CallStatus): void {
+  protected close(reason: CallStatus): void {
     this.isClosed = true;
     clearInterval(this.#timer);
     const streams = this.streams.values();
     this.streams.clear();
     this.#scheduled.clear();
-    closeAll(streams, why);
+    closeAll(streams, reason);
   }
 
   protected add(stream: Stream, id: number): void {
@@ -207,24 +215,28 @@ export abstract class Connection implements StreamConnection {
     this.streams.set(id, stream);
   }
 
-  protected remove(stream: Stream, why: CallStatus | null): void {
-    const wasAborted = why !== null && stream.listener !== null;
+  protected remove(stream: Stream, reason: CallStatus | null): void {
+    const wasAborted = reason !== null && stream.listener !== null;
     const wasOpen = this.streams.delete(stream.id);
     if (this.#scheduled.size > 0) this.#scheduled.delete(stream);
-    stream.close(why);
-    if (wasOpen) this.removed(stream, wasAborted);
+    stream.close(reason);
+    if (wasOpen) this.onStreamRemoved(stream, wasAborted);
   }
 
-  /** Sends RST_STREAM. `why`: for the listener, if the other side is the cause. */
-  protected reset(id: number, code: number, why: CallStatus | null = statusOf(code)): void {
+  /** Sends RST_STREAM. The listener gets `reason`, which is null if this side is the cause. */
+  protected reset(
+    id: number,
+    code: number,
+    reason: CallStatus | null = statusForReset(code),
+  ): void {
     this.output().addNumber(FrameType.reset, id, code);
     this.lastReset = Math.max(this.lastReset, id);
     const stream = this.streams.get(id);
-    if (stream !== undefined) this.remove(stream, why);
+    if (stream !== undefined) this.remove(stream, reason);
   }
 
   /** Returns undefined if the stream is closed. Throws a ConnectionError if it was never opened. */
-  protected streamOf(id: number): Stream | undefined {
+  protected findStream(id: number): Stream | undefined {
     if (id <= this.lastStream && id % 2 === 1) return this.streams.get(id);
     throw new ConnectionError(ErrorCode.protocol, `stream ${id} was never opened`);
   }
@@ -252,7 +264,7 @@ export abstract class Connection implements StreamConnection {
 
   protected tick(ms: number): void {
     // An idle connection keeps no buffer.
-    if (this.#output.length === 0) this.#output.bytes = this.#lent = NO_BYTES;
+    if (this.#output.length === 0) this.#output.bytes = this.#spareBuffer = NO_BYTES;
     const { keepaliveMs, keepaliveTimeoutMs } = this.limits;
     this.#sincePingMs += ms;
     if (this.#sincePingMs < (this.#awaitsPing ? keepaliveTimeoutMs : keepaliveMs)) return;
@@ -262,13 +274,13 @@ export abstract class Connection implements StreamConnection {
     }
     this.#awaitsPing = true;
     this.#sincePingMs = 0;
-    this.output().add(FrameType.ping, 0, 0, Buffer.alloc(8));
+    this.output().add(FrameType.ping, 0, 0, Buffer.alloc(PING_BYTES));
   }
 
   readonly #flush = (): void => {
     const { socket } = this;
     const output = this.#output;
-    // A stream that is added again comes again, after the others.
+    // This is round-robin: a stream that is added again moves to the end, where the loop visits it again.
     for (const stream of this.#scheduled) {
       if (this.room() <= 0) break;
       this.#scheduled.delete(stream);
@@ -277,14 +289,14 @@ export abstract class Connection implements StreamConnection {
     this.#isFlushDue = false;
     if (this.isClosed || output.length === 0 || socket.writableNeedDrain) return;
     const frames = output.bytes.subarray(0, output.length);
-    const spare = socket.writableLength === 0 ? this.#lent : NO_BYTES;
+    const spare = socket.writableLength === 0 ? this.#spareBuffer : NO_BYTES;
     output.length = 0;
     socket.write(frames);
     if (this.#awaitsReader) socket.resume();
     this.#awaitsReader = false;
     // The buffer can be used again only if the kernel has taken all of it.
-    if (socket.writableLength > 0) [output.bytes, this.#lent] = [spare, output.bytes];
-    // In the next turn, so that a long message does not keep other connections waiting.
+    if (socket.writableLength > 0) [output.bytes, this.#spareBuffer] = [spare, output.bytes];
+    // Continue in the next turn, so that a long message does not keep other connections waiting.
     if (this.#scheduled.size > 0 && this.room() > 0) setImmediate(this.#flush);
   };
 
@@ -293,7 +305,7 @@ export abstract class Connection implements StreamConnection {
     const turnEnd = performance.now() + TURN_MS;
     if (!this.isClosed) frame.add(bytes, isLent);
     try {
-      while (!this.isClosed && this.#frames < FRAMES_PER_TURN_MAX && frame.next()) {
+      while (!this.isClosed && this.#turnCost < FRAMES_PER_TURN_MAX && frame.next()) {
         this.#handle(frame);
         const isCostly = frame.type !== FrameType.data || frame.length >= LONG_FRAME_BYTES;
         const isLate = isCostly && performance.now() > turnEnd;
@@ -301,43 +313,43 @@ export abstract class Connection implements StreamConnection {
       }
     } catch (error) {
       if (error instanceof ConnectionError) this.goAway(error.code, error.message);
-      else this.failed(error);
+      else this.handleInternalError(error);
     }
-    if (this.#frames < FRAMES_PER_TURN) return;
-    this.#frames = 0;
+    if (this.#turnCost < FRAMES_PER_TURN) return;
+    this.#turnCost = 0;
     this.socket.pause();
     // The socket keeps the rest, so that it reports its end only after that.
     this.socket.unshift(frame.takeRest());
-    if (this.#delayMs === 0) setImmediate(this.#readOn);
-    else setTimeout(this.#readOn, this.#delayMs);
+    if (this.#delayMs === 0) setImmediate(this.#resumeReading);
+    else setTimeout(this.#resumeReading, this.#delayMs);
     this.#delayMs = 0;
   }
 
-  readonly #readOn = (): void => {
+  readonly #resumeReading = (): void => {
     this.#awaitsReader = !this.isClosed && this.#output.length > UNREAD_BYTES_MAX;
     if (!this.#awaitsReader) this.socket.resume();
   };
 
   #handle(frame: FrameReader): void {
     const { type } = frame;
-    this.#frames += type === FrameType.data ? 1 : 1 + ((frame.end - frame.start) >> 6);
+    this.#turnCost += type === FrameType.data ? 1 : 1 + ((frame.end - frame.start) >> 6);
     if (!this.hasSettings && type !== FrameType.settings) {
       throw new ConnectionError(ErrorCode.protocol, 'the first frame must be SETTINGS');
     }
-    if (type === FrameType.data) this.#data(frame);
-    else if (type === FrameType.headers) this.headers(frame);
-    else if (type === FrameType.windowUpdate) this.#windowUpdate(frame);
-    else if (type === FrameType.reset) this.#wasReset(frame);
+    if (type === FrameType.data) this.#handleData(frame);
+    else if (type === FrameType.headers) this.handleHeaders(frame);
+    else if (type === FrameType.windowUpdate) this.#handleWindowUpdate(frame);
+    else if (type === FrameType.reset) this.#handleResetFrame(frame);
     else {
       const isAck = (frame.flags & Flag.ack) !== 0;
-      if (type === FrameType.settings && !isAck) this.#settings(readSettings(frame.content));
+      if (type === FrameType.settings && !isAck) this.#applySettings(readSettings(frame.content));
       if (type === FrameType.ping && !isAck) this.output().add(type, Flag.ack, 0, frame.content);
       if (type === FrameType.ping && isAck) this.#awaitsPing = false;
-      this.control(frame);
+      this.handleControl(frame);
     }
   }
 
-  #data(frame: FrameReader): void {
+  #handleData(frame: FrameReader): void {
     const { stream: id, length, start, end } = frame;
     const isLast = (frame.flags & Flag.endStream) !== 0;
     // Only the windows of the streams hold data back, so that a paused stream does not stop the others.
@@ -346,29 +358,30 @@ export abstract class Connection implements StreamConnection {
       this.output().addNumber(FrameType.windowUpdate, 0, this.#receivedBytes);
       this.#receivedBytes = 0;
     }
-    if (start === end && !isLast) this.control(frame);
-    const stream = this.streamOf(id);
+    if (start === end && !isLast) this.handleControl(frame);
+    const stream = this.findStream(id);
     if (stream !== undefined) {
       stream.receiveWindow -= length;
       this.deliver(stream, frame.bytes, start, end, isLast);
     } else if (id > this.lastReset) this.reset(id, ErrorCode.streamClosed);
   }
 
-  protected wasReset(stream: Stream, code: number): void {
-    this.remove(stream, statusOf(code));
+  protected handleReset(stream: Stream, code: number): void {
+    this.remove(stream, statusForReset(code));
   }
 
-  #wasReset({ stream: id, bytes, start }: FrameReader): void {
-    const stream = this.streamOf(id);
-    if (stream !== undefined) this.wasReset(stream, bytes.readUInt32BE(start));
+  #handleResetFrame({ stream: id, bytes, start }: FrameReader): void {
+    const stream = this.findStream(id);
+    if (stream !== undefined) this.handleReset(stream, bytes.readUInt32BE(start));
   }
 
-  #windowUpdate({ stream: id, bytes, start }: FrameReader): void {
+  #handleWindowUpdate({ stream: id, bytes, start }: FrameReader): void {
     const increment = bytes.readInt32BE(start) & INT31_MAX;
-    const stream = id === 0 ? null : this.streamOf(id);
+    const stream = id === 0 ? null : this.findStream(id);
     if (stream === undefined) return;
-    const window = ((stream ?? this).sendWindow += increment);
-    if (increment === 0 || window > INT31_MAX) {
+    const target = stream ?? this;
+    target.sendWindow += increment;
+    if (increment === 0 || target.sendWindow > INT31_MAX) {
       const code = increment === 0 ? ErrorCode.protocol : ErrorCode.flowControl;
       if (stream === null)
         throw new ConnectionError(code, `the window can't grow by ${increment} bytes`);
@@ -377,11 +390,12 @@ export abstract class Connection implements StreamConnection {
     else if (this.#scheduled.size > 0) this.output();
   }
 
-  #settings(settings: ReadonlyMap<number, number>): void {
+  #applySettings(settings: ReadonlyMap<number, number>): void {
     this.hasSettings = true;
     this.theirStreamsMax = settings.get(Setting.maxConcurrentStreams) ?? this.theirStreamsMax;
     this.#isTableSizeDue ||= settings.has(Setting.headerTableSize);
     const windowBytes = settings.get(Setting.initialWindowSize) ?? this.#theirWindowBytes;
+    // Updating eight streams counts as the work of one frame.
     this.charge(this.streams.size >> 3);
     for (const stream of this.streams.values()) {
       stream.sendWindow += windowBytes - this.#theirWindowBytes;
@@ -398,19 +412,22 @@ export abstract class Connection implements StreamConnection {
   }
 }
 
-function closeAll(streams: Stream[], why: CallStatus): void {
-  for (const stream of streams.splice(0, CLOSED_PER_TURN)) stream.close(why);
-  if (streams.length > 0) setImmediate(closeAll, streams, why);
+function closeAll(streams: Stream[], reason: CallStatus): void {
+  for (const stream of streams.splice(0, CLOSED_PER_TURN)) stream.close(reason);
+  if (streams.length > 0) setImmediate(closeAll, streams, reason);
 }
 
 /** The status of a call whose stream was reset with this code ("gRPC over HTTP2", section "Errors"). */
-export function statusOf(code: number): CallStatus {
+export function statusForReset(code: number): CallStatus {
   return (
-    RESETS[code] ?? { code: status.INTERNAL, details: `Received RST_STREAM with code ${code}` }
+    STATUS_BY_RESET_CODE[code] ?? {
+      code: status.INTERNAL,
+      details: `Received RST_STREAM with code ${code}`,
+    }
   );
 }
 
-const RESETS: Readonly<Record<number, CallStatus>> = {
+const STATUS_BY_RESET_CODE: Readonly<Record<number, CallStatus>> = {
   [ErrorCode.refusedStream]: { code: status.UNAVAILABLE, details: 'Stream refused by server' },
   [ErrorCode.cancel]: { code: status.CANCELLED, details: 'Call cancelled' },
   [ErrorCode.enhanceYourCalm]: { code: status.RESOURCE_EXHAUSTED, details: 'A limit was exceeded' },

@@ -1,6 +1,6 @@
 /**
- * Cuts the bytes of a connection into frames. It removes padding, and joins the frames of a header block. A DATA frame that arrives in
- * parts becomes several frames, so that it need not be copied.
+ * Splits the bytes that a `Connection` receives into HTTP/2 frames (RFC 9113, section 4). It removes padding, and joins
+ * the frames of a header block. A DATA frame that arrives in parts becomes several frames, so that it need not be copied.
  */
 import {
   checkFrame,
@@ -11,13 +11,13 @@ import {
   FrameType,
   INT31_MAX,
   NO_BYTES,
+  PRIORITY_BYTES,
 } from './frames.js';
 
-/** The same limit as in nghttp2 (CVE-2024-28182). */
+/** nghttp2 has the same limit against floods of CONTINUATION frames (CVE-2024-28182). */
 const CONTINUATIONS_MAX = 8;
-const PRIORITY_BYTES = 5;
 
-/** A cursor: after `next` has returned true, its fields describe one frame. So a frame allocates nothing. */
+/** The reader is a cursor: after `next` has returned true, its fields describe one frame. So a frame allocates nothing. */
 export class FrameReader {
   type = 0;
   flags = 0;
@@ -28,7 +28,7 @@ export class FrameReader {
   bytes: Buffer = NO_BYTES;
   start = 0;
   end = 0;
-  /** `bytes` will be overwritten, so what is kept of them must be copied. */
+  /** True if `bytes` is a read buffer that the socket reuses. The caller must then copy what it keeps. */
   isLent = false;
   #input: Buffer = NO_BYTES;
   #at = 0;
@@ -43,11 +43,14 @@ export class FrameReader {
     return this.bytes.subarray(this.start, this.end);
   }
 
-  /** Call it only after `next` has returned false, or after `takeRest`. From then on, `bytes` may be overwritten if `isLent`. */
+  /**
+   * Adds received bytes. Call it only after `next` has returned false, or after `takeRest`. If `isLent` is true, the
+   * reader keeps no view of `bytes` beyond that point.
+   */
   add(bytes: Buffer, isLent = false): void {
-    const hasBegun = this.#input.length > 0;
-    this.#input = hasBegun ? Buffer.concat([this.#input, bytes]) : bytes;
-    this.isLent = isLent && !hasBegun;
+    const hasPartialFrame = this.#input.length > 0;
+    this.#input = hasPartialFrame ? Buffer.concat([this.#input, bytes]) : bytes;
+    this.isLent = isLent && !hasPartialFrame;
   }
 
   /** Removes and returns the bytes after the current frame. */
@@ -58,26 +61,28 @@ export class FrameReader {
     return this.isLent ? Buffer.from(input.subarray(at)) : input.subarray(at);
   }
 
-  /** Returns false if no complete frame is left. Throws a ConnectionError if the frame is malformed. */
+  /** Moves to the next frame, or returns false if none is complete. Throws a ConnectionError if the frame is malformed. */
   next(): boolean {
-    while (this.#cut()) {
-      const isPart = this.type === FrameType.headers && (this.flags & Flag.endHeaders) === 0;
-      if (this.#block === null && !isPart && this.type !== FrameType.continuation) return true;
-      if (this.#join()) return true;
+    while (this.#readFrame()) {
+      const isPartialBlock =
+        this.type === FrameType.headers && (this.flags & Flag.endHeaders) === 0;
+      if (this.#block === null && !isPartialBlock && this.type !== FrameType.continuation)
+        return true;
+      if (this.#joinHeaderBlock()) return true;
     }
     this.#input = this.takeRest();
     this.bytes = NO_BYTES;
     return false;
   }
 
-  #cut(): boolean {
-    if (this.#missingBytes > 0) return this.#cutData(this.#at);
+  #readFrame(): boolean {
+    if (this.#missingBytes > 0) return this.#readPartialData(this.#at);
     const bytes = this.#input;
     const at = this.#at;
     if (bytes.length - at < FRAME_HEADER_BYTES) return false;
-    const first = bytes.readInt32BE(at);
-    this.length = first >>> 8;
-    this.type = first & 0xff;
+    const lengthAndType = bytes.readInt32BE(at);
+    this.length = lengthAndType >>> 8;
+    this.type = lengthAndType & 0xff;
     this.flags = bytes[at + 4] ?? 0;
     this.stream = bytes.readInt32BE(at + 5) & INT31_MAX;
     checkFrame(this.type, this.flags, this.stream, this.length);
@@ -88,7 +93,7 @@ export class FrameReader {
       const isPlainData = this.type === FrameType.data && (this.flags & Flag.padded) === 0;
       if (!isPlainData) return false;
       [this.#missingBytes, this.#lastFlags] = [this.length, this.flags];
-      return this.#cutData(this.start);
+      return this.#readPartialData(this.start);
     }
     this.#at = this.end;
     if (this.type <= FrameType.headers) this.#trim();
@@ -96,7 +101,7 @@ export class FrameReader {
   }
 
   /** Takes what has arrived of the current DATA frame. */
-  #cutData(start: number): boolean {
+  #readPartialData(start: number): boolean {
     this.bytes = this.#input;
     this.length = Math.min(this.#missingBytes, this.bytes.length - start);
     this.start = start;
@@ -106,7 +111,7 @@ export class FrameReader {
     return this.length > 0;
   }
 
-  /** Priorities are ignored (RFC 9113, 5.3.2). */
+  /** Removes the padding and the priority, which RFC 9113, 5.3.2 has deprecated. */
   #trim(): void {
     if ((this.flags & Flag.padded) !== 0) this.end -= this.bytes[this.start++] ?? 0;
     if (this.type === FrameType.headers && (this.flags & Flag.priority) !== 0)
@@ -115,8 +120,8 @@ export class FrameReader {
       throw new ConnectionError(ErrorCode.protocol, 'a frame is shorter than its padding');
   }
 
-  /** Returns true if the header block is complete. It then looks like one HEADERS frame. */
-  #join(): boolean {
+  /** Adds this frame to the header block. Returns true if the block is complete, and then looks like one HEADERS frame. */
+  #joinHeaderBlock(): boolean {
     const expected = this.#block === null ? FrameType.headers : FrameType.continuation;
     const { stream, flags, parts } = (this.#block ??= {
       stream: this.stream,
@@ -139,12 +144,10 @@ export class FrameReader {
     if ((this.flags & Flag.endHeaders) === 0) return false;
     this.#block = null;
     this.bytes = Buffer.concat(parts);
-    [this.type, this.flags, this.start, this.end] = [
-      FrameType.headers,
-      flags,
-      0,
-      this.bytes.length,
-    ];
+    this.type = FrameType.headers;
+    this.flags = flags;
+    this.start = 0;
+    this.end = this.bytes.length;
     return true;
   }
 }

@@ -1,4 +1,7 @@
-/** The numbers of HTTP/2 (RFC 9113, sections 4, 6 and 7), and a buffer for the frames that a connection sends. */
+/**
+ * The frame format of HTTP/2 (RFC 9113, sections 4, 6 and 7): its constants, the checks for received frames, and a buffer
+ * that encodes outgoing frames. Both sides of our own HTTP/2 build on it.
+ */
 
 export const FrameType = {
   data: 0,
@@ -29,7 +32,6 @@ export const ErrorCode = {
   protocol: 1,
   internal: 2,
   flowControl: 3,
-  settingsTimeout: 4,
   streamClosed: 5,
   frameSize: 6,
   refusedStream: 7,
@@ -46,6 +48,14 @@ export const FRAME_BYTES_MAX = 16_384;
 export const DEFAULT_WINDOW_BYTES = 65_535;
 /** The largest window, and the largest id of a stream. */
 export const INT31_MAX = 0x7fff_ffff;
+/** The payload of a PING frame. */
+export const PING_BYTES = 8;
+/** A GOAWAY frame has the last stream id and the error code before its text. */
+export const GOAWAY_FIXED_BYTES = 8;
+/** A priority has a stream id and a weight. */
+export const PRIORITY_BYTES = 5;
+/** A setting has an id of 16 bits and a value of 32 bits. */
+const SETTING_BYTES = 6;
 export const NO_BYTES = Buffer.alloc(0);
 
 /** The other side broke the protocol or a limit. The connection ends with a GOAWAY that has this code and text. */
@@ -86,7 +96,7 @@ export class FrameBuffer {
     this.bytes.set(payload, at);
   }
 
-  /** For RST_STREAM and WINDOW_UPDATE. */
+  /** Adds a frame whose payload is one 32-bit number: RST_STREAM or WINDOW_UPDATE. */
   addNumber(type: number, stream: number, value: number): void {
     const at = this.begin(type, 0, stream, 4);
     writeUint32(this.bytes, at, value);
@@ -105,14 +115,14 @@ export class FrameBuffer {
   }
 
   addSettings(settings: readonly (readonly [id: number, value: number])[]): void {
-    let at = this.begin(FrameType.settings, 0, 0, 6 * settings.length);
+    let at = this.begin(FrameType.settings, 0, 0, SETTING_BYTES * settings.length);
     for (const [id, value] of settings) {
       at = this.bytes.writeUInt32BE(value, this.bytes.writeUInt16BE(id, at));
     }
   }
 
   addGoAway(lastStream: number, code: number, text: string): void {
-    const payload = Buffer.concat([Buffer.alloc(8), Buffer.from(text)]);
+    const payload = Buffer.concat([Buffer.alloc(GOAWAY_FIXED_BYTES), Buffer.from(text)]);
     writeUint32(payload, 0, lastStream);
     writeUint32(payload, 4, code);
     this.add(FrameType.goAway, 0, 0, payload);
@@ -129,10 +139,10 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): void 
 
 /** Throws a ConnectionError if a frame of this type can't have this stream or length (RFC 9113, section 6). */
 export function checkFrame(type: number, flags: number, stream: number, length: number): void {
-  const isOfConnection =
+  const needsStreamZero =
     type === FrameType.settings || type === FrameType.ping || type === FrameType.goAway;
-  const isOfBoth = type === FrameType.windowUpdate || type > FrameType.continuation;
-  if (type === FrameType.pushPromise || (!isOfBoth && isOfConnection !== (stream === 0))) {
+  const allowsAnyStream = type === FrameType.windowUpdate || type > FrameType.continuation;
+  if (type === FrameType.pushPromise || (!allowsAnyStream && needsStreamZero !== (stream === 0))) {
     const text = `a frame of type ${type} is not allowed on stream ${stream}`;
     throw new ConnectionError(ErrorCode.protocol, text);
   }
@@ -145,33 +155,33 @@ export function checkFrame(type: number, flags: number, stream: number, length: 
 function isValidLength(type: number, flags: number, length: number): boolean {
   switch (type) {
     case FrameType.priority:
-      return length === 5;
+      return length === PRIORITY_BYTES;
     case FrameType.reset:
     case FrameType.windowUpdate:
       return length === 4;
     case FrameType.settings:
-      return (flags & Flag.ack) === 0 ? length % 6 === 0 : length === 0;
+      return (flags & Flag.ack) === 0 ? length % SETTING_BYTES === 0 : length === 0;
     case FrameType.ping:
-      return length === 8;
+      return length === PING_BYTES;
     case FrameType.goAway:
-      return length >= 8;
+      return length >= GOAWAY_FIXED_BYTES;
     default:
       return true;
   }
 }
 
-/** The values in a SETTINGS frame, by their id. Throws a ConnectionError if one is out of range (RFC 9113, 6.5.2). */
+/** Returns the values in a SETTINGS frame, by their id. Throws a ConnectionError if one is out of range (RFC 9113, 6.5.2). */
 export function readSettings(payload: Buffer): ReadonlyMap<number, number> {
   const settings = new Map<number, number>();
-  for (let at = 0; at < payload.length; at += 6) {
+  for (let at = 0; at < payload.length; at += SETTING_BYTES) {
     const id = payload.readUInt16BE(at);
     const value = payload.readUInt32BE(at + 2);
     const isWindow = id === Setting.initialWindowSize;
-    const isWrong =
+    const isOutOfRange =
       (isWindow && value > INT31_MAX) ||
       (id === Setting.enablePush && value > 1) ||
       (id === Setting.maxFrameSize && (value < FRAME_BYTES_MAX || value >= 2 ** 24));
-    if (isWrong) {
+    if (isOutOfRange) {
       const code = isWindow ? ErrorCode.flowControl : ErrorCode.protocol;
       throw new ConnectionError(code, `the setting ${id} can't be ${value}`);
     }

@@ -1,32 +1,38 @@
-/** The header blocks of a gRPC call. Sources: "gRPC over HTTP2"; RFC 9113, section 8. */
+/**
+ * Interprets and builds the headers and trailers of a gRPC call, for both sides of our own HTTP/2. `hpack.ts` converts
+ * them from and to bytes. Sources: "gRPC over HTTP2"; RFC 9113, section 8.
+ */
 import { unescape } from 'node:querystring';
 import { Metadata, status } from '@grpc/grpc-js';
 import { sendableDetails } from '../server/call-boundary.js';
 import { encodeFields, sizeOf, type Field } from './hpack.js';
 import type { CallStatus } from './stream.js';
 
+/** A header block that a server has received. */
 export interface RequestHead {
   /** `malformed` breaks the rules of HTTP/2. `trailers` has no pseudo-headers. */
   readonly kind: 'request' | 'trailers' | 'malformed';
   readonly path: string;
-  /** All fields of a request that is not gRPC; null for gRPC. */
+  /** All fields of a request that is not gRPC, or null for gRPC. */
   readonly httpFields: readonly Field[] | null;
   readonly encoding: string;
-  /** The value of `grpc-timeout`, and the same in ms. Infinity: there is none. NaN: it is invalid. */
+  /** The text of `grpc-timeout`. */
   readonly timeout: string;
+  /** The timeout is Infinity if the header is absent, and NaN if it is invalid. */
   readonly timeoutMs: number;
-  /** NaN: there is none. */
+  /** The value of `content-length`, or NaN if the header is absent. */
   readonly contentLength: number;
   readonly metadata: Metadata;
   /** The size of all fields, as RFC 9113, 6.5.2 counts it. */
   readonly bytes: number;
 }
 
-const NAME = /^[-!#$%&'*+.^_`|~0-9a-z]+$/;
-const NOT_IN_VALUE = /[\0\r\n]/;
-const REQUIRED = [':method', ':scheme', ':path'];
-const PSEUDO = new Set([...REQUIRED, ':authority']);
-const OF_HTTP_1 = new Set([
+const HEADER_NAME = /^[-!#$%&'*+.^_`|~0-9a-z]+$/;
+const FORBIDDEN_IN_VALUE = /[\0\r\n]/;
+const REQUIRED_HEADERS = [':method', ':scheme', ':path'];
+const PSEUDO_HEADERS = new Set([...REQUIRED_HEADERS, ':authority']);
+/** HTTP/2 forbids these headers (RFC 9113, 8.2.2). */
+const HTTP_1_HEADERS = new Set([
   'connection',
   'proxy-connection',
   'keep-alive',
@@ -34,8 +40,8 @@ const OF_HTTP_1 = new Set([
   'upgrade',
 ]);
 /** Handlers do not get these as metadata. */
-const OF_TRANSPORT = new Set([
-  ...PSEUDO,
+const TRANSPORT_HEADERS = new Set([
+  ...PSEUDO_HEADERS,
   'te',
   'content-type',
   'content-length',
@@ -55,29 +61,32 @@ const MS_PER_UNIT: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
+/** Validates the fields of a block, and separates the headers of the transport from the metadata for the handler. */
 export function readRequest(fields: readonly Field[]): RequestHead {
-  const known = new Map<string, string>();
+  const headers = new Map<string, string>();
   const metadata = new Metadata();
   let isValid = true;
-  let pseudo = 0;
-  for (const [place, [name, value]] of fields.entries()) {
+  let pseudoCount = 0;
+  for (const [index, [name, value]] of fields.entries()) {
     // Pseudo-headers come first, and each comes once.
-    if (PSEUDO.has(name))
-      isValid &&= place === pseudo++ && !known.has(name) && !NOT_IN_VALUE.test(value);
-    else isValid &&= isValidField(name, value);
-    if (!OF_TRANSPORT.has(name)) addMetadata(metadata, name, value);
-    else if (!known.has(name)) known.set(name, value);
+    if (PSEUDO_HEADERS.has(name)) {
+      isValid &&= index === pseudoCount && !headers.has(name) && !FORBIDDEN_IN_VALUE.test(value);
+      pseudoCount += 1;
+    } else isValid &&= isValidField(name, value);
+    if (!TRANSPORT_HEADERS.has(name)) addMetadata(metadata, name, value);
+    else if (!headers.has(name)) headers.set(name, value);
   }
-  isValid &&= pseudo === 0 || REQUIRED.every((name) => known.get(name));
-  const timeout = known.get('grpc-timeout');
+  isValid &&= pseudoCount === 0 || REQUIRED_HEADERS.every((name) => headers.get(name));
+  const timeout = headers.get('grpc-timeout');
+  const kind = pseudoCount === 0 ? 'trailers' : 'request';
   return {
-    kind: !isValid ? 'malformed' : pseudo === 0 ? 'trailers' : 'request',
-    path: known.get(':path') ?? '',
-    httpFields: isGrpc(known.get('content-type')) ? null : fields,
-    encoding: known.get('grpc-encoding') ?? 'identity',
+    kind: isValid ? kind : 'malformed',
+    path: headers.get(':path') ?? '',
+    httpFields: isGrpc(headers.get('content-type')) ? null : fields,
+    encoding: headers.get('grpc-encoding') ?? 'identity',
     timeout: timeout ?? '',
-    timeoutMs: timeout === undefined ? Infinity : millisecondsOf(timeout),
-    contentLength: Number(known.get('content-length')),
+    timeoutMs: timeout === undefined ? Infinity : parseTimeoutMs(timeout),
+    contentLength: Number(headers.get('content-length')),
     metadata,
     bytes: fields.reduce((bytes, field) => bytes + sizeOf(field), 0),
   };
@@ -90,7 +99,7 @@ export function isGrpc(contentType = ''): boolean {
 function isValidField(name: string, value: string): boolean {
   if (name === 'te') return value === 'trailers';
   if (name === 'content-length') return /^\d+$/.test(value);
-  return NAME.test(name) && !OF_HTTP_1.has(name) && !NOT_IN_VALUE.test(value);
+  return HEADER_NAME.test(name) && !HTTP_1_HEADERS.has(name) && !FORBIDDEN_IN_VALUE.test(value);
 }
 
 /** Ignores fields that HTTP allows and gRPC does not, as grpc-js does. Unlike it, this splits no value at commas. */
@@ -99,7 +108,7 @@ function addMetadata(metadata: Metadata, name: string, value: string): void {
   metadata.add(name, name.endsWith('-bin') ? Buffer.from(value, 'base64') : value);
 }
 
-function millisecondsOf(timeout: string): number {
+function parseTimeoutMs(timeout: string): number {
   const [, count, unit = ''] = /^(\d{1,9}) *([HMSmun])$/.exec(timeout) ?? [];
   return Math.floor(Number(count) * (MS_PER_UNIT[unit] ?? NaN));
 }
@@ -122,7 +131,7 @@ export function encodeTrailers(end: CallStatus): Buffer {
   return encodeFields(fields);
 }
 
-/** `authority`: `host:port` of the server. */
+/** Encodes the headers that begin a call. `authority` is the `host:port` of the server. */
 export function encodeRequest(path: string, authority: string, isSecure: boolean): Buffer {
   return encodeFields([
     [':method', 'POST'],
@@ -134,16 +143,16 @@ export function encodeRequest(path: string, authority: string, isSecure: boolean
   ]);
 }
 
-/** The status of a call that ends with these fields. */
+/** Returns the status of a call that ends with these fields. */
 export function readStatus(fields: readonly Field[]): CallStatus {
-  const known = new Map(fields);
-  const code = known.get('grpc-status') ?? '';
+  const headers = new Map(fields);
+  const code = headers.get('grpc-status') ?? '';
   if (code === '0') return OK;
   if (!/^[1-9]\d?$/.test(code)) {
     return {
       code: status.UNAVAILABLE,
-      details: `the answer has no gRPC status (HTTP status: ${known.get(':status') ?? 'none'})`,
+      details: `the answer has no gRPC status (HTTP status: ${headers.get(':status') ?? 'none'})`,
     };
   }
-  return { code: Number(code), details: unescape(known.get('grpc-message') ?? '') };
+  return { code: Number(code), details: unescape(headers.get('grpc-message') ?? '') };
 }

@@ -1,8 +1,11 @@
-/** The constants of HPACK. Source: RFC 7541, appendices A and B. */
+/**
+ * The constant tables of HPACK, the header compression of HTTP/2, which `hpack.ts` implements. Source: RFC 7541,
+ * appendices A and B.
+ */
 
 export type Field = readonly [name: string, value: string];
 
-/** The first field has the index 1. */
+/** The header fields that both sides know in advance. On the wire, the first one has the index 1. */
 export const STATIC_TABLE: readonly Field[] = [
   [':authority', ''],
   [':method', 'GET'],
@@ -67,7 +70,7 @@ export const STATIC_TABLE: readonly Field[] = [
   ['www-authenticate', ''],
 ];
 
-/** The length in bits of the Huffman code of each byte, and of the end mark. The codes follow from their lengths. */
+/** The length in bits of the Huffman code of each byte, and of the EOS symbol. The codes follow from their lengths. */
 export const CODE_BITS: readonly number[] = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28,
   28, 28, 28, 28, 28, 28, 28, 28, 6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6, 5, 5, 5,

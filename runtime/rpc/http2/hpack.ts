@@ -1,4 +1,7 @@
-/** Header compression (RFC 7541). The decoder is complete. The encoder keeps no table, so its blocks can be reused. */
+/**
+ * HPACK, the header compression of HTTP/2 (RFC 7541), for both sides of our own connections. The decoder is complete. The
+ * encoder uses no dynamic table, so a block that was encoded once can be sent again on any connection.
+ */
 import { ConnectionError, ErrorCode, NO_BYTES } from './frames.js';
 import { CODE_BITS, STATIC_TABLE, type Field } from './hpack-tables.js';
 
@@ -7,24 +10,31 @@ export type { Field };
 /** The default size of the dynamic table, which this side never changes. */
 const TABLE_BYTES_MAX = 4_096;
 /** Headers of more than this multiple of their limit end the connection, and not only the call. */
-const EXCESS_MAX = 16;
+const EXCESS_FACTOR_MAX = 16;
 /** How many decoded blocks are cached, and how long they may be. */
-const CACHED_MAX = 4;
+const CACHED_BLOCKS_MAX = 4;
 const CACHED_BYTES_MAX = 512;
 
-/** Sets the size of the other side's table to 0. It must begin the first block after that side has changed its limit. */
-export const EMPTY_TABLE = Buffer.of(0x20);
+/** The high bits of its first byte say what an entry of a block is (section 6). The remaining bits begin an integer. */
+const INDEXED_FIELD = 0b1000_0000;
+const LITERAL_WITH_INDEXING = 0b0100_0000;
+const TABLE_SIZE_UPDATE = 0b0010_0000;
+/** This bit in the first byte of a string says that it is Huffman-coded (section 5.2). */
+const HUFFMAN_CODED = 0b1000_0000;
 
-/** In bytes, as section 4.1 counts them. */
+/** Sets the size of the other side's table to 0. It must begin the first block after that side has changed its limit. */
+export const EMPTY_TABLE = Buffer.of(TABLE_SIZE_UPDATE);
+
+/** Returns the size of a field in bytes, with the fixed overhead of section 4.1. */
 export const sizeOf = ([name, value]: Field): number => name.length + value.length + 32;
-const malformed = (why: string): ConnectionError =>
-  new ConnectionError(ErrorCode.compression, `a header block is malformed: ${why}`);
+const malformed = (reason: string): ConnectionError =>
+  new ConnectionError(ErrorCode.compression, `a header block is malformed: ${reason}`);
 
 /** Decodes the header blocks of one connection, which must all pass through it, in order. */
 export class HeaderDecoder<Head> {
   readonly #listBytesMax: number;
   readonly #interpret: (fields: readonly Field[]) => Head;
-  /** The newest field is the last. */
+  /** The dynamic table, with the newest field last. */
   readonly #table: Field[] = [];
   #tableBytes = 0;
   #tableBytesMax = TABLE_BYTES_MAX;
@@ -34,7 +44,10 @@ export class HeaderDecoder<Head> {
   #at = 0;
   #end = 0;
 
-  /** Equal blocks may share one result of `interpret`, so nobody may change it. */
+  /**
+   * `interpret` converts the fields of a block to the result of `decode`. Equal blocks may share one result, so do not
+   * change it.
+   */
   constructor(listBytesMax: number, interpret: (fields: readonly Field[]) => Head) {
     this.#listBytesMax = listBytesMax;
     this.#interpret = interpret;
@@ -45,32 +58,35 @@ export class HeaderDecoder<Head> {
     const cache = this.#cache;
     for (const { block, head } of cache) if (isSame(block, bytes, start, end)) return head;
     [this.#bytes, this.#at, this.#end] = [bytes, start, end];
-    const fields = this.#fields();
+    const fields = this.#readFields();
     this.#bytes = NO_BYTES;
     if (fields === null) return null;
     const head = this.#interpret(fields);
     if (cache === this.#cache && end - start <= CACHED_BYTES_MAX) {
-      if (cache.length === CACHED_MAX) cache.shift();
+      if (cache.length === CACHED_BLOCKS_MAX) cache.shift();
       cache.push({ block: new Uint8Array(bytes.subarray(start, end)), head });
     }
     return head;
   }
 
-  #fields(): Field[] | null {
+  #readFields(): Field[] | null {
     const fields: Field[] = [];
     let listBytes = 0;
     while (this.#at < this.#end) {
       const first = this.#bytes[this.#at] ?? 0;
-      if (first >> 5 === 1) {
+      if (first >= TABLE_SIZE_UPDATE && first < LITERAL_WITH_INDEXING) {
         if (listBytes > 0) throw malformed('the size of the table changes after a field');
-        this.#resize(this.#integer(5));
+        this.#resize(this.#readInteger(5));
         continue;
       }
-      const field = first >= 0x80 ? this.#indexed(this.#integer(7)) : this.#literal(first >= 0x40);
+      const field =
+        first >= INDEXED_FIELD
+          ? this.#lookUp(this.#readInteger(7))
+          : this.#readLiteral(first >= LITERAL_WITH_INDEXING);
       listBytes += sizeOf(field);
       // The rest is still decoded, because it may change the table.
       if (listBytes <= this.#listBytesMax) fields.push(field);
-      else if (listBytes > EXCESS_MAX * this.#listBytesMax) {
+      else if (listBytes > EXCESS_FACTOR_MAX * this.#listBytesMax) {
         throw new ConnectionError(
           ErrorCode.enhanceYourCalm,
           `the headers are far larger than ${this.#listBytesMax} bytes`,
@@ -80,17 +96,20 @@ export class HeaderDecoder<Head> {
     return listBytes <= this.#listBytesMax ? fields : null;
   }
 
-  #indexed(index: number): Field {
+  #lookUp(index: number): Field {
     const age = index - STATIC_TABLE.length;
     const field = age > 0 ? this.#table.at(-age) : STATIC_TABLE[index - 1];
     if (field === undefined) throw malformed(`no field has the index ${index}`);
     return field;
   }
 
-  #literal(isAdded: boolean): Field {
-    const index = this.#integer(isAdded ? 6 : 4);
-    const field: Field = [index === 0 ? this.#text() : this.#indexed(index)[0], this.#text()];
-    if (isAdded) {
+  #readLiteral(addsToTable: boolean): Field {
+    const index = this.#readInteger(addsToTable ? 6 : 4);
+    const field: Field = [
+      index === 0 ? this.#readString() : this.#lookUp(index)[0],
+      this.#readString(),
+    ];
+    if (addsToTable) {
       this.#table.push(field);
       this.#tableBytes += sizeOf(field);
       this.#resize(this.#tableBytesMax);
@@ -105,27 +124,27 @@ export class HeaderDecoder<Head> {
     this.#cache = [];
   }
 
-  /** An integer in the last `bits` of a byte, and in further bytes if it does not fit (section 5.1). */
-  #integer(bits: number): number {
+  /** Reads an integer from the last `bits` of a byte, and from further bytes if it does not fit (section 5.1). */
+  #readInteger(bits: number): number {
     const max = (1 << bits) - 1;
-    let value = this.#byte() & max;
+    let value = this.#readByte() & max;
     if (value < max) return value;
     for (let shift = 0; shift <= 21; shift += 7) {
-      const byte = this.#byte();
+      const byte = this.#readByte();
       value += (byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
     throw malformed('a number is too large');
   }
 
-  #byte(): number {
+  #readByte(): number {
     if (this.#at >= this.#end) throw malformed('it ends within a field');
     return this.#bytes[this.#at++] ?? 0;
   }
 
-  #text(): string {
-    const isHuffman = (this.#bytes[this.#at] ?? 0) >= 0x80;
-    const length = this.#integer(7);
+  #readString(): string {
+    const isHuffman = (this.#bytes[this.#at] ?? 0) >= HUFFMAN_CODED;
+    const length = this.#readInteger(7);
     const start = this.#at;
     this.#at += length;
     if (this.#at > this.#end) throw malformed('it ends within a text');
@@ -134,15 +153,15 @@ export class HeaderDecoder<Head> {
   }
 }
 
-/** Faster than `Buffer.compare` for short blocks. */
+/** Compares a block with a range of `bytes`. For short blocks this is faster than `Buffer.compare`. */
 function isSame(block: Uint8Array, bytes: Buffer, start: number, end: number): boolean {
   if (block.length !== end - start) return false;
   for (let at = 0; at < block.length; at += 1) if (block[at] !== bytes[start + at]) return false;
   return true;
 }
 
-const END_MARK = 256;
-/** `SYMBOLS[bits]`: the symbols whose codes have this length, in the order of their codes. */
+const EOS_SYMBOL = 256;
+/** `SYMBOLS[bits]` lists the symbols whose codes have this length, in the order of their codes. */
 const SYMBOLS = Array.from({ length: Math.max(...CODE_BITS) + 1 }, (_, bits) =>
   CODE_BITS.flatMap((length, symbol) => (length === bits ? [symbol] : [])),
 );
@@ -152,16 +171,16 @@ function decodeHuffman(bytes: Buffer, start: number, end: number): string {
   const text = Buffer.allocUnsafe(2 * (end - start));
   let length = 0;
   let bits = 0;
-  // The bits so far, minus the first code of their length.
-  let place = 0;
+  // This is the value of the bits so far, minus the first code of their length.
+  let rank = 0;
   for (let at = 8 * start; at < 8 * end; at += 1) {
-    place = 2 * place + (((bytes[at >> 3] ?? 0) >> (7 - (at & 7))) & 1);
+    rank = 2 * rank + (((bytes[at >> 3] ?? 0) >> (7 - (at & 7))) & 1);
     const symbols = SYMBOLS[++bits] as number[];
-    if (place >= symbols.length) place -= symbols.length;
+    if (rank >= symbols.length) rank -= symbols.length;
     else {
-      if (symbols[place] === END_MARK) throw malformed('a text contains the end mark');
-      text[length++] = symbols[place] as number;
-      bits = place = 0;
+      if (symbols[rank] === EOS_SYMBOL) throw malformed('a text contains the end mark');
+      text[length++] = symbols[rank] as number;
+      bits = rank = 0;
     }
   }
   const padding = (1 << bits) - 1;
@@ -175,9 +194,9 @@ export function encodeFields(fields: readonly Field[]): Buffer {
 }
 
 function encodeField([name, value]: Field): string {
-  const whole = STATIC_TABLE.findIndex((each) => each[0] === name && each[1] === value);
-  if (whole >= 0) return String.fromCharCode(0x80 + whole + 1);
-  const index = STATIC_TABLE.findIndex((each) => each[0] === name) + 1;
+  const exactMatch = STATIC_TABLE.findIndex((entry) => entry[0] === name && entry[1] === value);
+  if (exactMatch >= 0) return String.fromCharCode(INDEXED_FIELD + exactMatch + 1);
+  const index = STATIC_TABLE.findIndex((entry) => entry[0] === name) + 1;
   return encodeInteger(index, 4) + (index === 0 ? encodeText(name) : '') + encodeText(value);
 }
 

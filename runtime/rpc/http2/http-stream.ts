@@ -1,4 +1,7 @@
-/** A stream whose request is not gRPC. Its bodies are bytes, and not messages. */
+/**
+ * Adapts a stream of our own HTTP/2 for `HttpBridge`. `ServerConnection` uses it for requests that are not gRPC, such as
+ * those for the JSON gateway. Their bodies are plain bytes, without the framing of gRPC messages.
+ */
 import { Duplex } from 'node:stream';
 import { CallMemory } from '../limits/call-memory.js';
 import type { HttpExchange } from '../server/http-bridge.js';
@@ -7,7 +10,10 @@ import { encodeFields, type Field } from './hpack.js';
 import type { CallOrigin } from './server-call.js';
 import type { Stream } from './stream.js';
 
-/** `reset` ends the stream before its response is complete. */
+/**
+ * Wraps a stream whose request has the headers `fields`. It calls `reset` if the body is destroyed before the response is
+ * complete.
+ */
 export function httpExchange(
   origin: CallOrigin,
   stream: Stream,
@@ -15,7 +21,7 @@ export function httpExchange(
   reset: () => void,
 ): HttpExchange {
   const body = new Duplex({
-    // It holds one part. Further bytes wait in the stream, which joins and counts them.
+    // The body buffers only one chunk. Further bytes wait in the stream, which joins and counts them.
     readableHighWaterMark: 1,
     read: () => stream.resume(),
     write: (bytes: Buffer, _encoding, sent) => stream.writeBytes(bytes, sent, false),
@@ -29,7 +35,7 @@ export function httpExchange(
   stream.hasMessages = false;
   stream.listener = {
     received: (bytes) => {
-      // A copy, because a view would keep all bytes that have arrived with it.
+      // The bytes are copied, because a view would keep all bytes that have arrived with it.
       if (!body.push(Buffer.from(bytes))) stream.pause();
     },
     halfClosed: () => body.push(null),

@@ -1,5 +1,5 @@
 import { ClientConnection } from './client-connection.js';
-import { statusOf } from './connection.js';
+import { statusForReset } from './connection.js';
 import { ErrorCode } from './frames.js';
 
 import { serveEcho } from './testing/echo.js';
@@ -17,7 +17,7 @@ test('a refused call is reset, and its repeat on the same connection gets a stat
   const ends = [await call(), await call(), await call()];
   connection.destroy('the test is over');
   server.forceShutdown();
-  const refused = statusOf(ErrorCode.refusedStream).details;
+  const refused = statusForReset(ErrorCode.refusedStream).details;
   expect(ends).toEqual([refused, 'not here', refused]);
 });
 

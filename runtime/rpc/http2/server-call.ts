@@ -1,4 +1,7 @@
-/** One call at a server. Handlers are written for grpc-js, so it behaves like a call of grpc-js, with the same errors. */
+/**
+ * One gRPC call at a server that uses our own HTTP/2. It decodes the requests, runs the handler, and sends the responses
+ * and the status. Handlers are written for grpc-js, so these classes imitate its call objects, with the same error texts.
+ */
 import process from 'node:process';
 import { Duplex } from 'node:stream';
 import { status, type Metadata } from '@grpc/grpc-js';
@@ -18,12 +21,12 @@ export interface Method {
   readonly responseStream: boolean;
   readonly deserialize: (message: Buffer) => unknown;
   readonly serialize: (response: unknown) => Uint8Array;
-  /** It never throws (`guarded`). */
+  /** The handler never throws, because `guardHandler` wraps it. */
   readonly handle: (call: ServerCall | StreamingCall, respond: Respond) => void;
 }
 
 export interface Services {
-  /** By path. */
+  /** The methods by their path, such as `/etcdserverpb.KV/Put`. */
   readonly methods: ReadonlyMap<string, Method>;
   readonly responseBytesMax: number;
   readonly explain: Explain;
@@ -32,10 +35,10 @@ export interface Services {
 
 /** What a call needs from its connection. */
 export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
-  /** `host:port` of the client. */
+  /** The `host:port` of the client. */
   readonly peer: string;
   readonly services: Services;
-  /** See `StreamingCall` for both. */
+  /** `StreamingCall` documents this method and the next. */
   refuse(stream: Stream): boolean;
   sendAway(): void;
 }
@@ -44,7 +47,7 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** How many characters of a header an error repeats. */
-const QUOTED_MAX = 80;
+const QUOTED_LENGTH_MAX = 80;
 
 /** The handler of a unary call gets this object. */
 export class ServerCall implements StreamListener {
@@ -57,7 +60,7 @@ export class ServerCall implements StreamListener {
   readonly #head: RequestHead;
   readonly #method: Method | undefined;
   #streaming: StreamingCall | null = null;
-  /** Null while it holds nothing worth counting. */
+  /** This is created only when the call holds enough memory to count. */
   #memory: CallMemory | null = null;
   #deadline = Infinity;
   #timer: NodeJS.Timeout | undefined;
@@ -73,6 +76,10 @@ export class ServerCall implements StreamListener {
     this.#method = origin.services.methods.get(head.path);
   }
 
+  /**
+   * Checks the headers, and starts the deadline. A handler with a stream of requests runs now, and others run after their
+   * request.
+   */
   start(): void {
     const { httpFields, path, timeout, timeoutMs } = this.#head;
     this.#stream.listener = this;
@@ -80,12 +87,12 @@ export class ServerCall implements StreamListener {
     else if (this.#method === undefined)
       this.#fail(
         status.UNIMPLEMENTED,
-        `The server does not implement the method ${path.slice(0, QUOTED_MAX)}`,
+        `The server does not implement the method ${path.slice(0, QUOTED_LENGTH_MAX)}`,
       );
     else if (Number.isNaN(timeoutMs))
       this.unreadable({
         code: status.INTERNAL,
-        details: `Invalid grpc-timeout value "${timeout.slice(0, QUOTED_MAX)}"`,
+        details: `Invalid grpc-timeout value "${timeout.slice(0, QUOTED_LENGTH_MAX)}"`,
       });
     else {
       if (timeoutMs <= TIMER_MS_MAX) {
@@ -95,14 +102,17 @@ export class ServerCall implements StreamListener {
           timeoutMs,
         );
       }
-      if (this.#method.requestStream) this.#run(this.#method);
+      if (this.#method.requestStream) this.#runHandler(this.#method);
     }
   }
 
-  /** The only event, at the end of every call. An EventEmitter would cost a hash table for each call. */
+  /**
+   * Adds a listener for the only event, which fires at the end of every call. An EventEmitter would cost a hash table for
+   * each call.
+   */
   on(_event: 'cancelled', listener: () => void): void {
     const earlier = this.#onCancelled;
-    this.#onCancelled = earlier === null ? listener : both(earlier, listener);
+    this.#onCancelled = earlier === null ? listener : callBoth(earlier, listener);
   }
 
   once(event: 'cancelled', listener: () => void): void {
@@ -113,23 +123,23 @@ export class ServerCall implements StreamListener {
     return this.#origin.peer;
   }
 
-  /** In ms since 1970; Infinity: there is none. */
+  /** Returns the deadline in ms since 1970, or Infinity if the call has none. */
   getDeadline(): number {
     return this.#deadline;
   }
 
-  /** The client sends only one request, and its handler has not begun. */
+  /** True if the client sends only one request, and its handler has not begun. */
   get awaitsRequest(): boolean {
     return this.#streaming === null && !this.#isEnded;
   }
 
   buffered(bytes: number): void {
-    if (!this.#isEnded) this.#counted().buffered(bytes);
+    if (!this.#isEnded) this.#ensureMemory().buffered(bytes);
   }
 
   received(message: Buffer): void {
     if (message.length > UNCHECKED_BYTES_MAX && !this.#isEnded) {
-      const problem = this.#counted().admit(message);
+      const problem = this.#ensureMemory().admit(message);
       if (problem?.metadata) this.end(problem);
       else if (problem !== null) this.unreadable(problem);
     }
@@ -144,13 +154,13 @@ export class ServerCall implements StreamListener {
     if (this.#streaming !== null) {
       if (!this.#streaming.push(request)) this.#stream.pause();
     } else if (this.request === undefined) this.request = request;
-    else this.#wrongCount('a second');
+    else this.#failRequestCount('a second');
   }
 
   halfClosed(): void {
     if (this.#streaming !== null) this.#streaming.push(null);
-    else if (this.request === undefined) this.#wrongCount('no');
-    else if (this.#method !== undefined) this.#run(this.#method);
+    else if (this.request === undefined) this.#failRequestCount('no');
+    else if (this.#method !== undefined) this.#runHandler(this.#method);
   }
 
   unreadable(problem: CallStatus): void {
@@ -173,7 +183,7 @@ export class ServerCall implements StreamListener {
     }
   }
 
-  /** `sent`: see `Stream.write`. */
+  /** Encodes and sends a response. `sent` is called when flow control has let all of it pass. */
   send(response: unknown, sent: (() => void) | null): void {
     if (this.#isEnded || this.#method === undefined) return;
     let message: EncodedMessage;
@@ -221,25 +231,25 @@ export class ServerCall implements StreamListener {
     this.#origin.sendAway();
   }
 
-  #run({ requestStream, responseStream, handle }: Method): void {
+  #runHandler({ requestStream, responseStream, handle }: Method): void {
     if (requestStream || responseStream) this.#streaming = new StreamingCall(this, this.#stream);
     if (!requestStream && this.#memory !== null) this.#memory.isUnfinished = false;
     handle(this.#streaming ?? this, (error, response, metadata) => {
       if (error === null) this.send(response, null);
-      const end = error === null ? OK : statusOfError(error);
+      const end = error === null ? OK : toCallStatus(error);
       this.end(metadata === undefined ? end : { ...end, metadata });
     });
   }
 
-  #counted(): CallMemory {
+  #ensureMemory(): CallMemory {
     const { services, peer } = this.#origin;
-    this.#memory ??= new CallMemory(services.requests, this.#head.path, peer, (why) =>
-      this.end(why),
+    this.#memory ??= new CallMemory(services.requests, this.#head.path, peer, (reason) =>
+      this.end(reason),
     );
     return this.#memory;
   }
 
-  #wrongCount(count: string): void {
+  #failRequestCount(count: string): void {
     this.#fail(
       status.UNIMPLEMENTED,
       `Received ${count} request message for server streaming method ${this.#head.path}`,
@@ -267,7 +277,7 @@ export class StreamingCall extends Duplex {
     this.#call = call;
     this.#stream = stream;
     this.on('error', (error) => {
-      this.#status = statusOfError(error);
+      this.#status = toCallStatus(error);
       this.end();
     });
   }
@@ -281,8 +291,9 @@ export class StreamingCall extends Duplex {
   }
 
   /**
-   * For a handler that has its own codec and queue. It gets the messages as bytes, and writes to the returned stream. This object
-   * then only ends the call, and reports its end. The headers are sent at once, and the handler must limit the size of its messages.
+   * Hands the HTTP/2 stream to a handler that has its own codec and queue. The handler gets the messages as bytes, writes
+   * to the returned stream, and must limit the size of its messages. This object then only ends the call, and reports its
+   * end.
    */
   takeStream(reader: Pick<StreamListener, 'received' | 'halfClosed'>): Stream {
     const call = this.#call;
@@ -298,14 +309,14 @@ export class StreamingCall extends Duplex {
   }
 
   /**
-   * Ends a call that had no effect with REFUSED_STREAM (RFC 9113, 8.7). gRPC clients repeat it once, at their next address (gRFC A6).
+   * Ends a call that had no effect with REFUSED_STREAM (RFC 9113, 8.7). gRPC clients retry it once, at their next address (gRFC A6).
    * Returns false, and does nothing, for every second call of a connection: a client with one address must get a status in the end.
    */
   refuse(): boolean {
     return this.#call.refuse();
   }
 
-  /** Makes the client use its other addresses for some seconds (sent-away.ts). The open calls of its connection go on. */
+  /** Makes the client use its other addresses for some seconds (`ReconnectDelay`). The open calls of its connection continue. */
   sendAway(): void {
     this.#call.sendAway();
   }
@@ -330,12 +341,12 @@ export class StreamingCall extends Duplex {
   }
 }
 
-const both = (first: () => void, second: () => void) => (): void => {
+const callBoth = (first: () => void, second: () => void) => (): void => {
   first();
   second();
 };
 
-function statusOfError({
+function toCallStatus({
   code,
   details,
   message = 'Unknown Error',

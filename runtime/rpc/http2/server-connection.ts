@@ -1,10 +1,14 @@
-/** The answering side of a connection. It turns streams into calls, and has the limits of `SessionGuard`. */
+/**
+ * The server's side of our own HTTP/2. `GrpcServer` creates one for each connection at a client port. It turns streams
+ * into calls, and protects the process from clients that flood it or stop reading. `SessionGuard` does the same for
+ * grpc-js.
+ */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Metadata } from '@grpc/grpc-js';
 import { hostOf } from '../login.js';
-import { Budget } from '../limits/token-bucket.js';
-import { placeOf, type Place } from '../limits/connection-limit.js';
+import { TokenBucket } from '../limits/token-bucket.js';
+import { findSlot, type Slot } from '../limits/connection-limit.js';
 import {
   CALL_BYTES,
   UNSENT_BYTES_COUNTED_MAX,
@@ -40,16 +44,16 @@ import { Stream, type CallStatus } from './stream.js';
 import { Uploads } from './uploads.js';
 
 export interface ServerLimits extends Http2Limits, SessionLimits {
-  /** Calls at a time. */
+  /** How many calls a connection may have open at the same time. */
   readonly streamsMax: number;
 }
 
 export interface ServerEvents extends SessionPort {
   /** May change the metadata of a call before its handler sees it. */
   checkCaller(metadata: Metadata): void;
-  /** Takes a request that is not gRPC. Default: it gets the status 415. */
+  /** Takes a request that is not gRPC. Without this handler, it gets the status 415. */
   readonly http?: ((exchange: HttpExchange) => void) | undefined;
-  /** The client was told to use another server. */
+  /** Reports that `sendAway` has asked the client to use another server. */
   readonly sentAway?: () => void;
 }
 
@@ -59,14 +63,14 @@ const TICK_MS_MAX = 1_000;
 /** A stalled reader is checked this many times within its time limit. */
 const TICKS_MIN = 4;
 /**
- * Calls that the client resets within a second or two (CVE-2023-44487). Flow control does not hold them back, and they may have
- * caused work. A connection with more of them is read more slowly.
+ * The allowed rate of calls that the client resets within a second or two (CVE-2023-44487). Flow control does not hold them
+ * back, and they may have caused work. A connection with more of them is read more slowly.
  */
 const RESET_BURST = 5_000;
 const RESETS_PER_SECOND = 2_000;
 const RESET_DELAY_MS = 10;
 /** The work of starting a handler and ending it, in frames. */
-const CALL_FRAMES = 8;
+const CALL_COST_FRAMES = 8;
 
 class ServerStream extends Stream {
   /** The memory of its call, without messages. */
@@ -81,21 +85,21 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   readonly #events: ServerEvents;
   readonly #decoder: HeaderDecoder<RequestHead>;
   readonly #budget = new FrameBudget();
-  readonly #resets = new Budget(RESET_BURST, RESETS_PER_SECOND, performance.now());
+  readonly #resets = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
   readonly #uploads = new Uploads();
   readonly #stalled: StalledStreams;
-  readonly #place: Place | undefined;
+  readonly #slot: Slot | undefined;
   #isIdle = true;
   /** The memory of the open calls, and the part of the port's memory that is reserved for this connection. */
   #heldBytes = 0;
   #reservedBytes = 0;
   /** The newest stream at the last tick, and at the tick before it. */
-  #lastAtTick = 0;
-  #lastOld = 0;
+  #newestAtLastTick = 0;
+  #newestTwoTicksAgo = 0;
   #refusals = 0;
   /** The result of the last `refuse`. */
   #hasRefused = false;
-  /** After `drain`: the last stream that is answered. */
+  /** The id of the last stream that is answered. Only `drain` lowers it. */
   #lastAccepted = INT31_MAX;
 
   /** The client's preface must have been read from `socket`. */
@@ -111,25 +115,29 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     this.#events = events;
     this.#decoder = new HeaderDecoder(limits.headerListBytesMax, (fields) => {
       const head = readRequest(fields);
-      // One byte of a block may stand for a field of 4 KiB (CVE-2016-6581).
+      // One byte of a block may stand for a field of 4 KiB (CVE-2016-6581), so each 256 decoded bytes count as a frame.
       this.charge(head.bytes >> 8);
       events.checkCaller(head.metadata);
       return head;
     });
     this.#stalled = new StalledStreams(events);
-    this.#place = placeOf(socket);
-    if (this.#place !== undefined) this.#place.close = (why) => this.#giveWay(why);
+    this.#slot = findSlot(socket);
+    if (this.#slot !== undefined)
+      this.#slot.close = (reason) => this.#closeForNewConnection(reason);
     socket.resume();
   }
 
-  evict(why: string): void {
-    this.goAway(ErrorCode.enhanceYourCalm, why);
+  evict(reason: string): void {
+    this.goAway(ErrorCode.enhanceYourCalm, reason);
   }
 
-  /** Another connection needs its file descriptor now. The client may repeat the calls that have not arrived. */
-  #giveWay(why: string): void {
-    this.output().addGoAway(Math.min(this.#lastAccepted, this.lastStream), ErrorCode.none, why);
-    this.destroy(why);
+  /**
+   * Closes the connection, because another one needs its file descriptor. The client may retry the calls that have not
+   * arrived.
+   */
+  #closeForNewConnection(reason: string): void {
+    this.output().addGoAway(Math.min(this.#lastAccepted, this.lastStream), ErrorCode.none, reason);
+    this.destroy(reason);
   }
 
   /** Accepts no more calls, and closes the connection after the last answer. */
@@ -159,7 +167,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   }
 
   finished(stream: Stream): void {
-    this.#budget.answered();
+    this.#budget.creditAnswer();
     if (stream.hasReceivedEnd) this.remove(stream, null);
     else {
       stream.close(null);
@@ -167,37 +175,40 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     }
   }
 
-  protected removed(stream: ServerStream, wasAborted: boolean): void {
+  protected onStreamRemoved(stream: ServerStream, wasAborted: boolean): void {
     this.#heldBytes -= stream.heldBytes;
     this.#uploads.remove(stream);
     // Streams that the client makes us reset count like those that it resets (CVE-2025-8671).
     if (wasAborted) {
-      this.charge(CALL_FRAMES);
-      const isRapid = stream.id > this.#lastOld;
+      this.charge(CALL_COST_FRAMES);
+      const isRapid = stream.id > this.#newestTwoTicksAgo;
       if (isRapid && !this.#resets.spend(performance.now())) this.delay(RESET_DELAY_MS);
     }
     if (this.streams.size === 0 && this.#lastAccepted < INT31_MAX) this.drain();
   }
 
-  protected override close(why: CallStatus): void {
-    super.close(why);
-    this.#stalled.checked();
+  protected override close(reason: CallStatus): void {
+    super.close(reason);
+    this.#stalled.finishCheck();
     this.#reserve(0);
   }
 
-  /** Clients repeat the calls after the last stream in a GOAWAY. So it names every stream that may have had an effect. */
+  /** Clients retry the calls after the last stream in a GOAWAY. So it names every stream that may have had an effect. */
   protected override goAway(code: number, details: string): void {
-    if (!this.isClosed) this.#events.cut(details);
+    if (!this.isClosed) this.#events.reportAbuse(details);
     super.goAway(code, details, Math.min(this.#lastAccepted, this.lastStream));
   }
 
-  /** Handlers have their own boundary, so the state of this connection is no longer reliable. */
-  protected override failed(error: unknown): void {
+  /**
+   * Closes the connection. The errors of handlers are caught elsewhere, so this error means that its own state is
+   * unreliable.
+   */
+  protected override handleInternalError(error: unknown): void {
     requestErrors.add('grpc', 'a frame', error);
     this.goAway(ErrorCode.internal, INTERNAL_ERROR);
   }
 
-  protected control({ type }: FrameReader): void {
+  protected handleControl({ type }: FrameReader): void {
     if (this.#budget.allowsControl(this.socket)) return;
     const isPing = type === FrameType.ping || type === FrameType.settings;
     throw new ConnectionError(
@@ -206,19 +217,19 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     );
   }
 
-  protected headers(frame: FrameReader): void {
+  protected handleHeaders(frame: FrameReader): void {
     const { stream: id } = frame;
     const isLast = (frame.flags & Flag.endStream) !== 0;
     const head = this.#decoder.decode(frame.bytes, frame.start, frame.end);
     if (id <= this.lastStream || id % 2 === 0) {
-      this.control(frame);
-      this.#trailers(id, isLast && head?.kind === 'trailers');
+      this.handleControl(frame);
+      this.#handleTrailers(id, isLast && head?.kind === 'trailers');
       return;
     }
     const hasRoom = this.streams.size < this.#limits.streamsMax && id <= this.#lastAccepted;
     if (head?.kind !== 'request' || !hasRoom) {
       this.lastStream = id;
-      if (head?.kind !== 'request' || ++this.#refusals > FREE_REFUSALS) this.control(frame);
+      if (head?.kind !== 'request' || ++this.#refusals > FREE_REFUSALS) this.handleControl(frame);
       const code = hasRoom ? ErrorCode.protocol : ErrorCode.refusedStream;
       this.reset(id, head === null ? ErrorCode.enhanceYourCalm : code);
       return;
@@ -236,7 +247,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     if (this.#heldBytes > this.#reservedBytes) this.#reserve(this.#heldBytes);
     if (this.isClosed) return;
     if (this.#isIdle) this.#setIdle(false);
-    this.charge(CALL_FRAMES);
+    this.charge(CALL_COST_FRAMES);
     this.add(stream, id);
     const { http } = this.#events;
     if (head.httpFields === null || http === undefined) new ServerCall(this, stream, head).start();
@@ -255,11 +266,11 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
 
   #setIdle(isIdle: boolean): void {
     this.#isIdle = isIdle;
-    this.#place?.setIdle(isIdle);
+    this.#slot?.setIdle(isIdle);
   }
 
-  #trailers(id: number, isValid: boolean): void {
-    const stream = this.streamOf(id);
+  #handleTrailers(id: number, isValid: boolean): void {
+    const stream = this.findStream(id);
     if (stream === undefined) {
       if (id > this.lastReset)
         throw new ConnectionError(ErrorCode.streamClosed, `stream ${id} is closed`);
@@ -274,13 +285,14 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
       this.#checkStream(stream, ms);
       unsentBytes += Math.min(stream.unsentBytes, UNSENT_BYTES_COUNTED_MAX);
     }
-    this.#stalled.checked();
+    this.#stalled.finishCheck();
     if (!this.isClosed) this.#reserve(this.#heldBytes + unsentBytes);
     if (!this.#isIdle && this.streams.size === 0) this.#setIdle(true);
-    this.#lastOld = this.#lastAtTick;
-    this.#lastAtTick = this.lastStream;
+    this.#newestTwoTicksAgo = this.#newestAtLastTick;
+    this.#newestAtLastTick = this.lastStream;
   }
 
+  /** Resets a stream whose client does not close it after the answer, or has stopped reading. */
   #checkStream(stream: Stream, ms: number): void {
     const { id, hasSentEnd, hasUnsent } = stream;
     if (!hasSentEnd && !hasUnsent) return;

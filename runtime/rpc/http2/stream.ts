@@ -1,6 +1,7 @@
 /**
- * One HTTP/2 stream, which carries the messages of one gRPC call in both directions, with flow control. Sources: RFC
- * 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
+ * One stream of our own HTTP/2, on a client or a server. It carries the messages of one gRPC call in both directions: it
+ * splits outgoing messages into DATA frames as flow control allows, and joins incoming frames into messages for its
+ * listener. Sources: RFC 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
  */
 import { status, type Metadata } from '@grpc/grpc-js';
 import { decompress } from '../server/decompression.js';
@@ -23,7 +24,7 @@ export interface CallStatus {
 }
 
 export interface StreamListener {
-  /** The message may be a view of more bytes. */
+  /** A message has arrived. It may be a view of a larger buffer. */
   received(message: Buffer): void;
   /** More bytes of a message have arrived, but not all. */
   receiving?(): void;
@@ -33,8 +34,8 @@ export interface StreamListener {
   unreadable(problem: CallStatus): void;
   /** The memory of received bytes that are not delivered yet has changed. The listener may end the call. */
   buffered?(bytes: number): void;
-  /** The last event. `why` null: this side has ended the call. */
-  closed(why: CallStatus | null): void;
+  /** This is the last event. `reason` is null if this side has ended the call. */
+  closed(reason: CallStatus | null): void;
 }
 
 /** What a stream needs from its connection. */
@@ -48,28 +49,28 @@ export interface StreamConnection {
   /** Calls `sendFrame` of the stream whenever there is room, until it returns false. */
   schedule(stream: Stream): void;
   sendHeaders(stream: Stream, block: Buffer, isLast: boolean): void;
-  /** False: the other side must not send more yet. The connection then calls `openWindow` of the stream later. */
+  /** Returns false if the other side must not send more yet. The connection then calls `openWindow` later. */
   mayOpenWindow(stream: Stream): boolean;
   /** The stream has sent its last frame. */
   finished(stream: Stream): void;
 }
 
-interface Unsent {
+interface UnsentChunk {
   bytes: Uint8Array;
   readonly isLast: boolean;
   readonly sent: (() => void) | null;
-  next: Unsent | null;
+  next: UnsentChunk | null;
 }
 
-/** Before each message: one byte that says whether it is compressed, and four with its length. */
+/** Each message begins with one byte that says whether it is compressed, and four with its length. */
 const PREFIX_BYTES = 5;
 /** Further messages wait for the next turn of the event loop, so that other streams are served too. */
 const MESSAGES_PER_TURN = 256;
 
 export class Stream {
-  /** 0 while a client waits until it may open the stream. */
+  /** The id is 0 while a client waits until it may open the stream. */
   id = 0;
-  /** Null after its last event. */
+  /** The listener becomes null after its last event. */
   listener: StreamListener | null = null;
   /** The value of `grpc-encoding`. */
   encoding = 'identity';
@@ -82,15 +83,15 @@ export class Stream {
   receiveWindow: number;
   hasSentEnd = false;
   hasReceivedEnd = false;
-  /** The bytes that `content-length` still promises; NaN without this header. */
+  /** The bytes that `content-length` still promises, or NaN without this header. */
   promisedBytes = NaN;
   unsentBytes = 0;
   /** For how long the other side has read less than a frame, or has not closed a call that is over. */
   stalledMs = 0;
-  readonly #carrier: StreamConnection;
-  /** A linked list, because `shift` copies all of a long array. */
-  #firstUnsent: Unsent | null = null;
-  #lastUnsent: Unsent | null = null;
+  readonly #connection: StreamConnection;
+  /** The send queue is a linked list, because `shift` copies all of a long array. */
+  #firstUnsent: UnsentChunk | null = null;
+  #lastUnsent: UnsentChunk | null = null;
   #sentSinceStall = 0;
   #trailers: Buffer | null = null;
   /** Received bytes that are not delivered yet, from `#start` to `#end`. Bytes before `#end` never change. */
@@ -104,45 +105,50 @@ export class Stream {
   /** True while messages are delivered, decompressed or postponed, and after the last one. */
   #isBusy = false;
 
-  constructor(carrier: StreamConnection) {
-    this.#carrier = carrier;
-    this.receiveWindow = carrier.limits.windowBytes;
+  constructor(connection: StreamConnection) {
+    this.#connection = connection;
+    this.receiveWindow = connection.limits.windowBytes;
   }
 
   get hasUnsent(): boolean {
     return this.#firstUnsent !== null;
   }
 
-  /** The size of the message that has begun to arrive; 0: there is none. */
+  /** The size of the message that has begun to arrive, or 0 if there is none. */
   get incomingBytes(): number {
     return this.#end - this.#start < PREFIX_BYTES ? 0 : this.#unread.readUInt32BE(this.#start + 1);
   }
 
   /**
    * Sends a message. `sent` is called when flow control has let all of it pass, which may be at once, and never if the
-   * stream breaks. `isLast`: a client ends its half of the stream with it.
+   * stream breaks. A client sets `isLast` to end its half of the stream.
    */
   write(message: EncodedMessage, sent: (() => void) | null, isLast = false): void {
     if (this.listener === null || this.#trailers !== null) return;
     const length = PREFIX_BYTES + message.length;
     const isInParts = message instanceof LongMessage;
-    if (isInParts || this.hasUnsent || length > this.sendWindow || length > this.#carrier.room()) {
+    if (
+      isInParts ||
+      this.hasUnsent ||
+      length > this.sendWindow ||
+      length > this.#connection.room()
+    ) {
       const prefix = new Uint8Array(PREFIX_BYTES);
       writeUint32(prefix, 1, message.length);
-      const all =
-        message.length === 0 ? [prefix] : [prefix, ...(isInParts ? message.parts : [message])];
-      const last = all.pop() as Uint8Array;
-      for (const part of all) this.#enqueue(part, null, false);
+      const parts = isInParts ? message.parts : [message];
+      const chunks = message.length === 0 ? [prefix] : [prefix, ...parts];
+      const last = chunks.pop() as Uint8Array;
+      for (const part of chunks) this.#enqueue(part, null, false);
       this.#enqueue(last, sent, isLast);
-      this.#carrier.schedule(this);
+      this.#connection.schedule(this);
       return;
     }
-    const output = this.#carrier.output();
+    const output = this.#connection.output();
     const at = output.begin(FrameType.data, isLast ? Flag.endStream : 0, this.id, length);
     output.bytes[at] = 0;
     writeUint32(output.bytes, at + 1, message.length);
     output.bytes.set(message, at + PREFIX_BYTES);
-    this.#count(length, isLast);
+    this.#recordSent(length, isLast);
     sent?.();
   }
 
@@ -150,7 +156,7 @@ export class Stream {
   writeBytes(bytes: Uint8Array, sent: () => void, isLast: boolean): void {
     if (this.listener === null) return;
     this.#enqueue(bytes, sent, isLast);
-    this.#carrier.schedule(this);
+    this.#connection.schedule(this);
   }
 
   /** A server ends the call with this header block, after all its messages. */
@@ -160,26 +166,26 @@ export class Stream {
     this.#unread = NO_BYTES;
     this.#start = this.#end = 0;
     if (this.hasUnsent) return;
-    this.#carrier.sendHeaders(this, trailers, true);
-    this.#count(0, true);
+    this.#connection.sendHeaders(this, trailers, true);
+    this.#recordSent(0, true);
   }
 
   /** Sends one frame of what waits. Returns false if nothing waits, or if the window of this stream is used up. */
   sendFrame(): boolean {
     const first = this.#firstUnsent;
     if (first === null || this.sendWindow <= 0) return false;
-    const part = first.bytes.subarray(0, Math.min(this.sendWindow, this.#carrier.room()));
+    const part = first.bytes.subarray(0, Math.min(this.sendWindow, this.#connection.room()));
     first.bytes = first.bytes.subarray(part.length);
     const isDone = first.bytes.length === 0;
     const isLast = isDone && first.isLast;
-    this.#carrier.output().add(FrameType.data, isLast ? Flag.endStream : 0, this.id, part);
+    this.#connection.output().add(FrameType.data, isLast ? Flag.endStream : 0, this.id, part);
     this.unsentBytes -= part.length;
     if (isDone) this.#dequeue(first);
     this.#sentSinceStall += part.length;
     if (this.#sentSinceStall >= FRAME_BYTES_MAX || !this.hasUnsent) {
       this.#sentSinceStall = this.stalledMs = 0;
     }
-    this.#count(part.length, isLast);
+    this.#recordSent(part.length, isLast);
     if (isDone) first.sent?.();
     if (this.#trailers !== null) this.finish(this.#trailers);
     return true;
@@ -197,65 +203,67 @@ export class Stream {
   }
 
   /**
-   * Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. `isLent`: the bytes will be
-   * overwritten.
+   * Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. `isLent` says
+   * that the socket will reuse `bytes`.
    */
   receive(bytes: Buffer, start: number, end: number, isLent = false): void {
     const from = this.#start === this.#end && !isLent ? this.#deliver(bytes, start, end) : start;
-    if (from < end && this.#isWanted) this.#keep(bytes, from, end);
+    if (from < end && this.#isActive) this.#buffer(bytes, from, end);
     this.#deliverUnread();
     if (this.#start < this.#end && !this.#isPaused && !this.#isBusy) this.listener?.receiving?.();
   }
 
   /** Drops what is not sent or delivered, and gives the listener its last event. */
-  close(why: CallStatus | null): void {
+  close(reason: CallStatus | null): void {
     const { listener } = this;
     this.listener = null;
     while (this.#firstUnsent !== null) this.#dequeue(this.#firstUnsent);
     this.#unread = NO_BYTES;
-    listener?.closed(why);
+    listener?.closed(reason);
   }
 
   /** False once the call has ended, even if its last messages are not sent yet. */
-  get #isWanted(): boolean {
+  get #isActive(): boolean {
     return this.listener !== null && this.#trailers === null;
   }
 
   #enqueue(bytes: Uint8Array, sent: (() => void) | null, isLast: boolean): void {
-    const unsent: Unsent = { bytes, isLast, sent, next: null };
+    const unsent: UnsentChunk = { bytes, isLast, sent, next: null };
     if (this.#lastUnsent === null) this.#firstUnsent = unsent;
     else this.#lastUnsent.next = unsent;
     this.#lastUnsent = unsent;
     this.unsentBytes += bytes.length;
   }
 
-  #dequeue({ bytes, next }: Unsent): void {
+  #dequeue({ bytes, next }: UnsentChunk): void {
     this.unsentBytes -= bytes.length;
     this.#firstUnsent = next;
     if (next === null) this.#lastUnsent = null;
   }
 
-  #count(sentBytes: number, isLast: boolean): void {
+  #recordSent(sentBytes: number, isLast: boolean): void {
     this.sendWindow -= sentBytes;
-    this.#carrier.sendWindow -= sentBytes;
+    this.#connection.sendWindow -= sentBytes;
     if (!isLast) return;
     this.hasSentEnd = true;
-    this.#carrier.finished(this);
+    this.#connection.finished(this);
   }
 
-  /** The buffer grows with the bytes that have arrived, and not with the length that a prefix claims. */
-  #keep(bytes: Buffer, start: number, end: number): void {
+  /** Buffers undelivered bytes. The buffer grows with the bytes that have arrived, because a prefix may claim any length. */
+  #buffer(bytes: Buffer, start: number, end: number): void {
     if (this.#end + end - start > this.#unread.length) {
-      const kept = this.#end - this.#start;
-      const needed = kept + end - start;
-      const hasPrefix = kept === 0 && needed >= PREFIX_BYTES;
-      const claimed =
+      const keptBytes = this.#end - this.#start;
+      const neededBytes = keptBytes + end - start;
+      const hasPrefix = keptBytes === 0 && neededBytes >= PREFIX_BYTES;
+      const claimedBytes =
         PREFIX_BYTES + (hasPrefix ? bytes.readUInt32BE(start + 1) : this.incomingBytes);
       const larger = Buffer.allocUnsafe(
-        claimed >= needed ? Math.min(claimed, this.bufferFactor * needed) : 2 * needed,
+        claimedBytes >= neededBytes
+          ? Math.min(claimedBytes, this.bufferFactor * neededBytes)
+          : 2 * neededBytes,
       );
       this.#unread.copy(larger, 0, this.#start, this.#end);
-      [this.#unread, this.#start, this.#end] = [larger, 0, kept];
+      [this.#unread, this.#start, this.#end] = [larger, 0, keptBytes];
     }
     this.#end += bytes.copy(this.#unread, this.#end, start, end);
   }
@@ -279,9 +287,9 @@ export class Stream {
 
   /** Lets the other side send more, if it has used half of its window. */
   openWindow(): void {
-    const { windowBytes } = this.#carrier.limits;
-    if (this.receiveWindow > windowBytes / 2 || !this.#carrier.mayOpenWindow(this)) return;
-    this.#carrier
+    const { windowBytes } = this.#connection.limits;
+    if (this.receiveWindow > windowBytes / 2 || !this.#connection.mayOpenWindow(this)) return;
+    this.#connection
       .output()
       .addNumber(FrameType.windowUpdate, this.id, windowBytes - this.receiveWindow);
     this.receiveWindow = windowBytes;
@@ -290,10 +298,10 @@ export class Stream {
   /** Delivers the complete messages in these bytes. Returns the position of the rest. */
   #deliver(bytes: Buffer, start: number, end: number): number {
     if (!this.hasMessages) return this.#deliverBytes(bytes, start, end);
-    const { messageBytesMax } = this.#carrier.limits;
+    const { messageBytesMax } = this.#connection.limits;
     let at = start;
     for (let count = 1; end - at >= PREFIX_BYTES; count += 1) {
-      if (this.#isPaused || this.#isBusy || !this.#isWanted) break;
+      if (this.#isPaused || this.#isBusy || !this.#isActive) break;
       const length = bytes.readUInt32BE(at + 1);
       if (length > messageBytesMax) {
         this.#fail(
@@ -310,17 +318,19 @@ export class Stream {
       else {
         this.listener?.received(message);
         if (count < MESSAGES_PER_TURN) this.#isBusy = false;
-        else setImmediate(() => this.#continue());
+        else setImmediate(() => this.#resumeDelivery());
       }
       at = next;
     }
     return at;
   }
 
-  /** In parts, because the memory of a delivered part no longer counts. */
+  /**
+   * Delivers a body that is not gRPC. It uses small chunks, because the memory of a delivered chunk is no longer counted.
+   */
   #deliverBytes(bytes: Buffer, start: number, end: number): number {
     let at = start;
-    while (at < end && !this.#isPaused && !this.#isBusy && this.#isWanted) {
+    while (at < end && !this.#isPaused && !this.#isBusy && this.#isActive) {
       const next = Math.min(end, at + FRAME_BYTES_MAX);
       this.#isBusy = true;
       this.listener?.received(bytes.subarray(at, next));
@@ -330,7 +340,7 @@ export class Stream {
     return at;
   }
 
-  #continue(): void {
+  #resumeDelivery(): void {
     this.#isBusy = false;
     this.#deliverUnread();
   }
@@ -341,15 +351,15 @@ export class Stream {
       return;
     }
     this.#compressedBytes = bytes.length;
-    decompress(this.#carrier, {
+    decompress(this.#connection, {
       encoding: this.encoding,
       bytes,
-      decompressedBytesMax: this.#carrier.limits.messageBytesMax,
-      isWanted: () => this.#isWanted,
+      decompressedBytesMax: this.#connection.limits.messageBytesMax,
+      isWanted: () => this.#isActive,
       done: (decompressed) => {
         this.#compressedBytes = 0;
         this.listener?.received(decompressed);
-        this.#continue();
+        this.#resumeDelivery();
       },
       failed: (problem) => this.listener?.unreadable(problem),
     });

@@ -1,4 +1,8 @@
-/** Checks the requests of one gRPC call before they are decoded, and counts their memory. Both HTTP/2 paths use it. */
+/**
+ * Checks the requests of one gRPC call before they are decoded, and reports their memory to the port's `RequestMemory`. A
+ * small message can decode into many objects, so its length alone is not a safe limit. grpc-js and our own HTTP/2 both
+ * use it.
+ */
 import { status } from '@grpc/grpc-js';
 import { unaryError, type UnaryError } from '../errors.js';
 import type { CallStatus } from '../http2/stream.js';
@@ -10,11 +14,11 @@ import { MalformedMessage } from '../../../core/protobuf/index.js';
 
 export interface RequestLimits {
   readonly memory: RequestMemory;
-  /** The shape of a method's requests. Undefined: they are not Protocol Buffers. */
+  /** Returns the structure of a method's requests, or undefined if it is not known. */
   readonly shapeOf: (path: string) => Shape | undefined;
 }
 
-/** A message that needs no more memory than this is not counted. Its call needs as much. */
+/** A message that needs no more memory than this is not counted, because the call itself already needs more. */
 const UNCOUNTED_BYTES_MAX = 4 * 1024;
 
 export class CallMemory implements Holder {
@@ -28,7 +32,7 @@ export class CallMemory implements Holder {
   #messageBytes = 0;
   #isReleased = false;
 
-  /** `peer`: `host:port` of the client. `end` ends the call. */
+  /** `path` is the gRPC method, and `peer` is the `host:port` of the client. `end` ends the call when it is evicted. */
   constructor(limits: RequestLimits, path: string, peer: string, end: (error: UnaryError) => void) {
     this.address = hostOf(peer);
     this.#limits = limits;
@@ -40,7 +44,7 @@ export class CallMemory implements Holder {
   buffered(bytes: number): void {
     if (bytes === this.#bufferedBytes) return;
     this.#bufferedBytes = bytes;
-    this.#count();
+    this.#report();
   }
 
   /**
@@ -61,7 +65,7 @@ export class CallMemory implements Holder {
     }
     if (bytes <= UNCOUNTED_BYTES_MAX) return null;
     this.#messageBytes += bytes;
-    this.#count();
+    this.#report();
     return null;
   }
 
@@ -70,12 +74,13 @@ export class CallMemory implements Holder {
     this.#end(error);
   }
 
+  /** Stops counting. Call it when the call ends. */
   release(): void {
     if (this.#bufferedBytes + this.#messageBytes > 0) this.#limits.memory.set(this, 0);
     this.#isReleased = true;
   }
 
-  #count(): void {
+  #report(): void {
     if (!this.#isReleased) this.#limits.memory.set(this, this.#bufferedBytes + this.#messageBytes);
   }
 }

@@ -1,17 +1,17 @@
 import fc from 'fast-check';
-import { ConnectionLimit, FEW_CONNECTIONS, type Place } from './connection-limit.js';
+import { ConnectionLimit, FEW_CONNECTIONS, type Slot } from './connection-limit.js';
 
 function port(connectionsMax: number) {
   const limit = new ConnectionLimit({ connectionsMax });
   const closed: string[] = [];
   /** The first letter of the name is the address. */
-  const enter = (name: string, isIdle = true): Place | string => {
+  const enter = (name: string, isIdle = true): Slot | string => {
     const place = limit.enter(name.charAt(0), () => closed.push(name));
     if (typeof place !== 'string') place.setIdle(isIdle);
     return place;
   };
-  const crowd = (address: string, count: number, isIdle: boolean): Place[] =>
-    Array.from({ length: count }, (_, at) => enter(`${address}${at}`, isIdle) as Place);
+  const crowd = (address: string, count: number, isIdle: boolean): Slot[] =>
+    Array.from({ length: count }, (_, at) => enter(`${address}${at}`, isIdle) as Slot);
   return { limit, closed, enter, crowd };
 }
 
@@ -48,12 +48,12 @@ test('the size is the number of connections that were let in, and have neither l
   fc.assert(
     fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
       const limit = new ConnectionLimit({ connectionsMax: 12 });
-      const open = new Set<Place>();
+      const open = new Set<Slot>();
       for (const [address, isIdle, index] of steps) {
-        const place: Place | string | undefined =
+        const place: Slot | string | undefined =
           address === 'leave'
             ? [...open][index % open.size]
-            : limit.enter(address, () => open.delete(place as Place));
+            : limit.enter(address, () => open.delete(place as Slot));
         if (typeof place !== 'object') continue;
         if (open.delete(place)) place.leave();
         else open.add(place);

@@ -1,6 +1,7 @@
 /**
- * Limits the number of connections on a port. One address may have all of them, because a load balancer is one address. No
- * timer closes an idle connection. When the port is full, a new connection takes the place of another one.
+ * Limits the number of connections on a port, so that the process does not run out of file descriptors. Each connection
+ * has a slot. One address may have all slots, because a load balancer is one address. No timer closes an idle connection.
+ * When the port is full, a new connection evicts another one.
  */
 import type { Socket } from 'node:net';
 
@@ -11,31 +12,35 @@ export interface ConnectionLimits {
   readonly isCapped?: boolean;
 }
 
-/** The place of one connection. It is idle at first. */
-export interface Place {
-  /** Closes the connection at once, because another one needs its place. The owner may replace it to tell the client why. */
-  close: (why: string) => void;
-  /** `isIdle`: the connection has no open call. */
+/** The slot of one connection. A new connection counts as idle. */
+export interface Slot {
+  /**
+   * Closes the connection at once when it is evicted. The owner may replace this function to send the reason to the
+   * client.
+   */
+  close: (reason: string) => void;
+  /** Records whether the connection is idle, which means that it has no open call. */
   setIdle(isIdle: boolean): void;
+  /** Frees the slot. Further calls do nothing. */
   leave(): void;
 }
 
 /** The connections of one address, each set with the oldest first. */
-interface Share {
-  readonly idle: Set<Place>;
-  readonly busy: Set<Place>;
+interface AddressGroup {
+  readonly idle: Set<Slot>;
+  readonly busy: Set<Slot>;
 }
 
-/** An address with no more connections than this keeps the busy ones. So no crowd can end the links between nodes. */
+/** An address with at most this many connections keeps its busy ones. So a flood cannot evict the links between nodes. */
 export const FEW_CONNECTIONS = 8;
 
 export class ConnectionLimit {
   readonly #limits: ConnectionLimits;
-  readonly #shares = new Map<string, Share>();
-  /** By their number of connections. The last set is not empty. */
-  readonly #bySize: Set<Share>[] = [];
-  /** Of all addresses, the oldest first. */
-  readonly #idle = new Set<Place>();
+  readonly #groups = new Map<string, AddressGroup>();
+  /** The groups, indexed by their number of connections. The last set is never empty. */
+  readonly #bySize: Set<AddressGroup>[] = [];
+  /** The idle connections of all addresses, with the oldest first. */
+  readonly #idle = new Set<Slot>();
   #size = 0;
 
   constructor(limits: ConnectionLimits) {
@@ -46,94 +51,100 @@ export class ConnectionLimit {
     return this.#size;
   }
 
-  /** Counts a connection until it leaves its place. Returns the error if no other connection can make room. */
-  enter(address: string, close: Place['close']): Place | string {
+  /** Returns a slot for a new connection, or an error text if the port is full and no connection can be evicted. */
+  enter(address: string, close: Slot['close']): Slot | string {
     const { connectionsMax, isCapped = false } = this.#limits;
     if (this.#size >= connectionsMax) {
       const remedy = isCapped
         ? 'let this process open more files (ulimit -n)'
         : 'raise MAX_CONNECTIONS';
-      const why = `this port has ${this.#size} connections, which is its limit; use another proxy or node, or ${remedy}`;
-      const victim = this.#victimFor(address);
-      if (victim === undefined) return why;
+      const reason = `this port has ${this.#size} connections, which is its limit; use another proxy or node, or ${remedy}`;
+      const victim = this.#chooseVictim(address);
+      if (victim === undefined) return reason;
       victim.leave();
-      victim.close(why);
+      victim.close(reason);
     }
     return this.#add(address, close);
   }
 
-  /** The address with the most connections pays, so that a crowd only pushes out its own members. */
-  #victimFor(address: string): Place | undefined {
+  /** Chooses a connection of the address that has the most, so that a flood evicts only its own connections. */
+  #chooseVictim(address: string): Slot | undefined {
     const [largest] = this.#bySize.at(-1) ?? [];
     const [oldestIdle] = this.#idle;
-    if (largest === undefined || sizeOf(largest) <= FEW_CONNECTIONS) return oldestIdle;
+    if (largest === undefined || countConnections(largest) <= FEW_CONNECTIONS) return oldestIdle;
     const [idle] = largest.idle;
     const [busy] = largest.busy;
-    return idle ?? (sizeOf(largest) > sizeOf(this.#shares.get(address)) + 1 ? busy : undefined);
+    // A busy connection is evicted only if that makes the two addresses more equal.
+    return (
+      idle ??
+      (countConnections(largest) > countConnections(this.#groups.get(address)) + 1
+        ? busy
+        : undefined)
+    );
   }
 
-  #add(address: string, close: Place['close']): Place {
-    const share = this.#shares.get(address) ?? { idle: new Set<Place>(), busy: new Set<Place>() };
+  #add(address: string, close: Slot['close']): Slot {
+    const group = this.#groups.get(address) ?? { idle: new Set<Slot>(), busy: new Set<Slot>() };
     const remove = (): boolean => {
-      this.#idle.delete(place);
-      return share.idle.delete(place) || share.busy.delete(place);
+      this.#idle.delete(slot);
+      return group.idle.delete(slot) || group.busy.delete(slot);
     };
     const insert = (isIdle: boolean): void => {
-      (isIdle ? share.idle : share.busy).add(place);
-      if (isIdle) this.#idle.add(place);
+      (isIdle ? group.idle : group.busy).add(slot);
+      if (isIdle) this.#idle.add(slot);
     };
-    const place: Place = {
+    const slot: Slot = {
       close,
       setIdle: (isIdle) => {
         if (remove()) insert(isIdle);
       },
       leave: () => {
-        if (remove()) this.#resized(address, share, -1);
+        if (remove()) this.#updateSize(address, group, -1);
       },
     };
     insert(true);
-    this.#resized(address, share, 1);
-    return place;
+    this.#updateSize(address, group, 1);
+    return slot;
   }
 
-  #resized(address: string, share: Share, change: number): void {
-    const size = sizeOf(share);
+  #updateSize(address: string, group: AddressGroup, change: number): void {
+    const size = countConnections(group);
     this.#size += change;
-    this.#bySize[size - change]?.delete(share);
-    if (size === 0) this.#shares.delete(address);
+    this.#bySize[size - change]?.delete(group);
+    if (size === 0) this.#groups.delete(address);
     else {
-      this.#shares.set(address, share);
-      (this.#bySize[size] ??= new Set()).add(share);
+      this.#groups.set(address, group);
+      (this.#bySize[size] ??= new Set()).add(group);
     }
     if (this.#bySize.at(-1)?.size === 0) this.#bySize.pop();
   }
 }
 
-function sizeOf(share: Share | undefined): number {
-  return share === undefined ? 0 : share.idle.size + share.busy.size;
+function countConnections(group: AddressGroup | undefined): number {
+  return group === undefined ? 0 : group.idle.size + group.busy.size;
 }
 
-/** By both ends of the connection. With TLS a connection has two sockets, and both have the same ends. */
-const places = new Map<string, Place>();
+/** The slots, by the addresses of both ends. The socket cannot be the key, because a TLS connection has two sockets. */
+const slots = new Map<string, Slot>();
 
-/** Gives a new connection a place until it closes. Returns the error if there is none; null: it has one. */
+/** Gives a new connection a slot until it closes. Returns null on success, and otherwise the error text. */
 export function admit(limit: ConnectionLimit, socket: Socket): string | null {
-  const place = limit.enter(socket.remoteAddress ?? 'unknown', () => socket.destroy());
-  if (typeof place === 'string') return place;
-  const ends = endsOf(socket);
-  places.set(ends, place);
+  const slot = limit.enter(socket.remoteAddress ?? 'unknown', () => socket.destroy());
+  if (typeof slot === 'string') return slot;
+  const key = connectionKey(socket);
+  slots.set(key, slot);
   socket.once('close', () => {
-    place.leave();
-    if (places.get(ends) === place) places.delete(ends);
+    slot.leave();
+    if (slots.get(key) === slot) slots.delete(key);
   });
   return null;
 }
 
-/** The place that `admit` gave to this connection. Undefined: it is closed, or its port has no limit. */
-export function placeOf(socket: Socket): Place | undefined {
-  return places.get(endsOf(socket));
+/** Returns the slot that `admit` gave to this connection, or undefined if it is closed or its port has no limit. */
+export function findSlot(socket: Socket): Slot | undefined {
+  return slots.get(connectionKey(socket));
 }
 
-function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+function connectionKey({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress}:${remotePort} ${localAddress}:${localPort}`;
 }

@@ -1,4 +1,7 @@
-/** Gives the calls of grpc-js the limits that `ServerCall` has on the fast path: for memory, compression and error texts. */
+/**
+ * A grpc-js interceptor that limits each call: the memory of its requests, their decompression, and the length of its
+ * error text. grpc-js has no options for these. `ServerCall` applies the same limits in our own HTTP/2.
+ */
 import type { ServerHttp2Stream } from 'node:http2';
 import type { ServerInterceptor } from '@grpc/grpc-js';
 import type { CallStatus } from '../http2/stream.js';
@@ -6,7 +9,7 @@ import { sendableDetails } from '../server/call-boundary.js';
 import { CallMemory, type RequestLimits } from './call-memory.js';
 import { decompress } from '../server/decompression.js';
 import { NOT_COMPRESSED, passThrough } from '../transport/raw-messages.js';
-import { interceptorOf } from '../server/unary-errors.js';
+import { asInterceptor } from '../server/unary-errors.js';
 
 /** grpc-js 1.14 shows an interceptor only decoded messages, so this uses private members of its call. */
 interface BaseCall {
@@ -17,9 +20,10 @@ interface BaseCall {
   handleEndEvent(): void;
 }
 
+/** Each gRPC message begins with a compression flag and its length. */
 const PREFIX_BYTES = 5;
-/** grpc-js keeps each frame until its message is complete. This counts for its objects, with a margin because they are on the heap. */
-const FRAME_BYTES = 1_024;
+/** grpc-js keeps each frame until its message is complete. This is a generous estimate for the objects of one frame. */
+const FRAME_OVERHEAD_BYTES = 1_024;
 /** A frame is a view of a whole read of the socket. A smaller one is copied, so that the rest can be freed. */
 const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
 
@@ -28,9 +32,12 @@ export function onDataFrame(handlerCall: object, listener: () => void): void {
   (handlerCall as { call: BaseCall }).call.stream.on('data', listener);
 }
 
-/** It must be the first interceptor, which gets the call of grpc-js itself. */
-export function limitedCalls(limits: RequestLimits, messageBytesMax: number): ServerInterceptor {
-  return interceptorOf((method, call) => {
+/** Creates the interceptor. It must be the first one, because only the first gets the call object of grpc-js itself. */
+export function limitInterceptor(
+  limits: RequestLimits,
+  messageBytesMax: number,
+): ServerInterceptor {
+  return asInterceptor((method, call) => {
     const base = call as unknown as BaseCall;
     const peer = call.getPeer();
     const isRaw = method.requestDeserialize === passThrough;
@@ -52,7 +59,8 @@ export function limitedCalls(limits: RequestLimits, messageBytesMax: number): Se
     const handleDataFrame = base.handleDataFrame.bind(base);
     base.handleDataFrame = (data) => {
       if (bufferedBytes > 0) frames += 1;
-      memory.buffered((bufferedBytes += data.length) + frames * FRAME_BYTES);
+      bufferedBytes += data.length;
+      memory.buffered(bufferedBytes + frames * FRAME_OVERHEAD_BYTES);
       if (isEnded) return;
       const isCopied = frames > 0 && data.length < VIEW_BYTES_MIN;
       handleDataFrame(isCopied ? Buffer.from(new Uint8Array(data).buffer) : data);
@@ -67,7 +75,8 @@ export function limitedCalls(limits: RequestLimits, messageBytesMax: number): Se
         frames = 0;
         const failed = (problem: CallStatus): void => reject(Object.assign(new Error(), problem));
         const done = (decompressed: Buffer): void => {
-          memory.buffered((bufferedBytes -= framed.length) + frames * FRAME_BYTES);
+          bufferedBytes -= framed.length;
+          memory.buffered(bufferedBytes + frames * FRAME_OVERHEAD_BYTES);
           const problem = isRaw ? null : memory.admit(decompressed);
           if (problem !== null) failed(problem);
           else if (!isEnded) resolve(decompressed);

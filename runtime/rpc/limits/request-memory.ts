@@ -1,31 +1,33 @@
 /**
  * Limits the memory that the requests of one port hold together: bytes that wait for the rest of their message, and decoded
- * messages until their call ends. Above the limit, the address that holds the most loses calls. So nobody can keep others out.
+ * messages until their call ends. Above the limit, the address that holds the most loses calls. So one client cannot
+ * lock the others out.
  */
 import { unaryError, type UnaryError } from '../errors.js';
 
-/** 128 calls with etcd's largest request take 192 MiB. */
-export const REQUEST_MEMORY_BYTES = 512 * 1024 * 1024;
+/** The default limit. For comparison, 128 calls with etcd's largest request take 192 MiB. */
+const REQUEST_MEMORY_BYTES = 512 * 1024 * 1024;
 
 /** A call that holds memory. */
 export interface Holder {
-  /** Of its client, without the port. */
+  /** The IP address of the client. */
   readonly address: string;
   /** True if it waits for its client, and not for the cluster. Such a call is ended first. */
   readonly isUnfinished: boolean;
-  /** It must end now, and drop what it holds. It no longer counts. */
+  /** Ends the call at once with this error. Its memory is already subtracted. */
   evict(error: UnaryError): void;
 }
 
-interface Share {
+/** The memory of the calls from one IP address. */
+interface AddressUsage {
   bytes: number;
-  /** Oldest first. */
+  /** The bytes of each call, with the oldest call first. */
   readonly holders: Map<Holder, number>;
 }
 
 export class RequestMemory {
   readonly #bytesMax: number;
-  readonly #shares = new Map<string, Share>();
+  readonly #usageByAddress = new Map<string, AddressUsage>();
   #bytes = 0;
 
   constructor(bytesMax = REQUEST_MEMORY_BYTES) {
@@ -36,12 +38,12 @@ export class RequestMemory {
     return this.#bytes;
   }
 
-  /** Sets what a call holds; 0 at its end. This may evict any call, also this one. */
+  /** Sets how many bytes a call holds, which must be 0 at its end. This may evict any call, also this one. */
   set(holder: Holder, bytes: number): void {
-    this.#count(holder, bytes);
+    this.#record(holder, bytes);
     while (this.#bytes > this.#bytesMax) {
-      const victim = this.#victim(holder);
-      this.#count(victim, 0);
+      const victim = this.#chooseVictim(holder);
+      this.#record(victim, 0);
       const message =
         `the requests at this port hold more than ${this.#bytesMax} bytes, and those of your address hold ` +
         'the most; send fewer large requests at a time';
@@ -50,24 +52,27 @@ export class RequestMemory {
     }
   }
 
-  #count(holder: Holder, bytes: number): void {
-    const share = this.#shares.get(holder.address) ?? {
+  #record(holder: Holder, bytes: number): void {
+    const usage = this.#usageByAddress.get(holder.address) ?? {
       bytes: 0,
       holders: new Map<Holder, number>(),
     };
-    const growth = bytes - (share.holders.get(holder) ?? 0);
-    share.bytes += growth;
+    const growth = bytes - (usage.holders.get(holder) ?? 0);
+    usage.bytes += growth;
     this.#bytes += growth;
-    if (bytes > 0) share.holders.set(holder, bytes);
-    else share.holders.delete(holder);
-    if (share.bytes > 0) this.#shares.set(holder.address, share);
-    else this.#shares.delete(holder.address);
+    if (bytes > 0) usage.holders.set(holder, bytes);
+    else usage.holders.delete(holder);
+    if (usage.bytes > 0) this.#usageByAddress.set(holder.address, usage);
+    else this.#usageByAddress.delete(holder.address);
   }
 
-  #victim(growing: Holder): Holder {
-    const { holders } = [...this.#shares.values()].reduce((a, b) => (b.bytes > a.bytes ? b : a));
+  /** Chooses a call of the address that holds the most: its oldest unfinished call, or else its oldest call. */
+  #chooseVictim(fallback: Holder): Holder {
+    const { holders } = [...this.#usageByAddress.values()].reduce((a, b) =>
+      b.bytes > a.bytes ? b : a,
+    );
     for (const holder of holders.keys()) if (holder.isUnfinished) return holder;
-    const [oldest = growing] = holders.keys();
+    const [oldest = fallback] = holders.keys();
     return oldest;
   }
 }

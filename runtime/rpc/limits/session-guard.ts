@@ -1,12 +1,13 @@
 /**
- * Closes sessions of grpc-js that are abusive or stalled. Node itself ends a session after 8 CONTINUATION frames, 1,000
- * malformed or empty frames, or 1,000 unread answers to PINGs. The cases here are those that Node allows.
+ * Protects a port that grpc-js serves: it watches one HTTP/2 session, counts its memory, and ends it or its streams if
+ * the client is abusive or has stopped reading. Node itself ends a session after 8 CONTINUATION frames, 1,000 malformed
+ * or empty frames, or 1,000 unread answers to PINGs. This class handles the cases that Node allows.
  */
 import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { Budget } from './token-bucket.js';
-import { placeOf, type Place } from './connection-limit.js';
+import { TokenBucket } from './token-bucket.js';
+import { findSlot, type Slot } from './connection-limit.js';
 import {
   CALL_BYTES,
   UNSENT_BYTES_COUNTED_MAX,
@@ -24,19 +25,22 @@ import {
 interface OpenStream {
   /** The memory of its call, without messages. */
   readonly heldBytes: number;
-  /** What its reader leaves pending. In whole writes of at most 1 MiB; only single large items are larger. */
+  /**
+   * The bytes that the client had not read at the last check. The number changes only by whole writes, usually of at most
+   * 1 MiB.
+   */
   unreadBytes: number;
   /** Since when `unreadBytes` has not changed. */
   sinceMs: number;
 }
 
 /** Number of checks within `stalledReaderMs`. */
-const LOOKS = 3;
-/** A call takes about twice as much in grpc-js as on the fast path. */
+const CHECKS_PER_TIMEOUT = 3;
+/** A call takes about twice as much in grpc-js as in our own HTTP/2. */
 const GRPC_JS_CALL_BYTES = 2 * CALL_BYTES;
 /**
  * nghttp2 reports an error after 1,000 resets at once and 33 a second (CVE-2023-44487), and Node 20 has no option for that. Before
- * this happens, the client is asked to use a new connection for its next calls. Its open calls go on.
+ * this happens, the client is asked to use a new connection for its next calls. Its open calls continue.
  */
 const RESET_BURST = 500;
 const RESETS_PER_SECOND = 30;
@@ -47,15 +51,15 @@ export class SessionGuard implements HoldingConnection {
   readonly #socket: Socket;
   readonly #limits: SessionLimits;
   readonly #port: SessionPort;
-  readonly #place: Place | undefined;
+  readonly #slot: Slot | undefined;
   readonly #streams = new Map<ServerHttp2Stream, OpenStream>();
   readonly #budget = new FrameBudget();
-  readonly #resets = new Budget(RESET_BURST, RESETS_PER_SECOND, performance.now());
+  readonly #resets = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
   readonly #stalled: StalledStreams;
   #heldBytes = 0;
   #unreadBytes = 0;
-  #ending = false;
-  #isReplaced = false;
+  #isEnding = false;
+  #hasSentGoAway = false;
 
   constructor(
     session: ServerHttp2Session,
@@ -69,40 +73,43 @@ export class SessionGuard implements HoldingConnection {
     this.#limits = limits;
     this.#port = port;
     this.#stalled = new StalledStreams(port);
-    this.#place = placeOf(socket);
+    this.#slot = findSlot(socket);
     // grpc-js has no options for these settings.
     const { headerListBytesMax: maxHeaderListSize, windowBytes, stalledReaderMs } = limits;
     session.settings({ maxHeaderListSize, initialWindowSize: windowBytes });
     session.setLocalWindowSize(windowBytes);
-    const looks = setInterval(() => this.#look(performance.now()), stalledReaderMs / LOOKS).unref();
-    session.on('ping', this.#spend);
-    session.on('remoteSettings', this.#spend);
-    session.on('stream', (stream, headers) => this.#opened(stream, headers));
+    const checkTimer = setInterval(
+      () => this.#checkStalledStreams(performance.now()),
+      stalledReaderMs / CHECKS_PER_TIMEOUT,
+    ).unref();
+    session.on('ping', this.#countControlFrame);
+    session.on('remoteSettings', this.#countControlFrame);
+    session.on('stream', (stream, headers) => this.#trackStream(stream, headers));
     session.once('close', () => {
-      clearInterval(looks);
-      this.#ending = true;
-      this.#stalled.checked();
-      this.#report();
+      clearInterval(checkTimer);
+      this.#isEnding = true;
+      this.#stalled.finishCheck();
+      this.#reportMemory();
     });
   }
 
-  evict(why: string): void {
-    this.#end(why);
+  evict(reason: string): void {
+    this.#end(reason);
   }
 
-  #report(): void {
-    this.#port.memory.set(this, this.#ending ? 0 : this.#heldBytes + this.#unreadBytes);
+  #reportMemory(): void {
+    this.#port.memory.set(this, this.#isEnding ? 0 : this.#heldBytes + this.#unreadBytes);
   }
 
-  #opened(stream: ServerHttp2Stream, headers: object): void {
+  #trackStream(stream: ServerHttp2Stream, headers: object): void {
     const heldBytes = GRPC_JS_CALL_BYTES + JSON.stringify(headers).length;
-    if (this.#streams.size === 0) this.#place?.setIdle(false);
+    if (this.#streams.size === 0) this.#slot?.setIdle(false);
     this.#streams.set(stream, { heldBytes, unreadBytes: 0, sinceMs: 0 });
     this.#heldBytes += heldBytes;
-    this.#report();
+    this.#reportMemory();
     // A stream that was opened and reset in the same packet is already closed here.
-    if (stream.closed) this.#closed(stream);
-    else stream.once('close', () => this.#closed(stream));
+    if (stream.closed) this.#untrackStream(stream);
+    else stream.once('close', () => this.#untrackStream(stream));
     // The answer is sent. Without this, grpc-js would read for as long as the caller sends.
     stream.once('finish', () => {
       if (stream.readableEnded || stream.destroyed) return;
@@ -114,57 +121,60 @@ export class SessionGuard implements HoldingConnection {
   }
 
   /**
-   * Ends streams whose reader takes none of the pending data. Node's stream time-out does not find them, because
+   * Ends streams whose reader takes none of the pending data. Node's stream timeout does not find them, because
    * keepalive PINGs count as progress of every stream of the session.
    */
-  #look(now: number): void {
+  #checkStalledStreams(now: number): void {
     this.#unreadBytes = 0;
-    for (const [stream, open] of this.#streams) {
+    for (const [stream, state] of this.#streams) {
       const bytes = stream.writableLength;
       this.#unreadBytes += Math.min(bytes, UNSENT_BYTES_COUNTED_MAX);
-      if (bytes === 0 || bytes !== open.unreadBytes) {
-        open.unreadBytes = bytes;
-        open.sinceMs = now;
+      if (bytes === 0 || bytes !== state.unreadBytes) {
+        state.unreadBytes = bytes;
+        state.sinceMs = now;
       } else if (
-        now - open.sinceMs >= this.#limits.stalledReaderMs &&
+        now - state.sinceMs >= this.#limits.stalledReaderMs &&
         this.#stalled.mustEnd(bytes)
       ) {
         stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       }
     }
-    this.#stalled.checked();
-    this.#report();
+    this.#stalled.finishCheck();
+    this.#reportMemory();
   }
 
-  #closed(stream: ServerHttp2Stream): void {
+  #untrackStream(stream: ServerHttp2Stream): void {
     this.#heldBytes -= this.#streams.get(stream)?.heldBytes ?? 0;
     this.#streams.delete(stream);
-    this.#report();
-    if (this.#streams.size === 0) this.#place?.setIdle(true);
+    this.#reportMemory();
+    if (this.#streams.size === 0) this.#slot?.setIdle(true);
     const { NGHTTP2_NO_ERROR, NGHTTP2_ENHANCE_YOUR_CALM } = constants;
     const wasReset =
       stream.rstCode !== NGHTTP2_NO_ERROR && stream.rstCode !== NGHTTP2_ENHANCE_YOUR_CALM;
-    if (!wasReset) this.#budget.answered();
+    if (!wasReset) this.#budget.creditAnswer();
     else if (!this.#resets.spend(performance.now())) this.#askForNewConnection();
   }
 
-  /** The client closes this one when its calls have ended. If the server did that, calls on their way would fail. */
+  /**
+   * Sends a GOAWAY. The client closes the connection when its calls have ended. If the server did that, calls in transit
+   * would fail.
+   */
   #askForNewConnection(): void {
-    if (this.#isReplaced || this.#session.destroyed) return;
-    this.#isReplaced = true;
+    if (this.#hasSentGoAway || this.#session.destroyed) return;
+    this.#hasSentGoAway = true;
     this.#session.goaway();
   }
 
-  readonly #spend = (): void => {
+  readonly #countControlFrame = (): void => {
     if (!this.#budget.allowsControl(this.#socket)) this.#end(TOO_MANY_PINGS);
   };
 
-  #end(why: string): void {
+  #end(reason: string): void {
     const session = this.#session;
-    if (this.#ending || session.destroyed) return;
-    this.#ending = true;
-    this.#port.cut(why);
-    session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from(why, 'utf8'));
+    if (this.#isEnding || session.destroyed) return;
+    this.#isEnding = true;
+    this.#port.reportAbuse(reason);
+    session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from(reason, 'utf8'));
     // The GOAWAY is sent in this turn. Frames of a flood that arrive later are not processed.
     setImmediate(() => {
       session.destroy();

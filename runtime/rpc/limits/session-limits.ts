@@ -1,7 +1,11 @@
-/** The limits of one HTTP/2 connection. The fast path and grpc-js (`SessionGuard`) both enforce them. */
+/**
+ * The limits of one HTTP/2 connection, which Node calls a session. They protect a server from clients that stop reading
+ * or flood it with frames. Our own HTTP/2 (`ServerConnection`) and grpc-js (`SessionGuard`) both enforce them with the
+ * classes here.
+ */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { Budget } from './token-bucket.js';
+import { TokenBucket } from './token-bucket.js';
 import { UNSENT_BYTES_COUNTED_MAX, type ConnectionMemory } from './connection-memory.js';
 
 export interface SessionLimits {
@@ -16,17 +20,20 @@ export interface SessionLimits {
 /** What a connection needs from its port. */
 export interface SessionPort {
   readonly memory: ConnectionMemory;
-  /** True: the streams of stalled readers are ended, because others need their memory. */
+  /** Returns true if the streams of stalled readers must end, because other calls need their memory. */
   isShortOfMemory(): boolean;
   /** Reports that the connection was closed because the client broke a rule. */
-  cut(why: string): void;
+  reportAbuse(reason: string): void;
 }
 
-/** The stalled readers of one connection. A paused client is one too, so they keep their streams while there is room. */
+/**
+ * Counts the unsent bytes of one connection's stalled streams, in periodic checks. A client that is only paused also
+ * looks stalled, so these streams stay open while there is enough memory.
+ */
 export class StalledStreams {
   readonly #port: SessionPort;
-  #counted = 0;
-  #found = 0;
+  #reportedBytes = 0;
+  #bytesInThisCheck = 0;
 
   constructor(port: SessionPort) {
     this.#port = port;
@@ -35,20 +42,20 @@ export class StalledStreams {
   /** Call it for each stalled stream in a check. Returns whether that stream must end. */
   mustEnd(unsentBytes: number): boolean {
     const isLarge = unsentBytes > UNSENT_BYTES_COUNTED_MAX;
-    if (isLarge) this.#found += unsentBytes;
+    if (isLarge) this.#bytesInThisCheck += unsentBytes;
     return (isLarge && this.#port.memory.hasTooManyStalled) || this.#port.isShortOfMemory();
   }
 
-  /** Call it after each check, and when the connection has closed. */
-  checked(): void {
-    this.#port.memory.addStalled(this.#found - this.#counted);
-    [this.#counted, this.#found] = [this.#found, 0];
+  /** Reports the total of this check to the port. Call it after each check, and when the connection has closed. */
+  finishCheck(): void {
+    this.#port.memory.addStalled(this.#bytesInThisCheck - this.#reportedBytes);
+    [this.#reportedBytes, this.#bytesInThisCheck] = [this.#bytesInThisCheck, 0];
   }
 }
 
-/** How long a caller may take to end its half of the stream after it has the answer, ms. */
+/** How long a caller may take to end its half of the stream after it has the answer. */
 export const HALF_CLOSED_MS = 1_000;
-/** PING and SETTINGS frames. gRPC clients send a PING for each measurement of a busy link, and every 10 s. */
+/** The allowed rate of PING and SETTINGS frames. gRPC clients send a PING for each measurement of a busy link, and every 10 s. */
 const CONTROL_BURST = 500;
 const CONTROL_PER_SECOND = 50;
 /**
@@ -62,14 +69,16 @@ export const TOO_MANY_PINGS = 'too_many_pings';
 
 /** Limits the rate of frames that cost the server work, and bring the client no answer. */
 export class FrameBudget {
-  readonly #control = new Budget(CONTROL_BURST, CONTROL_PER_SECOND, performance.now());
+  readonly #control = new TokenBucket(CONTROL_BURST, CONTROL_PER_SECOND, performance.now());
   /** The value of `bytesWritten` when the budget was last refilled. */
   #sentAtRefill = 0;
 
-  answered(): void {
+  /** Allows one more control frame, because the server has answered a call. */
+  creditAnswer(): void {
     this.#control.earn();
   }
 
+  /** Counts one control frame. Returns false if the client has sent too many. */
   allowsControl(socket: Socket): boolean {
     if (this.#control.spend(performance.now())) return true;
     const sent = socket.bytesWritten;

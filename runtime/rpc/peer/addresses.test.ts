@@ -79,13 +79,13 @@ test('hurry() ends the wait for the next attempt, and changes nothing while conn
   cleanups.push(() => link.close());
   expect(link.connected).toBe(false);
   addresses.push(address);
-  link.hurry();
+  link.reconnectNow();
   await journal.until((all) => all.length === 1);
-  link.hurry();
+  link.reconnectNow();
   link.send(message(1));
   await served.until((all) => messagesIn(all).length === 1);
   expect(journal.entries).toEqual(['connected']);
   link.close();
-  link.hurry();
+  link.reconnectNow();
   expect(link.connected).toBe(false);
 });

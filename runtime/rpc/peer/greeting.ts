@@ -1,4 +1,7 @@
-/** The handshake between two nodes: which nodes may talk to each other. */
+/**
+ * Checks the greeting of another node, which is the first message in each direction of a stream between nodes. Both ends
+ * run this check, so that a node with the wrong cluster, id or protocol version never takes part in Raft.
+ */
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { nodesProblem } from '../../../core/session/versions.js';
 import { shortenNodeList } from '../../config/node-list.js';
@@ -6,34 +9,40 @@ import { escapeControl } from '../../../core/text/safe-text.js';
 
 /**
  * Compares the greetings of two nodes. Returns a sentence that names both values and the remedy, or null if they
- * match. The caller must check the store id, because only it knows which id the peer had before.
+ * match. The caller must check the id of the peer's data directory, because only it knows which id the peer had before.
  */
-export function greetingMismatch(given: PeerGreeting, ours: PeerGreeting): string | null {
-  const theirs = sanitized(given);
+export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): string | null {
+  const theirs = sanitize(received);
   const who = `node ${theirs.nodeId} (${theirs.name || 'no name'})`;
-  const apart = nodesProblem({ who, versions: theirs }, { who: ours.name, versions: ours });
-  if (apart !== null) return apart;
+  const versionProblem = nodesProblem(
+    { who, versions: theirs },
+    { who: ours.name, versions: ours },
+  );
+  if (versionProblem !== null) return versionProblem;
   if (theirs.clusterId !== ours.clusterId) {
+    const remedy =
+      describeListDifference(theirs, ours) ??
+      'check CLUSTER_NAME, and whose data directory it is. A restore needs the same backup on all hosts';
     return (
       `${who} belongs to cluster ${theirs.clusterId}, but ${ours.name} to cluster ${ours.clusterId}; ` +
-      `${listsText(theirs, ours) ?? 'check CLUSTER_NAME, and whose data directory it is. A restore needs the same backup on all hosts'}. If one of them has no data ` +
+      `${remedy}. If one of them has no data ` +
       'yet, correct its settings and restart it: it then joins the other'
     );
   }
   if (theirs.toNodeId !== ours.nodeId) {
     return (
       `${who} looks for node ${theirs.toNodeId} where node ${ours.nodeId} (${ours.name}) answers; ` +
-      (listsText(theirs, ours) ?? 'check the addresses in NODES and the peer ports')
+      (describeListDifference(theirs, ours) ?? 'check the addresses in NODES and the peer ports')
     );
   }
   if (theirs.nodeId === ours.nodeId) {
     return (
       `${who} has the same NODE_ID as ${ours.name}; ` +
-      (listsText(theirs, ours) ?? 'give each process an id of its own')
+      (describeListDifference(theirs, ours) ?? 'give each process an id of its own')
     );
   }
-  if (isReordered(given.nodeList, ours.nodeList)) {
-    return `two hosts may have the same id; ${listsText(theirs, ours) ?? ''}`;
+  if (isReordered(received.nodeList, ours.nodeList)) {
+    return `two hosts may have the same id; ${describeListDifference(theirs, ours) ?? ''}`;
   }
   return null;
 }
@@ -42,38 +51,38 @@ export function greetingMismatch(given: PeerGreeting, ours: PeerGreeting): strin
  * Whether two lists give the same ids to the same addresses in another order. Two hosts can then be the same node, and
  * a third would give its vote to both. Other differences are normal after a change of members, which uses a new id.
  */
-function isReordered(one: string, other: string): boolean {
+function isReordered(theirList: string, ourList: string): boolean {
   const sorted = (list: string): string => list.split(/[=,]/).sort().join();
-  return one !== other && sorted(one) === sorted(other);
+  return theirList !== ourList && sorted(theirList) === sorted(ourList);
 }
 
-/** Null if both have the same NODES. */
-function listsText(theirs: PeerGreeting, ours: PeerGreeting): string | null {
+/** Describes how the setting NODES differs between the two nodes. Returns null if it is the same. */
+function describeListDifference(theirs: PeerGreeting, ours: PeerGreeting): string | null {
   if (theirs.nodeList === ours.nodeList) return null;
   // Two nodes with different lists may have the same name.
-  const [one, other] = [theirs, ours].map(
+  const [theirList, ourList] = [theirs, ours].map(
     ({ nodeList, address, name }) =>
       `${shortenNodeList(nodeList)} on ${address.replace(/:[\d/]+$/, '') || name}`,
   );
-  return `NODES is ${one}, but ${other}. Use the same list, in the same order, on all hosts`;
+  return `NODES is ${theirList}, but ${ourList}. Use the same list, in the same order, on all hosts`;
 }
 
 /** Escapes the texts of an unknown peer, so that they can't inject control characters into logs and terminals. */
-function sanitized(greeting: PeerGreeting): PeerGreeting {
+function sanitize(greeting: PeerGreeting): PeerGreeting {
   const { name, clusterId, address, nodeList } = greeting;
   return {
     ...greeting,
-    name: shown(name),
-    clusterId: shown(clusterId),
-    address: shown(address),
-    nodeList: shown(nodeList, LIST_SHOWN_MAX),
+    name: quote(name),
+    clusterId: quote(clusterId),
+    address: quote(address),
+    nodeList: quote(nodeList, LIST_LENGTH_MAX),
   };
 }
 
-/** In UTF-16 units; longer than any real name. */
-const SHOWN_MAX = 200;
-const LIST_SHOWN_MAX = 600;
+/** An error quotes at most this many characters of a name, and of a list of nodes. Real values are shorter. */
+const NAME_LENGTH_MAX = 200;
+const LIST_LENGTH_MAX = 600;
 
-function shown(text: string, max = SHOWN_MAX): string {
+function quote(text: string, max = NAME_LENGTH_MAX): string {
   return escapeControl(text.length > max ? `${text.slice(0, max)} ...` : text);
 }

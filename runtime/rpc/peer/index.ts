@@ -1,4 +1,7 @@
-/** Streams between nodes. Each node opens its own stream to each peer, and sends only on that one. */
+/**
+ * What a node needs to exchange Raft's messages with its peers, over grpc-js. Each node opens its own stream to each peer
+ * (`PeerLink`) and sends only on that one. It receives on the streams that the peers open (`servePeers`).
+ */
 export { PEER_PORT_LIMITS } from '../server/port-options.js';
 export { GrpcServer } from '../server/grpc-server.js';
 export { RejectionLog } from '../server/rejection-log.js';

@@ -1,4 +1,9 @@
-/** This node's stream to one peer. The link reconnects whenever the stream breaks. */
+/**
+ * The stream on which this node sends Raft's messages to one peer. The link reconnects whenever the stream breaks.
+ *
+ * The first reconnect also shows whether the peer's process is gone: the port is closed, or a new process answers. A
+ * follower that has lost its leader in this way starts an election without waiting for a timeout.
+ */
 import { status } from '@grpc/grpc-js';
 import type { DialFailure } from '../../../core/diagnostics/outage.js';
 import type { TlsIdentity } from '../../tls/index.js';
@@ -8,15 +13,14 @@ import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { dialStream } from '../transport/dial-stream.js';
 import { peerSecurity } from '../transport/security.js';
-import { encodeEnvelopes, encodePeerGreeting } from './codec.js';
-import { envelopeBytes, type Envelope } from './codec.js';
+import { encodeEnvelopes, encodePeerGreeting, envelopeBytes, type Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 import { NO_MEMBER, PEER_PATH } from './server.js';
 
 export interface PeerLoss {
-  /** The reconnect right after the loss was refused: the peer's process is gone. */
+  /** True if the reconnect right after the loss was refused, so the peer's process is gone. */
   readonly redialRefused: boolean;
-  /** Another process answered the reconnect: the process that we knew is gone. */
+  /** True if the peer has restarted. Each start of a node has a new id, which is called its incarnation. */
   readonly newIncarnation: boolean;
   readonly message: string;
 }
@@ -30,8 +34,8 @@ export interface PeerLinkEvents {
    */
   lost(loss: PeerLoss): void;
   /**
-   * The peer rejected us, or is not the expected node. The link retries slowly. Called once for each new message.
-   * `isNoMember`: the peer leads, and this node is no member of its cluster.
+   * The peer has rejected this node, or is not the expected node. The link retries slowly, and does not repeat the same
+   * report. `isNoMember` is true if the peer is the leader, and this node is not a member of its cluster.
    */
   refused(message: string, isNoMember: boolean): void;
 }
@@ -39,14 +43,14 @@ export interface PeerLinkEvents {
 export interface PeerLinkOptions {
   readonly backoffMinMs?: number;
   readonly backoffMaxMs?: number;
-  /** Wait between attempts while the peer rejects us. */
+  /** The delay between attempts while the peer rejects this node. */
   readonly refusedWaitMs?: number;
   readonly greetingTimeoutMs?: number;
   /** If more bytes are pending, messages are dropped. Raft sends again what matters. */
   readonly pendingBytesMax?: number;
-  /** The TLS identity that this node presents to its peers; null: plaintext connections. */
+  /** The TLS identity that this node presents to its peers, or null for plaintext connections. */
   readonly identity?: TlsIdentity | null;
-  /** Default: the resolver that this process shares. */
+  /** The default is the resolver that this process shares. */
   readonly names?: HostNames;
 }
 
@@ -60,7 +64,7 @@ const DEFAULTS: Required<PeerLinkOptions> = {
   names: HOST_NAMES,
 };
 
-/** How many reconnects, and with what wait between them, may pass before a loss of unknown cause is reported. */
+/** After this many quick reconnects without a conclusive result, a loss is reported with an unknown cause. */
 const LOSS_REDIALS = 5;
 const LOSS_REDIAL_WAIT_MS = 5;
 
@@ -73,22 +77,22 @@ export class PeerLink {
   readonly #options: Required<PeerLinkOptions>;
   #stream: MessageStream<Envelope> | null = null;
   #timer: NodeJS.Timeout | undefined;
-  #closed = false;
+  #isClosed = false;
   /** The size of the messages that are not encoded yet. */
   #queuedBytes = 0;
-  /** Failed attempts in a row. */
-  #failures = 0;
-  /** Set while a reconnect finds out why a stream was lost: the error of the lost stream. */
+  /** The number of consecutive failed attempts. */
+  #failureCount = 0;
+  /** The error of the lost stream while a reconnect looks for the cause, and null otherwise. */
   #lossMessage: string | null = null;
   #lastIncarnation: string | null = null;
   /** Where the peer answered last. */
   #lastAddress = '';
   #lastRefusal = '';
-  #failure: DialFailure | null = null;
+  #lastFailure: DialFailure | null = null;
 
   /**
-   * Connects at once. `addresses`: where the peer may answer; attempts try them in turn. `greeting` is called before each
-   * attempt; its `toNodeId` is the id of the peer.
+   * Connects at once. `addresses` returns where the peer may listen, and the attempts try these in turn. `greeting`
+   * returns the handshake message for each attempt, whose `toNodeId` is the id of the peer.
    */
   constructor(
     addresses: () => readonly string[],
@@ -107,9 +111,9 @@ export class PeerLink {
     return this.#stream?.isGreeted ?? false;
   }
 
-  /** The last failed attempt; null: none has failed since the last connection. */
+  /** The last failed attempt, or null if none has failed since the last connection. */
   get failure(): DialFailure | null {
-    return this.#failure;
+    return this.#lastFailure;
   }
 
   /** Approximate number of bytes that are not sent yet. */
@@ -118,64 +122,63 @@ export class PeerLink {
   }
 
   /**
-   * Queues a message. All messages of one turn of the event loop are sent together, in order. Returns false if the
-   * message was dropped, because there is no connection or too much is pending.
+   * Queues a message for the next batch. Messages keep their order. Returns false if the message was dropped, because
+   * there is no connection or too much is pending.
    */
   send(message: Envelope): boolean {
     const bytes = envelopeBytes(message);
     const stream = this.#stream;
     const { pendingBytesMax } = this.#options;
     // A message of any size can be sent while the link is at most half full.
-    const counted = Math.min(bytes, pendingBytesMax / 2);
-    if (!stream?.isGreeted || this.pendingBytes + counted > pendingBytesMax) return false;
+    const countedBytes = Math.min(bytes, pendingBytesMax / 2);
+    if (!stream?.isGreeted || this.pendingBytes + countedBytes > pendingBytesMax) return false;
     this.#queuedBytes += bytes;
     stream.sendOne(message);
     return true;
   }
 
-  /** The peer has connected to us, so it can be reached. Ends the wait for the next attempt. */
-  hurry(): void {
-    if (this.#stream !== null || this.#closed) return;
+  /** Skips the backoff. Call it when the peer has connected to this node, because it is then probably reachable. */
+  reconnectNow(): void {
+    if (this.#stream !== null || this.#isClosed) return;
     clearTimeout(this.#timer);
-    this.#failures = 0;
+    this.#failureCount = 0;
     this.#lastAddress = '';
     this.#redial();
   }
 
-  /** Closes the link for good. No event follows. */
+  /** Closes the link permanently. No event follows. */
   close(): void {
-    this.#closed = true;
-    this.#hangUp();
+    this.#isClosed = true;
+    this.#disconnect();
     clearTimeout(this.#timer);
   }
 
   #redial(): void {
     const ours = this.#greeting();
     const { identity, names, greetingTimeoutMs } = this.#options;
-    const known = this.#addresses();
-    const last = known.indexOf(this.#lastAddress);
+    const addresses = this.#addresses();
+    const lastIndex = addresses.indexOf(this.#lastAddress);
     // After a loss, the address that worked shows best what has happened to the peer.
-    const address = known[(Math.max(0, last) + this.#failures) % known.length];
+    const address = addresses[(Math.max(0, lastIndex) + this.#failureCount) % addresses.length];
     if (address === undefined) {
-      // The peer has to connect first, and says then where it answers.
-      this.#failures += 1;
-      this.#wait(backoffMs(this.#failures, this.#options));
+      // The peer has to connect first, and its greeting then has its address.
+      this.#failureCount += 1;
+      this.#redialAfter(backoffMs(this.#failureCount, this.#options));
       return;
     }
-    const route = { address, path: PEER_PATH, names };
     const security = peerSecurity(identity, ours.toNodeId);
     const stream = dialStream<Envelope>(
-      { ...route, security, greetingTimeoutMs },
+      { address, path: PEER_PATH, names, security, greetingTimeoutMs },
       {
         encode: (messages, push) => {
           this.#queuedBytes = 0;
           encodeEnvelopes(messages, push);
         },
         received: (message) => {
-          this.#receive(stream, ours, message);
+          this.#receiveGreeting(stream, ours, message);
           if (this.connected) this.#lastAddress = address;
         },
-        ended: (reason) => this.#ended(streamEnd(address, reason)),
+        ended: (reason) => this.#handleEnd(streamEnd(address, reason)),
       },
     );
     this.#stream = stream;
@@ -183,7 +186,7 @@ export class PeerLink {
   }
 
   /** A peer sends only its greeting on this stream. */
-  #receive(stream: MessageStream<Envelope>, ours: PeerGreeting, message: Buffer): void {
+  #receiveGreeting(stream: MessageStream<Envelope>, ours: PeerGreeting, message: Buffer): void {
     let theirs: PeerGreeting;
     try {
       theirs = PeerGreeting.decode(message);
@@ -194,43 +197,43 @@ export class PeerLink {
     }
     const mismatch = greetingMismatch(theirs, ours);
     if (mismatch !== null) {
-      this.#hangUp();
-      this.#failed(mismatch, true);
-      this.#refuse(mismatch, false);
+      this.#disconnect();
+      this.#recordFailure(mismatch, true);
+      this.#handleRejection(mismatch, false);
       return;
     }
-    const known = this.#lastIncarnation;
+    const previous = this.#lastIncarnation;
     this.#lastIncarnation = theirs.incarnation;
-    this.#failures = 0;
-    this.#failure = null;
+    this.#failureCount = 0;
+    this.#lastFailure = null;
     this.#lastRefusal = '';
     stream.greeted('node', theirs.name);
-    this.#reportLoss(false, known !== null && known !== theirs.incarnation);
-    if (!this.#closed) this.#events.connected(theirs);
+    this.#reportLoss(false, previous !== null && previous !== theirs.incarnation);
+    if (!this.#isClosed) this.#events.connected(theirs);
   }
 
-  #ended(end: StreamEnd): void {
+  #handleEnd(end: StreamEnd): void {
     const wasConnected = this.connected;
-    this.#hangUp();
+    this.#disconnect();
     if (wasConnected) {
       this.#lossMessage = end.message;
       this.#redial();
       return;
     }
-    this.#failed(end.message, end.rejected);
-    if (this.#lossMessage !== null && !isTelling(end) && this.#failures < LOSS_REDIALS) {
+    this.#recordFailure(end.message, end.rejected);
+    if (this.#lossMessage !== null && !isConclusive(end) && this.#failureCount < LOSS_REDIALS) {
       // While a process dies, it may reset a connection before its port is closed. So try again.
-      this.#wait(LOSS_REDIAL_WAIT_MS);
+      this.#redialAfter(LOSS_REDIAL_WAIT_MS);
       return;
     }
     this.#reportLoss(end.refused, false);
-    if (end.rejected) this.#refuse(end.message, end.code === NO_MEMBER);
-    else this.#wait(backoffMs(this.#failures, this.#options));
+    if (end.rejected) this.#handleRejection(end.message, end.code === NO_MEMBER);
+    else this.#redialAfter(backoffMs(this.#failureCount, this.#options));
   }
 
-  #failed(message: string, isRejection: boolean): void {
-    this.#failures += 1;
-    this.#failure = { message, isRejection, count: this.#failures };
+  #recordFailure(message: string, isRejection: boolean): void {
+    this.#failureCount += 1;
+    this.#lastFailure = { message, isRejection, count: this.#failureCount };
   }
 
   #reportLoss(redialRefused: boolean, newIncarnation: boolean): void {
@@ -240,35 +243,35 @@ export class PeerLink {
     this.#events.lost({ redialRefused, newIncarnation, message });
   }
 
-  #refuse(message: string, isNoMember: boolean): void {
+  #handleRejection(message: string, isNoMember: boolean): void {
     this.#reportLoss(false, false);
-    if (this.#closed) return;
+    if (this.#isClosed) return;
     if (message !== this.#lastRefusal) {
       this.#lastRefusal = message;
       this.#events.refused(message, isNoMember);
     }
-    this.#wait(this.#options.refusedWaitMs);
+    this.#redialAfter(this.#options.refusedWaitMs);
   }
 
-  #wait(ms: number): void {
+  #redialAfter(ms: number): void {
     // An event handler may have closed the link.
-    if (!this.#closed) this.#timer = setTimeout(() => this.#redial(), ms);
+    if (!this.#isClosed) this.#timer = setTimeout(() => this.#redial(), ms);
   }
 
-  #hangUp(): void {
+  #disconnect(): void {
     this.#stream?.close();
     this.#stream = null;
     this.#queuedBytes = 0;
   }
 }
 
-/** True if the end shows what happened to the peer. A time-out counts too, because it already took long. */
-function isTelling({ refused, rejected, code }: StreamEnd): boolean {
+/** True if the end shows what happened to the peer. A timeout counts too, because it already took long. */
+function isConclusive({ refused, rejected, code }: StreamEnd): boolean {
   return refused || rejected || code === DEADLINE_EXCEEDED;
 }
 
-/** Exponential backoff. Half of it is random, so that nodes do not reconnect at the same moments. */
+/** Returns an exponential backoff. Half of it is random, so that nodes do not reconnect at the same moments. */
 function backoffMs(failures: number, options: Required<PeerLinkOptions>): number {
-  const full = Math.min(options.backoffMaxMs, options.backoffMinMs * 2 ** (failures - 1));
-  return full / 2 + (Math.random() * full) / 2;
+  const ceilingMs = Math.min(options.backoffMaxMs, options.backoffMinMs * 2 ** (failures - 1));
+  return ceilingMs / 2 + (Math.random() * ceilingMs) / 2;
 }

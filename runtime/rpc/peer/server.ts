@@ -1,4 +1,7 @@
-/** The receiving side of the streams between nodes: each peer sends its messages on the stream that it opened. */
+/**
+ * The Peer service, through which a node receives Raft's messages. Each peer opens one stream, and begins it with a
+ * greeting. The service verifies that greeting and the peer's certificate before it passes any message to the node.
+ */
 import { type Server, status } from '@grpc/grpc-js';
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { GrpcServer, type GrpcServerOptions } from '../server/grpc-server.js';
@@ -6,42 +9,47 @@ import { PEER_SERVER_OPTIONS } from '../server/port-options.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';
-import { decodeBatch, encodePeerAnswer, type PeerBatch } from './codec.js';
-import type { Envelope } from './codec.js';
+import { decodeBatch, encodePeerAnswer, type PeerBatch, type Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 
 export const PEER_PATH = '/relevo.v1.Peer/Connect';
 /**
- * The status with which a leader turns away a node that is no member. That node then stops, so it must be a status that
- * gRPC never makes up itself. It does make up PERMISSION_DENIED, for example when the other side wants TLS.
+ * The status with which a leader rejects a node that is not a member. That node then stops, so gRPC itself must never
+ * generate this status. This rules out PERMISSION_DENIED, which gRPC generates when the other side requires TLS.
  */
 export const NO_MEMBER: number = status.NOT_FOUND;
 
+/** The node behind the service. `from` is always the id of a peer. */
 export interface PeerServerHandler {
   /** This node's own greeting. The server fills in `toNodeId`. */
   greeting(): PeerGreeting;
   /** Returns null to accept the peer, else the reason: a sentence that names both values and the remedy. */
   refusal(greeting: PeerGreeting): string | null;
-  /** The same if the peer is no member of the cluster. It then stops, or waits until it is added. */
+  /**
+   * Like `refusal`, but checks that the peer is a member. A peer that is rejected here stops, or waits until it is added.
+   */
   exclusion(greeting: PeerGreeting): string | null;
   opened(greeting: PeerGreeting): void;
-  /** Messages in the order in which the peer sent them. Their bytes are views of one received message. */
+  /** Receives messages in the order in which the peer sent them. Their bytes are views of one received message. */
   messages(from: number, messages: Envelope[]): void;
   /** A long message of this peer is arriving slowly. */
   receiving?(from: number): void;
   /** A peer's stream has ended, and the peer has not opened a newer one. */
   closed(from: number): void;
-  /** A peer was rejected, here or by `refusal`. For the log. */
+  /** Reports each rejected peer, so that the node can log it. */
   refused(address: string, message: string): void;
 }
 
 export interface PeerServerOptions {
   readonly greetingTimeoutMs?: number;
-  /** With TLS: returns the node id in the certificate of a call's `getPeer()`, as in `CertificateNames`. */
+  /**
+   * Returns the node id in the certificate of the caller at this `host:port` (see `CertificateNames`). It is absent
+   * without TLS.
+   */
   readonly certifiedNode?: (peer: string) => number | 'any' | null;
 }
 
-/** On it, this node sends only its greeting. */
+/** An incoming stream has no items to send, because this node answers only with its greeting. */
 type PeerStream = MessageStream<never>;
 
 interface PeerPort {
@@ -72,9 +80,9 @@ export function servePeers(
       const stream: PeerStream = answerStream(call, greetingTimeoutMs, {
         encode: () => undefined,
         received: (message) => {
-          const decoded = decodedOf(port, stream, message);
+          const decoded = decodeOrRefuse(port, stream, message);
           if (decoded === null) return;
-          from ??= greet(port, stream, decoded.greeting);
+          from ??= acceptGreeting(port, stream, decoded.greeting);
           if (from === null || decoded.messages.length === 0) return;
           handler.messages(from, decoded.messages);
         },
@@ -92,7 +100,8 @@ export function servePeers(
   return (peer) => streams.get(peer)?.end();
 }
 
-function decodedOf(port: PeerPort, stream: PeerStream, message: Buffer): PeerBatch | null {
+/** Decodes a message. If it is malformed, this ends the stream and returns null. */
+function decodeOrRefuse(port: PeerPort, stream: PeerStream, message: Buffer): PeerBatch | null {
   try {
     return decodeBatch(message);
   } catch (error) {
@@ -103,19 +112,19 @@ function decodedOf(port: PeerPort, stream: PeerStream, message: Buffer): PeerBat
   }
 }
 
-/** Returns the peer's id, or null if it was rejected. */
-function greet(port: PeerPort, stream: PeerStream, theirs?: PeerGreeting): number | null {
+/** Verifies and answers the greeting. Returns the peer's id, or null if the peer was rejected. */
+function acceptGreeting(port: PeerPort, stream: PeerStream, theirs?: PeerGreeting): number | null {
   const { handler, certifiedNode, streams } = port;
   if (theirs === undefined) {
     const text = "a peer's first message has to carry a greeting (relevo/v1/peer.proto)";
     return refuse(port, stream, status.INVALID_ARGUMENT, text);
   }
   const { nodeId, name } = theirs;
-  const certified = certifiedNode === undefined ? nodeId : certifiedNode(stream.address);
-  if (certified !== nodeId && certified !== 'any') {
-    // The text contains nothing about this node, because the caller may be a stranger.
-    const whose = certified === null ? 'of no node' : `node ${certified}'s`;
-    const text = `it says that it is node ${nodeId}, and its certificate is ${whose}; give each node its own certificate`;
+  const certifiedId = certifiedNode === undefined ? nodeId : certifiedNode(stream.address);
+  if (certifiedId !== nodeId && certifiedId !== 'any') {
+    // The text contains nothing about this node, because the caller is not authenticated as a peer.
+    const owner = certifiedId === null ? "not a node's" : `node ${certifiedId}'s`;
+    const text = `it says that it is node ${nodeId}, and its certificate is ${owner}; give each node its own certificate`;
     return refuse(port, stream, status.UNAUTHENTICATED, text);
   }
   const ours = { ...handler.greeting(), toNodeId: nodeId };
@@ -123,9 +132,9 @@ function greet(port: PeerPort, stream: PeerStream, theirs?: PeerGreeting): numbe
   if (mismatch !== null) return refuse(port, stream, status.FAILED_PRECONDITION, mismatch);
   const exclusion = handler.exclusion(theirs);
   if (exclusion !== null) return refuse(port, stream, NO_MEMBER, exclusion);
-  const older = streams.get(nodeId);
+  const previousStream = streams.get(nodeId);
   streams.set(nodeId, stream);
-  older?.end();
+  previousStream?.end();
   stream.greeted('node', name);
   stream.push(encodePeerAnswer(ours));
   handler.opened(theirs);

@@ -1,6 +1,6 @@
 /**
- * The boundary around each gRPC call, on both HTTP/2 paths. An error that a handler, its promise, or a listener of its call
- * throws ends this call, and nothing else.
+ * Isolates the gRPC calls of a server from each other. `GrpcServer` wraps every handler with it. An error that a handler,
+ * its promise, or a listener of its call throws then ends only this call, and not the process.
  */
 import { EventEmitter } from 'node:events';
 import type { Duplex, Writable } from 'node:stream';
@@ -8,7 +8,7 @@ import { unaryError, type UnaryError } from '../errors.js';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 
 type Respond = (error: UnaryError | null, ...rest: never[]) => void;
-/** It may return a promise. `respond` is only for a method with one response. */
+/** The handler of a gRPC method. It may return a promise. Only a method with one response gets `respond`. */
 export type Handler = (call: object, respond?: Respond) => unknown;
 
 /** Many gRPC clients accept 8 KiB of trailers, and each byte of the text may take three. */
@@ -22,17 +22,20 @@ export function internalError(during: string, error: unknown): UnaryError {
   return unaryError({ code: 'internal', outcome: 'unknown', message: INTERNAL_ERROR });
 }
 
-/** The text of a status, so that it fits into a header. Half of a surrogate pair is replaced: `encodeURI` would throw. */
+/**
+ * Shortens the text of a status so that it fits into a header. It also replaces lone surrogates, for which `encodeURI`
+ * would throw.
+ */
 export function sendableDetails(details: string): string {
   return Buffer.from(details.slice(0, DETAILS_BYTES_MAX)).toString('utf8', 0, DETAILS_BYTES_MAX);
 }
 
 /** Returns a handler that never throws. `path` names the method in the log. */
-export function guarded(path: string, handle: Handler, responseStream: boolean): Handler {
+export function guardHandler(path: string, handle: Handler, responseStream: boolean): Handler {
   return (call, respond) => {
     const fail = (error: unknown): void => {
       const failure = internalError(path, error);
-      if (responseStream) endWith(call as Writable, failure);
+      if (responseStream) failStream(call as Writable, failure);
       else respond?.(failure);
     };
     if (call instanceof EventEmitter) guardListeners(call as EventEmitter, fail);
@@ -46,26 +49,22 @@ export function guarded(path: string, handle: Handler, responseStream: boolean):
   };
 }
 
-/** For the `catch` of a promise that belongs to a stream, and that its handler does not return. */
-export function failStream(call: Writable, during: string): (error: unknown) => void {
-  return (error) => endWith(call, internalError(during, error));
-}
-
-function endWith(call: Writable, failure: UnaryError): void {
+function failStream(call: Writable, failure: UnaryError): void {
   if (!call.writableEnded && !call.destroyed) call.emit('error', failure);
 }
 
+/** Ignores writes after the end of the call, and pauses its requests while too many responses are unsent. */
 function guardWrites(call: Duplex): void {
   const write = call.write.bind(call) as (...values: unknown[]) => boolean;
-  let isHeldBack = false;
+  let isPaused = false;
   call.write = (...values: unknown[]): boolean => {
     // Node would destroy the stream, and its status would never be sent.
     if (call.writableEnded) return false;
     const hasRoom = write(...values);
-    if (!isHeldBack && call.writableLength >= UNSENT_MESSAGES_MAX && call.readable) {
-      isHeldBack = true;
+    if (!isPaused && call.writableLength >= UNSENT_MESSAGES_MAX && call.readable) {
+      isPaused = true;
       call.pause().once('drain', () => {
-        isHeldBack = false;
+        isPaused = false;
         call.resume();
       });
     }

@@ -1,6 +1,6 @@
 /**
- * Accepts connections before HTTP/2 begins. It limits their number, and finds out which protocol each one speaks. The listener
- * of grpc-js does neither.
+ * Accepts the connections of a `GrpcServer` before HTTP/2 begins. It limits their number, runs the TLS handshake, and
+ * detects which protocol each one speaks. The listener of grpc-js can neither limit connections nor explain a rejection.
  */
 import { constants } from 'node:http2';
 import {
@@ -16,20 +16,23 @@ import { TlsGate, type TlsIdentity } from '../../tls/index.js';
 import {
   goAwayBytes,
   http1Refusal,
-  readFirstBytes,
-  readFirstOfTls,
+  detectHttp,
+  detectTls,
   type FirstBytes,
 } from './first-bytes.js';
 import { keepAlive } from './tcp-keepalive.js';
 
-/** Opens each port of a node or a proxy. Resolves to the port; rejects with the system's error. */
+/**
+ * Starts listening, with TCP keepalive. Every port of a node or a proxy opens this way. Resolves to the port, or rejects
+ * with the system's error.
+ */
 export function listen(server: Server, options: ListenOptions): Promise<number> {
   server.on('connection', keepAlive);
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     server.listen(options, () => {
       server.off('error', reject);
-      // For example, too many open files: only that connection is lost.
+      // A failed accept, for example with too many open files, loses only that connection.
       server.on('error', () => undefined);
       resolve((server.address() as AddressInfo).port);
     });
@@ -37,14 +40,14 @@ export function listen(server: Server, options: ListenOptions): Promise<number> 
 }
 
 export interface ConnectionGateEvents {
-  /** The preface has arrived; the socket will deliver it again. With TLS, `callerNames` knows the caller. */
-  entered(socket: Socket): void;
-  /** The same for a request in HTTP/1.1. Without it, such connections are rejected. */
+  /** Hands over a connection whose HTTP/2 preface has arrived. The socket will deliver the preface again. */
+  accepted(socket: Socket): void;
+  /** Hands over an HTTP/1.1 connection in the same way. Without it, such connections are rejected. */
   readonly http1?: ((socket: Socket) => void) | undefined;
-  connectionRejected(address: string, why: string): void;
+  connectionRejected(address: string, reason: string): void;
 }
 
-/** How long a rejected peer may take to read the error, ms. */
+/** How long a rejected peer may take to read the error. */
 const REJECTED_OPEN_MS = 1_000;
 /**
  * How many rejected connections may stay open to read their error at the same time: one for every 8 allowed
@@ -53,22 +56,22 @@ const REJECTED_OPEN_MS = 1_000;
 const REJECTED_MIN = 4;
 const REJECTED_MAX = 64;
 const CONNECTIONS_PER_REJECTED = 8;
-/** Connections that wait to be accepted. Node's default is 511. The kernel lowers it to its own limit, which Go uses too. */
+/** How many connections may wait to be accepted. Node's default is 511. The kernel lowers it to its own limit, which Go uses too. */
 const BACKLOG = 65_535;
-/** The default of Node, and of gRPC in Go. */
-const HANDSHAKE_MS_MAX = 120_000;
+/** Node and gRPC in Go have the same timeout for a TLS handshake. */
+const HANDSHAKE_TIMEOUT_MS = 120_000;
 
 export class ConnectionGate {
   readonly #events: ConnectionGateEvents;
   readonly #limit: ConnectionLimit;
   readonly #server: Server;
-  readonly #gate: TlsGate | null;
+  readonly #tlsGate: TlsGate | null;
   /** Connections that were not handed over yet, or were rejected. */
-  readonly #outside = new Set<Socket>();
-  #rejected = 0;
+  readonly #ownedSockets = new Set<Socket>();
+  #rejectedCount = 0;
   readonly #rejectedMax: number;
 
-  /** `identity`: accept only TLS, by its rules. Null: accept plaintext connections. `clusterIdentity`: see TlsGate. */
+  /** With an `identity` the port accepts only TLS, and without one only plaintext. `TlsGate` explains `clusterIdentity`. */
   constructor(
     limits: ConnectionLimits,
     events: ConnectionGateEvents,
@@ -80,10 +83,10 @@ export class ConnectionGate {
     this.#rejectedMax = Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, share));
     this.#limit = new ConnectionLimit(limits);
     const handshake = {
-      handshakeTimeoutMs: HANDSHAKE_MS_MAX,
+      handshakeTimeoutMs: HANDSHAKE_TIMEOUT_MS,
       takesHttp1: events.http1 !== undefined,
     };
-    this.#gate = identity === null ? null : new TlsGate(identity, clusterIdentity, handshake);
+    this.#tlsGate = identity === null ? null : new TlsGate(identity, clusterIdentity, handshake);
     this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   }
 
@@ -92,7 +95,7 @@ export class ConnectionGate {
     return this.#limit.size;
   }
 
-  /** Port 0 takes any free port. */
+  /** Starts listening, on any free port for 0. Resolves to the port. */
   listen(host: string, port: number): Promise<number> {
     return listen(this.#server, { host, port, backlog: BACKLOG });
   }
@@ -100,93 +103,98 @@ export class ConnectionGate {
   /** Stops listening. The owner of the connections that were handed over must close them. */
   close(): void {
     if (this.#server.listening) this.#server.close();
-    this.#gate?.close();
-    for (const socket of this.#outside) socket.destroy();
+    this.#tlsGate?.close();
+    for (const socket of this.#ownedSockets) socket.destroy();
   }
 
   #accept(socket: Socket): void {
     const address = socket.remoteAddress ?? 'unknown';
     socket.on('error', () => undefined);
-    this.#outside.add(socket);
+    this.#ownedSockets.add(socket);
     const refusal = admit(this.#limit, socket);
-    socket.once('close', () => this.#outside.delete(socket));
+    socket.once('close', () => this.#ownedSockets.delete(socket));
     if (refusal !== null) {
       const answer = goAwayBytes(constants.NGHTTP2_ENHANCE_YOUR_CALM, refusal);
-      this.#turnAway(socket, address, refusal, answer);
-    } else if (this.#gate === null) this.#awaitPreface(socket, address);
-    else this.#awaitTls(socket, address, this.#gate);
+      this.#reject(socket, address, refusal, answer);
+    } else if (this.#tlsGate === null) this.#awaitPreface(socket, address);
+    else this.#awaitTls(socket, address, this.#tlsGate);
   }
 
   #awaitTls(socket: Socket, address: string, gate: TlsGate): void {
-    this.#awaitFirst(socket, address, readFirstOfTls, (seen) => {
+    this.#awaitProtocol(socket, address, detectTls, (received) => {
       socket.pause();
-      socket.unshift(seen);
-      gate.enter(socket, seen, {
+      socket.unshift(received);
+      gate.enter(socket, received, {
         passed: (secure) => this.#awaitPreface(secure, address, socket),
-        refused: (secure, why) => {
+        refused: (secure, reason) => {
           const answer =
             secure.alpnProtocol === 'h2'
-              ? goAwayBytes(constants.NGHTTP2_INADEQUATE_SECURITY, why)
-              : http1Refusal(why);
-          this.#turnAway(secure, address, why, answer);
+              ? goAwayBytes(constants.NGHTTP2_INADEQUATE_SECURITY, reason)
+              : http1Refusal(reason);
+          this.#reject(secure, address, reason, answer);
         },
-        failed: (why) => {
-          this.#events.connectionRejected(address, why);
+        failed: (reason) => {
+          this.#events.connectionRejected(address, reason);
           socket.destroy();
         },
       });
     });
   }
 
-  /** `tcp`: the socket under a TLS socket. */
+  /**
+   * Waits for the start of HTTP/2 or HTTP/1.1, and hands the connection over. With TLS, `tcp` is the socket under
+   * `socket`.
+   */
   #awaitPreface(socket: Socket, address: string, tcp = socket): void {
     const { http1 } = this.#events;
-    const readFirst = (bytes: Buffer): FirstBytes => readFirstBytes(bytes, http1 !== undefined);
-    this.#awaitFirst(socket, address, readFirst, (seen, kind) => {
+    const detect = (bytes: Buffer): FirstBytes => detectHttp(bytes, http1 !== undefined);
+    this.#awaitProtocol(socket, address, detect, (received, kind) => {
       // From now on the HTTP/2 session reads the socket directly, in native code.
       socket.pause();
-      socket.unshift(seen);
+      socket.unshift(received);
       // HTTP/1.1 with TLS has no graceful shutdown: `close` ends it.
-      this.#outside.delete(kind === 'http1' ? socket : tcp);
+      this.#ownedSockets.delete(kind === 'http1' ? socket : tcp);
       if (kind === 'http1') http1?.(socket);
-      else this.#events.entered(socket);
+      else this.#events.accepted(socket);
     });
   }
 
   /** Collects bytes until they show the protocol. */
-  #awaitFirst(
+  #awaitProtocol(
     socket: Socket,
     address: string,
-    readFirst: (bytes: Buffer) => FirstBytes,
-    go: (seen: Buffer, kind: FirstBytes['kind']) => void,
+    detect: (bytes: Buffer) => FirstBytes,
+    onDetected: (received: Buffer, kind: FirstBytes['kind']) => void,
   ): void {
-    let seen: Buffer = Buffer.alloc(0);
+    let received: Buffer = Buffer.alloc(0);
     const read = (bytes: Buffer): void => {
-      seen = seen.length === 0 ? bytes : Buffer.concat([seen, bytes]);
-      const first = readFirst(seen);
-      if (first.kind === 'incomplete') return;
+      received = received.length === 0 ? bytes : Buffer.concat([received, bytes]);
+      const detection = detect(received);
+      if (detection.kind === 'incomplete') return;
       socket.off('data', read);
-      if (first.kind === 'foreign') this.#turnAway(socket, address, first.why, first.answer);
-      else go(seen, first.kind);
+      if (detection.kind === 'unsupported')
+        this.#reject(socket, address, detection.reason, detection.answer);
+      else onDetected(received, detection.kind);
     };
     socket.on('data', read);
   }
 
-  #turnAway(socket: Socket, address: string, why: string, answer: Buffer): void {
-    this.#events.connectionRejected(address, why);
-    if (this.#rejected >= this.#rejectedMax) {
+  /** Sends `answer`, which is an error in the client's protocol, and closes the connection. */
+  #reject(socket: Socket, address: string, reason: string, answer: Buffer): void {
+    this.#events.connectionRejected(address, reason);
+    if (this.#rejectedCount >= this.#rejectedMax) {
       if (socket instanceof TLSSocket) socket.destroy();
       else socket.resetAndDestroy();
       return;
     }
-    this.#rejected += 1;
+    this.#rejectedCount += 1;
     // Keep reading: closing a socket that has unread bytes resets it, and the error would be lost.
     socket.resume();
     socket.end(answer);
     const timer = setTimeout(() => socket.destroy(), REJECTED_OPEN_MS);
     socket.once('close', () => {
       clearTimeout(timer);
-      this.#rejected -= 1;
+      this.#rejectedCount -= 1;
     });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Decompresses requests, one at a time. A message of 4 KiB may grow to 4 MiB, so messages that were decompressed side by side
- * could take any amount of memory. Connections take turns, and other work runs between them.
+ * Decompresses the gRPC requests of all ports, one at a time. A message of 4 KiB may grow to 4 MiB, so parallel
+ * decompression could take any amount of memory. Connections are served round-robin, and other work runs between them.
  */
 import { performance } from 'node:perf_hooks';
 import { gunzipSync, inflateSync } from 'node:zlib';
@@ -11,47 +11,53 @@ export interface CompressedMessage {
   readonly encoding: string;
   readonly bytes: Buffer;
   readonly decompressedBytesMax: number;
-  /** False: its call has ended, and nothing more happens. */
+  /** Returns false if the call has ended. The message is then dropped without a callback. */
   isWanted(): boolean;
-  /** Neither of these may throw. */
+  /** Receives the result. Neither `done` nor `failed` may throw. */
   done(decompressed: Buffer): void;
   failed(problem: { readonly code: number; readonly details: string }): void;
 }
 
+/** After this time, further messages wait for the next turn of the event loop. */
 const TURN_MS = 5;
+/** An error quotes at most this many characters of an unknown encoding. */
+const QUOTED_LENGTH_MAX = 40;
 
-/** By connection, in the order of their turns. */
-const waiting = new Map<unknown, CompressedMessage[]>();
-let isDue = false;
+/** The waiting messages of each connection. The first connection in the map is served next. */
+const queues = new Map<unknown, CompressedMessage[]>();
+let isScheduled = false;
 
-/** Calls back in a later turn of the event loop. `connection`: any value that identifies it. */
+/**
+ * Queues a message, and calls back in a later turn of the event loop. `connection` is any value that identifies the
+ * connection.
+ */
 export function decompress(connection: unknown, message: CompressedMessage): void {
-  const queue = waiting.get(connection);
-  if (queue === undefined) waiting.set(connection, [message]);
+  const queue = queues.get(connection);
+  if (queue === undefined) queues.set(connection, [message]);
   else queue.push(message);
-  if (!isDue) setImmediate(takeTurns);
-  isDue = true;
+  if (!isScheduled) setImmediate(processQueues);
+  isScheduled = true;
 }
 
-function takeTurns(): void {
-  const end = performance.now() + TURN_MS;
-  // A connection that is added again comes again, after the others.
-  for (const [connection, queue] of waiting) {
+function processQueues(): void {
+  const deadline = performance.now() + TURN_MS;
+  // Deleting and adding a connection moves it to the end, where this loop visits it again.
+  for (const [connection, queue] of queues) {
     const message = queue.shift();
-    waiting.delete(connection);
-    if (queue.length > 0) waiting.set(connection, queue);
-    if (message?.isWanted() === true) run(message);
-    if (performance.now() >= end) break;
+    queues.delete(connection);
+    if (queue.length > 0) queues.set(connection, queue);
+    if (message?.isWanted() === true) decompressNow(message);
+    if (performance.now() >= deadline) break;
   }
-  isDue = waiting.size > 0;
-  if (isDue) setImmediate(takeTurns);
+  isScheduled = queues.size > 0;
+  if (isScheduled) setImmediate(processQueues);
 }
 
 /** The texts of the errors are those of grpc-js. */
-function run(message: CompressedMessage): void {
+function decompressNow(message: CompressedMessage): void {
   const { encoding, bytes, decompressedBytesMax: maxOutputLength } = message;
   if (encoding !== 'gzip' && encoding !== 'deflate') {
-    const details = `Received message compressed with unsupported encoding "${encoding.slice(0, 40)}"`;
+    const details = `Received message compressed with unsupported encoding "${encoding.slice(0, QUOTED_LENGTH_MAX)}"`;
     message.failed({ code: status.UNIMPLEMENTED, details });
     return;
   }

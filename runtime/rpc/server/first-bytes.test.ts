@@ -1,11 +1,11 @@
-import { PREFACE, readFirstBytes, readFirstOfTls } from './first-bytes.js';
+import { PREFACE, detectHttp, detectTls } from './first-bytes.js';
 
 test("HTTP/2's preface is known at its last byte, with whatever comes behind it", () => {
   for (let length = 0; length < PREFACE.length; length += 1) {
-    expect(readFirstBytes(PREFACE.subarray(0, length))).toEqual({ kind: 'incomplete' });
+    expect(detectHttp(PREFACE.subarray(0, length))).toEqual({ kind: 'incomplete' });
   }
-  expect(readFirstBytes(PREFACE)).toEqual({ kind: 'right' });
-  expect(readFirstBytes(Buffer.concat([PREFACE, Buffer.alloc(9)]))).toEqual({ kind: 'right' });
+  expect(detectHttp(PREFACE)).toEqual({ kind: 'expected' });
+  expect(detectHttp(Buffer.concat([PREFACE, Buffer.alloc(9)]))).toEqual({ kind: 'expected' });
 });
 
 test.each([
@@ -19,14 +19,14 @@ test.each([
   ['nothing known', '\xff\xfe\xfd', /it did not begin as HTTP\/2 does/],
   ['a preface with a wrong byte', 'PRI * HTTP/2.0\r\n\r\nSX', /^HTTP\/1\.1 400 /],
 ])('%s is answered in its own language', (_, text, answer) => {
-  const first = readFirstBytes(Buffer.from(text, 'latin1'));
-  expect(first.kind).toBe('foreign');
-  if (first.kind === 'foreign') expect(first.answer.toString('latin1')).toMatch(answer);
+  const first = detectHttp(Buffer.from(text, 'latin1'));
+  expect(first.kind).toBe('unsupported');
+  if (first.kind === 'unsupported') expect(first.answer.toString('latin1')).toMatch(answer);
 });
 
 test('what may yet become a method, or TLS, is waited for', () => {
   for (const text of ['G', 'GET', 'DELETE', '\x16']) {
-    expect(readFirstBytes(Buffer.from(text, 'latin1'))).toEqual({ kind: 'incomplete' });
+    expect(detectHttp(Buffer.from(text, 'latin1'))).toEqual({ kind: 'incomplete' });
   }
 });
 
@@ -34,23 +34,23 @@ describe('where TLS is spoken', () => {
   test('a handshake is known when its first record, or the start of a long one, has arrived', () => {
     const kindOf = (length: number, arrived: number): string => {
       const header = Buffer.from([0x16, 3, 1, length >> 8, length & 0xff]);
-      return readFirstOfTls(Buffer.concat([header, Buffer.alloc(arrived)])).kind;
+      return detectTls(Buffer.concat([header, Buffer.alloc(arrived)])).kind;
     };
-    expect(readFirstOfTls(Buffer.from([0x16])).kind).toBe('incomplete');
-    expect([kindOf(300, 299), kindOf(300, 300)]).toEqual(['incomplete', 'right']);
-    expect([kindOf(9_000, 506), kindOf(9_000, 507)]).toEqual(['incomplete', 'right']);
+    expect(detectTls(Buffer.from([0x16])).kind).toBe('incomplete');
+    expect([kindOf(300, 299), kindOf(300, 300)]).toEqual(['incomplete', 'expected']);
+    expect([kindOf(9_000, 506), kindOf(9_000, 507)]).toEqual(['incomplete', 'expected']);
   });
 
   test('plain HTTP/2 is known at the last byte of its preface, and told of TLS in its own language', () => {
-    expect(readFirstOfTls(PREFACE.subarray(0, 9))).toEqual({ kind: 'incomplete' });
-    const first = readFirstOfTls(PREFACE);
-    if (first.kind !== 'foreign') throw new Error(`it is ${first.kind}`);
+    expect(detectTls(PREFACE.subarray(0, 9))).toEqual({ kind: 'incomplete' });
+    const first = detectTls(PREFACE);
+    if (first.kind !== 'unsupported') throw new Error(`it is ${first.kind}`);
     expect(first.answer.toString('latin1')).toMatch(/speaks gRPC over TLS/);
   });
 
   test.each(['GET / HTTP/1.1\r\n', '\xff\xfe'])('%j is told of TLS', (text) => {
-    const first = readFirstOfTls(Buffer.from(text, 'latin1'));
-    if (first.kind !== 'foreign') throw new Error(`it is ${first.kind}`);
-    expect(first.why).toMatch(/over TLS/);
+    const first = detectTls(Buffer.from(text, 'latin1'));
+    if (first.kind !== 'unsupported') throw new Error(`it is ${first.kind}`);
+    expect(first.reason).toMatch(/over TLS/);
   });
 });

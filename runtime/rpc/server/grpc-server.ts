@@ -1,13 +1,16 @@
 /**
- * A gRPC server for open ports. ConnectionGate accepts the connections. The fast path (`../http2/`) or grpc-js then
- * serves them, with the same handlers and limits.
+ * The gRPC server behind every gRPC port of a node or proxy. It extends the server of grpc-js with the limits and
+ * identity checks that a port needs when its callers are not trusted.
+ *
+ * `ConnectionGate` accepts the connections. Then either grpc-js or the fast path, which is our own HTTP/2 in `../http2/`,
+ * serves them with the same handlers and limits.
  */
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
 import type { Method, Services } from '../http2/server-call.js';
 import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
 import { checkCaller } from '../login.js';
 import { PREFACE } from './first-bytes.js';
-import { explainedErrors, type Explain } from './unary-errors.js';
+import { callerInterceptor, errorInterceptor, type Explain } from './unary-errors.js';
 import { callerNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
 import type {
   Http2Server,
@@ -19,42 +22,42 @@ import type { Socket } from 'node:net';
 import { ConnectionGate, type ConnectionGateEvents } from './connection-gate.js';
 import type { ConnectionLimits } from '../limits/connection-limit.js';
 import { ConnectionMemory } from '../limits/connection-memory.js';
-import { SentAway } from './sent-away.js';
+import { ReconnectDelay } from './sent-away.js';
 import { SessionGuard } from '../limits/session-guard.js';
 import type { SessionLimits, SessionPort } from '../limits/session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
-import { guarded, type Handler } from './call-boundary.js';
+import { guardHandler, type Handler } from './call-boundary.js';
 import type { RequestLimits } from '../limits/call-memory.js';
 import { isGrpc } from '../http2/headers.js';
-import { exchangeOf, HttpBridge, type HttpExchange } from './http-bridge.js';
-import { limitedCalls } from '../limits/limited-calls.js';
+import { wrapNodeStream, HttpBridge, type HttpExchange } from './http-bridge.js';
+import { limitInterceptor } from '../limits/limited-calls.js';
 import { RequestMemory } from '../limits/request-memory.js';
 import { requestErrors } from '../request-errors.js';
-import { checkedCallers } from './checked-callers.js';
 
 export type GrpcServerLimits = ConnectionLimits & SessionLimits;
 
 export interface GrpcServerOptions {
   readonly limits: GrpcServerLimits;
-  /** False: grpc-js reads and writes the connections. Default: true. */
+  /** Whether the fast path serves the connections, which is the default. Otherwise grpc-js does. */
   readonly fastHttp2?: boolean;
-  /** Asked while a reader is stalled. False: it keeps its stream. Default: always true. */
+  /** A client that has stopped reading keeps its stream while this returns false. By default it loses the stream. */
   readonly isShortOfMemory?: () => boolean;
-  /** Default: the errors of gRPC stay as they are. */
+  /** Replaces the errors for unary requests that are too large or malformed. By default they stay as gRPC words them. */
   readonly explain?: Explain;
-  /** Default: requests are decoded without a look at their structure. */
+  /** Lets the server estimate the memory of a request before decoding it. By default only its length counts. */
   readonly shapeOf?: RequestLimits['shapeOf'];
-  /** Default: one of its own, with the usual limit. */
+  /** Limits the memory of the requests. By default the server creates its own limit. */
   readonly memory?: RequestMemory;
-  /** Default: one of its own, with the usual limit. */
-  readonly connectionMemory?: ConnectionMemory;
-  /** The TLS identity of this server. Default: plaintext connections. */
+  /** The TLS identity of this server. Without one, connections are plaintext. */
   readonly identity?: TlsIdentity | null;
-  /** The identity for callers that ask for CLUSTER_SERVER_NAME. Default: `identity`. */
+  /** The identity for callers that ask for CLUSTER_SERVER_NAME. The default is `identity`. */
   readonly clusterIdentity?: TlsIdentity | null;
-  /** Nodes and proxies pass on calls of others to this port. Default: false. */
+  /** Whether nodes and proxies may forward calls to this port in the name of a client. The default is false. */
   readonly acceptsForwarded?: boolean;
-  /** Takes connections in HTTP/1.1, and one in memory for each request in HTTP/2 that is not gRPC. Default: they are rejected. */
+  /**
+   * Serves HTTP/1.1 connections, and through `HttpBridge` the HTTP/2 requests that are not gRPC. Without it, both are
+   * rejected.
+   */
   readonly http1?: (socket: Socket) => void;
   /** Reports rejected and closed connections, at most once a second. */
   readonly connectionRejected?: (report: RejectionReport) => void;
@@ -63,21 +66,21 @@ export interface GrpcServerOptions {
 /** Serves a connection whose preface has arrived. */
 type Serve = (socket: Socket, port: SessionPort) => void;
 
-type TakeHttp = (exchange: HttpExchange) => void;
+type HttpHandler = (exchange: HttpExchange) => void;
 
 export class GrpcServer extends Server {
-  /** What the requests at this port hold. */
+  /** The memory that the requests at this port hold. */
   readonly memory: RequestMemory;
   /** The largest message that it accepts. */
   readonly messageBytesMax: number;
   readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
-  readonly #certified: Map<string, CertificateNames>;
+  readonly #certificateNames: Map<string, CertificateNames>;
   readonly #bridge: HttpBridge | null;
   readonly #methods = new Map<string, Method>();
   readonly #grpcJsSockets = new Set<Socket>();
   readonly #fastConnections = new Set<ServerConnection>();
-  /** Called when the last of them has closed. */
+  /** During a graceful shutdown, this is called when the last connection of the fast path has closed. */
   #onDrained: (() => void) | null = null;
 
   constructor(options: Omit<ServerOptions, 'interceptors'>, port: GrpcServerOptions) {
@@ -89,42 +92,42 @@ export class GrpcServer extends Server {
       explain = () => null,
       shapeOf = () => undefined,
       memory = new RequestMemory(),
-      connectionMemory = new ConnectionMemory(),
     } = port;
-    const { responseBytesMax, ...others } = limitsIn(options);
+    const connectionMemory = new ConnectionMemory();
+    const { responseBytesMax, ...http2Limits } = readLimits(options);
     const requests = { shapeOf, memory };
-    const certified = new Map<string, CertificateNames>();
-    const callers = checkedCallers((peer) => certified.get(peer), acceptsForwarded);
+    const certificateNames = new Map<string, CertificateNames>();
+    const callers = callerInterceptor((peer) => certificateNames.get(peer), acceptsForwarded);
     super({
       ...options,
       interceptors: [
-        limitedCalls(requests, others.messageBytesMax),
+        limitInterceptor(requests, http2Limits.messageBytesMax),
         callers,
-        explainedErrors(explain),
+        errorInterceptor(explain),
       ],
     });
     this.memory = memory;
-    this.messageBytesMax = others.messageBytesMax;
-    this.#certified = certified;
+    this.messageBytesMax = http2Limits.messageBytesMax;
+    this.#certificateNames = certificateNames;
     this.#bridge = http1 === undefined ? null : new HttpBridge(http1, limits);
     const refusals = new RejectionLog(connectionRejected);
     const services = { methods: this.#methods, responseBytesMax, explain, requests };
     const serve = fastHttp2
-      ? this.#fastPath({ ...limits, ...others }, services, acceptsForwarded)
-      : this.#grpcJsPath(limits);
+      ? this.#createFastPath({ ...limits, ...http2Limits }, services, acceptsForwarded)
+      : this.#createGrpcJsPath(limits);
     const events: ConnectionGateEvents = {
-      entered: (socket) => {
+      accepted: (socket) => {
         try {
-          if (!this.#remember(socket)) return;
+          if (!this.#recordCertificate(socket)) return;
           const { remoteAddress = 'unknown' } = socket;
-          const cut = (why: string): void => refusals.add(remoteAddress, why);
-          serve(socket, { memory: connectionMemory, isShortOfMemory, cut });
+          const reportAbuse = (reason: string): void => refusals.add(remoteAddress, reason);
+          serve(socket, { memory: connectionMemory, isShortOfMemory, reportAbuse });
         } catch (error) {
           requestErrors.add('grpc', 'a new connection', error);
           socket.destroy();
         }
       },
-      connectionRejected: (address, why) => refusals.add(address, why),
+      connectionRejected: (address, reason) => refusals.add(address, reason),
       http1,
     };
     this.#gate = new ConnectionGate(limits, events, identity, port.clusterIdentity);
@@ -134,11 +137,11 @@ export class GrpcServer extends Server {
   override register<Request, Response>(
     ...method: Parameters<typeof Server.prototype.register<Request, Response>>
   ): boolean {
-    const [path, given, encode, deserialize, type] = method;
+    const [path, handler, encode, deserialize, type] = method;
     const requestStream = type === 'bidi' || type === 'clientStream';
     const responseStream = type === 'bidi' || type === 'serverStream';
-    const handle = guarded(path, given as Handler, responseStream);
-    // Both paths answer the caller themselves.
+    const handle = guardHandler(path, handler as Handler, responseStream);
+    // This only logs the error. The fast path and grpc-js each send a status for it.
     const serialize = (response: Response): Buffer => {
       try {
         return encode(response);
@@ -158,17 +161,17 @@ export class GrpcServer extends Server {
     return true;
   }
 
-  #fastPath(limits: ServerLimits, services: Services, acceptsForwarded: boolean): Serve {
-    const sentAway = new SentAway();
+  #createFastPath(limits: ServerLimits, services: Services, acceptsForwarded: boolean): Serve {
+    const reconnectDelay = new ReconnectDelay();
     return (socket, port) => {
-      sentAway.holdIfBack(socket);
+      reconnectDelay.delayIfReturning(socket);
       socket.read(PREFACE.length);
       const names = callerNames(socket);
       const connection = new ServerConnection(socket, limits, services, {
         ...port,
         checkCaller: (metadata) => checkCaller(metadata, names, acceptsForwarded),
-        http: this.#httpOf(socket),
-        sentAway: () => sentAway.add(socket),
+        http: this.#createHttpHandler(socket),
+        sentAway: () => reconnectDelay.add(socket),
       });
       this.#fastConnections.add(connection);
       socket.once('close', () => {
@@ -178,14 +181,14 @@ export class GrpcServer extends Server {
     };
   }
 
-  #grpcJsPath(limits: SessionLimits): Serve {
+  #createGrpcJsPath(limits: SessionLimits): Serve {
     const injector = this.createConnectionInjector(ServerCredentials.createInsecure());
-    const server = http2ServerOf(this);
-    const takers = new WeakMap<object, TakeHttp | undefined>();
-    guardNewStreams(server, takers);
+    const server = findHttp2Server(this);
+    const httpHandlers = new WeakMap<object, HttpHandler | undefined>();
+    guardNewStreams(server, httpHandlers);
     return (socket, port) => {
       const guard = (session: ServerHttp2Session) => {
-        takers.set(session, this.#httpOf(socket));
+        httpHandlers.set(session, this.#createHttpHandler(socket));
         return new SessionGuard(session, socket, limits, port);
       };
       // grpc-js emits `session` before injectConnection returns.
@@ -197,14 +200,14 @@ export class GrpcServer extends Server {
     };
   }
 
-  #httpOf(socket: Socket): TakeHttp | undefined {
+  #createHttpHandler(socket: Socket): HttpHandler | undefined {
     const bridge = this.#bridge;
     return bridge === null ? undefined : (exchange) => bridge.answer(exchange, socket);
   }
 
   /** Returns the node id in the caller's certificate. `peer` is the `getPeer()` of its call. */
   certifiedNode(peer: string): CertificateNames['nodeId'] {
-    return this.#certified.get(peer)?.nodeId ?? null;
+    return this.#certificateNames.get(peer)?.nodeId ?? null;
   }
 
   /** Number of open connections, including those without a session yet. */
@@ -212,25 +215,25 @@ export class GrpcServer extends Server {
     return this.#gate.size;
   }
 
-  /** Port 0 takes any free port. Resolves to the port; rejects with the system's error. */
+  /** Starts listening, on any free port for 0. Resolves to the port, or rejects with the system's error. */
   listen(host: string, port: number): Promise<number> {
     return this.#gate.listen(host, port);
   }
 
   /**
-   * False: the caller has another connection from the same port, to another address of this host. Its calls could not be
-   * told apart, so this one is closed.
+   * Records the names in the caller's certificate. Returns false and closes the socket if another connection has the same
+   * remote `host:port`, which is possible at two addresses of this host. The calls of the two could not be distinguished.
    */
-  #remember(socket: Socket): boolean {
+  #recordCertificate(socket: Socket): boolean {
     const names = callerNames(socket);
     if (names === undefined) return true;
     const peer = `${socket.remoteAddress}:${socket.remotePort}`;
-    if (this.#certified.has(peer)) {
+    if (this.#certificateNames.has(peer)) {
       socket.destroy();
       return false;
     }
-    this.#certified.set(peer, names);
-    socket.once('close', () => this.#certified.delete(peer));
+    this.#certificateNames.set(peer, names);
+    socket.once('close', () => this.#certificateNames.delete(peer));
     return true;
   }
 
@@ -252,10 +255,13 @@ export class GrpcServer extends Server {
 
 /**
  * grpc-js refuses an unknown method or content type without checking that the stream is still open. If the caller has reset
- * it in the same packet, that throws, and would end the process. So grpc-js gets only open streams. `takers`: for each
- * session, where its requests go that are not gRPC.
+ * it in the same packet, that throws, and would end the process. So grpc-js gets only open streams. `httpHandlers` has, for
+ * each session, the handler of the requests that are not gRPC.
  */
-function guardNewStreams(server: Http2Server, takers: WeakMap<object, TakeHttp | undefined>): void {
+function guardNewStreams(
+  server: Http2Server,
+  httpHandlers: WeakMap<object, HttpHandler | undefined>,
+): void {
   const listeners = server.listeners('stream');
   server.removeAllListeners('stream');
   server.on('stream', (stream: ServerHttp2Stream, ...rest: unknown[]) => {
@@ -265,11 +271,11 @@ function guardNewStreams(server: Http2Server, takers: WeakMap<object, TakeHttp |
       return;
     }
     try {
-      const [headers, , raw] = rest as [IncomingHttpHeaders, number, string[]];
-      const take = isGrpc(headers['content-type'])
+      const [headers, , rawHeaders] = rest as [IncomingHttpHeaders, number, string[]];
+      const handleHttp = isGrpc(headers['content-type'])
         ? undefined
-        : takers.get(stream.session ?? server);
-      if (take !== undefined) take(exchangeOf(stream, raw));
+        : httpHandlers.get(stream.session ?? server);
+      if (handleHttp !== undefined) handleHttp(wrapNodeStream(stream, rawHeaders));
       else for (const listener of listeners) Reflect.apply(listener, server, [stream, ...rest]);
     } catch (error) {
       requestErrors.add('grpc', 'a new stream', error);
@@ -279,19 +285,19 @@ function guardNewStreams(server: Http2Server, takers: WeakMap<object, TakeHttp |
 }
 
 /** The fast path takes these limits from the options of grpc-js, so that both have the same. */
-function limitsIn(options: ServerOptions) {
-  const valueOf = (name: string): number => {
+function readLimits(options: ServerOptions) {
+  const readOption = (name: string): number => {
     const value: unknown = options[`grpc.${name}`];
     if (typeof value !== 'number')
       throw new TypeError(`the option grpc.${name} is missing; see SERVER_OPTIONS`);
     return value;
   };
   return {
-    streamsMax: valueOf('max_concurrent_streams'),
-    messageBytesMax: valueOf('max_receive_message_length'),
-    responseBytesMax: valueOf('max_send_message_length'),
-    keepaliveMs: valueOf('keepalive_time_ms'),
-    keepaliveTimeoutMs: valueOf('keepalive_timeout_ms'),
+    streamsMax: readOption('max_concurrent_streams'),
+    messageBytesMax: readOption('max_receive_message_length'),
+    responseBytesMax: readOption('max_send_message_length'),
+    keepaliveMs: readOption('keepalive_time_ms'),
+    keepaliveTimeoutMs: readOption('keepalive_timeout_ms'),
   };
 }
 
@@ -299,7 +305,7 @@ function limitsIn(options: ServerOptions) {
  * Finds the HTTP/2 server behind an injector. grpc-js 1.14 offers its sessions only through this private field. If
  * another release lacks it, every process fails at its start.
  */
-function http2ServerOf(server: Server): Http2Server {
+function findHttp2Server(server: Server): Http2Server {
   const { http2Servers } = server as unknown as { http2Servers?: Map<Http2Server, unknown> };
   const [found] = http2Servers?.keys() ?? [];
   if (found === undefined) {

@@ -20,8 +20,14 @@ export interface HttpExchange {
   respond(fields: readonly Field[]): void;
 }
 
-/** They belong to one connection, and are not passed on. */
-const OF_CONNECTION = new Set(['connection', 'keep-alive', 'transfer-encoding', 'te', 'expect']);
+/** These headers describe one connection, so they are not forwarded (RFC 9110, 7.6.1). */
+const HOP_BY_HOP_HEADERS = new Set([
+  'connection',
+  'keep-alive',
+  'transfer-encoding',
+  'te',
+  'expect',
+]);
 
 export class HttpBridge {
   readonly #http1: (socket: Socket) => void;
@@ -33,26 +39,26 @@ export class HttpBridge {
     this.#limit = new ConnectionLimit(limits);
   }
 
-  /** `socket`: the connection on which the request has arrived. */
+  /** Forwards one request to the HTTP/1.1 server. `socket` is the connection on which the request has arrived. */
   answer(exchange: HttpExchange, socket: Socket): void {
     const { body } = exchange;
     body.on('error', () => undefined);
     const address = socket.remoteAddress ?? 'unknown';
-    const place = this.#limit.enter(address, (why) => body.destroy(new Error(why)));
-    if (typeof place === 'string') {
-      refuse(exchange, 503, place);
+    const slot = this.#limit.enter(address, (reason) => body.destroy(new Error(reason)));
+    if (typeof slot === 'string') {
+      refuse(exchange, 503, slot);
       return;
     }
-    place.setIdle(false);
-    const [near, far] = MemorySocket.pair(address);
+    slot.setIdle(false);
+    const [clientEnd, serverEnd] = MemorySocket.pair(address);
     body.once('close', () => {
-      place.leave();
-      near.destroy();
-      far.destroy();
+      slot.leave();
+      clientEnd.destroy();
+      serverEnd.destroy();
     });
-    shareCaller(socket, far);
+    shareCaller(socket, serverEnd);
     try {
-      forward(exchange, near);
+      forward(exchange, clientEnd);
     } catch {
       refuse(
         exchange,
@@ -61,12 +67,15 @@ export class HttpBridge {
       );
       return;
     }
-    this.#http1(far);
+    this.#http1(serverEnd);
   }
 }
 
-/** For a stream of Node's own HTTP/2 server. `headers`: names and values in turn. */
-export function exchangeOf(stream: ServerHttp2Stream, headers: readonly string[]): HttpExchange {
+/** Wraps a stream of Node's own HTTP/2 server. In `headers`, names and values alternate. */
+export function wrapNodeStream(
+  stream: ServerHttp2Stream,
+  headers: readonly string[],
+): HttpExchange {
   return {
     fields: headers.flatMap((name, at) => (at % 2 === 0 ? [[name, headers[at + 1] ?? '']] : [])),
     body: stream,
@@ -76,28 +85,31 @@ export function exchangeOf(stream: ServerHttp2Stream, headers: readonly string[]
   };
 }
 
-function refuse(exchange: HttpExchange, status: number, why: string): void {
+function refuse(exchange: HttpExchange, status: number, reason: string): void {
   exchange.respond([[':status', String(status)]]);
-  exchange.body.resume().end(`${why}\n`);
+  exchange.body.resume().end(`${reason}\n`);
 }
 
-/** Throws if HTTP/1.1 can't carry the request. */
+/** Sends the request over `socket` as HTTP/1.1, and passes the response back. Throws if HTTP/1.1 can't carry the request. */
 function forward(exchange: HttpExchange, socket: Socket): void {
   const { fields, body } = exchange;
-  const known = new Map(fields);
+  const byName = new Map(fields);
   const headers = [
-    ...fields.filter(([name]) => isPassedOn(name) && name !== 'content-length' && name !== 'host'),
-    ['host', known.get(':authority') ?? known.get('host') ?? ''],
-    // With these two, no body can pass for a second request.
+    ...fields.filter(([name]) => isForwarded(name) && name !== 'content-length' && name !== 'host'),
+    ['host', byName.get(':authority') ?? byName.get('host') ?? ''],
+    // These two headers prevent request smuggling: the server cannot read a body as a second request.
     ['transfer-encoding', 'chunked'],
     ['connection', 'close'],
   ].flat();
-  const [method, path] = [known.get(':method'), known.get(':path')];
+  const [method, path] = [byName.get(':method'), byName.get(':path')];
   const call = request({ method, path, headers, createConnection: () => socket });
   let isAnswered = false;
   call.on('response', (response: IncomingMessage) => {
     isAnswered = true;
-    exchange.respond([[':status', String(response.statusCode)], ...fieldsOf(response.headers)]);
+    exchange.respond([
+      [':status', String(response.statusCode)],
+      ...toForwardedFields(response.headers),
+    ]);
     response.on('error', (error) => body.destroy(error)).pipe(body);
     response.once('end', () => body.unpipe(call).resume());
   });
@@ -107,11 +119,12 @@ function forward(exchange: HttpExchange, socket: Socket): void {
   body.pipe(call);
 }
 
-const isPassedOn = (name: string): boolean => !name.startsWith(':') && !OF_CONNECTION.has(name);
+const isForwarded = (name: string): boolean =>
+  !name.startsWith(':') && !HOP_BY_HOP_HEADERS.has(name);
 
-function fieldsOf(headers: IncomingHttpHeaders): Field[] {
+function toForwardedFields(headers: IncomingHttpHeaders): Field[] {
   return Object.entries(headers).flatMap(([name, value]): Field[] =>
-    isPassedOn(name) ? [[name, String(value)]] : [],
+    isForwarded(name) ? [[name, String(value)]] : [],
   );
 }
 
@@ -119,19 +132,19 @@ function fieldsOf(headers: IncomingHttpHeaders): Field[] {
 class MemorySocket extends Socket {
   #other: MemorySocket = this;
   /** Completes the write of the other end that waits for this reader. */
-  #taken: (() => void) | null = null;
+  #completeWrite: (() => void) | null = null;
 
-  /** `remoteAddress`: what both ends report. */
+  /** Creates two connected sockets, which both report `remoteAddress`. */
   static pair(remoteAddress: string): [MemorySocket, MemorySocket] {
     // A buffer would hold an object for each byte that a client sends in a frame of its own.
     const options = { allowHalfOpen: false, highWaterMark: 1 };
-    const [one, other] = [new MemorySocket(options), new MemorySocket(options)];
-    [one.#other, other.#other] = [other, one];
-    for (const end of [one, other]) {
+    const [first, second] = [new MemorySocket(options), new MemorySocket(options)];
+    [first.#other, second.#other] = [second, first];
+    for (const end of [first, second]) {
       Object.defineProperty(end, 'remoteAddress', { value: remoteAddress });
       end.on('error', () => undefined).once('close', () => end.#other.push(null));
     }
-    return [one, other];
+    return [first, second];
   }
 
   /** A socket without a handle would wait for its connection. */
@@ -140,9 +153,9 @@ class MemorySocket extends Socket {
   }
 
   override _read(): void {
-    const taken = this.#taken;
-    this.#taken = null;
-    taken?.();
+    const completeWrite = this.#completeWrite;
+    this.#completeWrite = null;
+    completeWrite?.();
   }
 
   override _write(chunk: Buffer | string, encoding: BufferEncoding, done: () => void): void {
@@ -159,11 +172,11 @@ class MemorySocket extends Socket {
       ),
     );
     const other = this.#other;
-    // Later, because Node's parsers must not run within each other.
+    // This is deferred, because Node's parsers must not run within each other.
     queueMicrotask(() => {
       if (bytes.length === 0 || other.destroyed || this.destroyed) done();
       else {
-        other.#taken = done;
+        other.#completeWrite = done;
         other.push(bytes);
       }
     });

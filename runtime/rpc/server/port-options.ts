@@ -12,9 +12,9 @@ import type { GrpcServerLimits } from './grpc-server.js';
 /** etcd has the same limit. */
 const RESPONSE_BYTES_MAX = 2 ** 31 - 1;
 
-/** For the listening side. By default grpc-js has no limits. SESSION_LIMITS has those without an option in grpc-js. */
+/** The options that all ports start from. `SESSION_LIMITS` has the limits for which grpc-js has no option. */
 export const SERVER_OPTIONS: ServerOptions = {
-  // No limit, as in etcd. `ConnectionMemory` limits the memory of open calls.
+  // There is no limit, as in etcd. `ConnectionMemory` limits the memory of open calls.
   'grpc.max_concurrent_streams': 2 ** 31 - 1,
   'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
   'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
@@ -26,7 +26,7 @@ export const SERVER_OPTIONS: ServerOptions = {
   // leaves every connection open.
 };
 
-/** For the port of a node or a proxy that is open to clients. `requestBytesMax`: MAX_REQUEST_BYTES. */
+/** Returns the options for the client port of a node or a proxy. `requestBytesMax` is the setting MAX_REQUEST_BYTES. */
 export function clientPortOptions(requestBytesMax: number): ServerOptions {
   return {
     ...SERVER_OPTIONS,
@@ -36,14 +36,15 @@ export function clientPortOptions(requestBytesMax: number): ServerOptions {
 }
 
 /**
- * For the port of a proxy. A paused client keeps its calls for two hours, as with etcd. The PINGs keep load balancers from
+ * The keepalive of a proxy's port. A paused client keeps its calls for two hours, as with etcd. The PINGs keep load balancers from
  * forgetting the connection. If the client's host is gone, the kernel closes the connection about 15 minutes after such a PING.
  */
-export const PATIENT_KEEPALIVE: ServerOptions = {
+export const PROXY_KEEPALIVE: ServerOptions = {
   'grpc.keepalive_time_ms': 30_000,
   'grpc.keepalive_timeout_ms': 7_220_000,
 };
 
+/** The options of the peer port, at which a node receives the messages of other nodes. */
 export const PEER_SERVER_OPTIONS: ServerOptions = {
   ...SERVER_OPTIONS,
   // A peer needs one stream, and a second one while it replaces the first.
@@ -51,7 +52,7 @@ export const PEER_SERVER_OPTIONS: ServerOptions = {
   'grpc.max_receive_message_length': SERVER_MESSAGE_BYTES_MAX,
 };
 
-/** Limits for each port that is open to clients, besides the number of connections. */
+/** The limits of each HTTP/2 connection, which Node calls a session. */
 export const SESSION_LIMITS: SessionLimits = {
   // Most gRPC implementations and load balancers allow 8 to 60 KiB. Headers have no flow control.
   headerListBytesMax: 64 * 1024,
@@ -59,7 +60,7 @@ export const SESSION_LIMITS: SessionLimits = {
   stalledReaderMs: 15_000,
 };
 
-/** For the port between nodes. Each peer needs one connection, and more only while it replaces one. */
+/** The limits of the peer port. Each peer needs one connection, and more only while it replaces one. */
 export const PEER_PORT_LIMITS: GrpcServerLimits = {
   ...SESSION_LIMITS,
   connectionsMax: 128,

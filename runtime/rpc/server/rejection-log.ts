@@ -1,6 +1,10 @@
-/** Logs rejected connections. Even a flood of them makes only one line a second, and fewer while the reason stays the same. */
+/**
+ * Limits how often a port logs rejected connections, so that an attacker or a misconfigured peer cannot fill the log.
+ * Even a flood makes only one line a second, and fewer while the reason stays the same.
+ */
 
 export interface RejectionReport {
+  /** The reason for the last rejection. */
   readonly why: string;
   /** The address of the last rejected connection. */
   readonly address: string;
@@ -8,20 +12,21 @@ export interface RejectionReport {
   readonly count: number;
 }
 
-const EVERY_MS = 1_000;
-const SAME_REASON_MS_MAX = 600_000;
-const PAUSE_GROWTH = 10;
+const TICK_MS = 1_000;
+/** While the reason stays the same, the pause between reports grows by BACKOFF_FACTOR up to this limit. */
+const PAUSE_MS_MAX = 600_000;
+const BACKOFF_FACTOR = 10;
 const REASONS_MAX = 100;
 
 export class RejectionLog {
   readonly #report: (report: RejectionReport) => void;
   /** The reasons that `addOnce` has logged. */
-  readonly #told = new Set<string>();
+  readonly #loggedReasons = new Set<string>();
   #count = 0;
   #last: { readonly address: string; readonly why: string } | null = null;
   /** The reason in the last report, and the pause after that report. */
-  #reported = '';
-  #pauseMs = EVERY_MS;
+  #reportedReason = '';
+  #pauseMs = TICK_MS;
   #waitedMs = 0;
   #timer: NodeJS.Timeout | null = null;
 
@@ -34,41 +39,46 @@ export class RejectionLog {
     this.#count += 1;
     this.#last = { address, why };
     if (this.#timer !== null) return;
-    this.#tell();
+    this.#tick();
   }
 
   /** Adds each reason only once until `forget`, because a rejected peer may retry for hours. */
   addOnce(address: string, why: string): void {
-    if (this.#told.has(why)) return;
-    // Bounds the memory, because a stranger can cause any number of different reasons.
-    if (this.#told.size === REASONS_MAX) this.#told.clear();
-    this.#told.add(why);
+    if (this.#loggedReasons.has(why)) return;
+    // This bounds the memory, because an attacker can cause any number of different reasons.
+    if (this.#loggedReasons.size === REASONS_MAX) this.#loggedReasons.clear();
+    this.#loggedReasons.add(why);
     this.add(address, why);
   }
 
+  /** Lets `addOnce` log each reason again. */
   forget(): void {
-    this.#told.clear();
+    this.#loggedReasons.clear();
   }
 
-  readonly #tell = (): void => {
+  /**
+   * Reports the new rejections if a report is due. It runs each second, and stops after a whole pause without a
+   * rejection.
+   */
+  readonly #tick = (): void => {
     this.#timer = null;
     if (this.#last === null) return;
-    const isSame = this.#last.why === this.#reported;
-    this.#waitedMs += EVERY_MS;
-    if (this.#waitedMs >= this.#pauseMs || !isSame) {
+    const isSameReason = this.#last.why === this.#reportedReason;
+    this.#waitedMs += TICK_MS;
+    if (this.#waitedMs >= this.#pauseMs || !isSameReason) {
       if (this.#count === 0) {
-        this.#reported = '';
+        this.#reportedReason = '';
         return;
       }
       this.#report({ ...this.#last, count: this.#count });
-      this.#reported = this.#last.why;
-      this.#pauseMs = isSame
-        ? Math.min(SAME_REASON_MS_MAX, this.#pauseMs * PAUSE_GROWTH)
-        : EVERY_MS;
+      this.#reportedReason = this.#last.why;
+      this.#pauseMs = isSameReason
+        ? Math.min(PAUSE_MS_MAX, this.#pauseMs * BACKOFF_FACTOR)
+        : TICK_MS;
       this.#waitedMs = 0;
       this.#count = 0;
     }
-    this.#timer = setTimeout(this.#tell, EVERY_MS);
+    this.#timer = setTimeout(this.#tick, TICK_MS);
     this.#timer.unref();
   };
 }

@@ -1,27 +1,29 @@
 /**
- * TCP keepalive for accepted connections. HTTP/1.1 has no PING, so only these probes keep a firewall from forgetting an idle watch,
- * and find a client whose host is gone.
+ * Turns on TCP keepalive for each connection that a node or proxy accepts. HTTP/1.1 has no PING, so only these probes keep a
+ * firewall from forgetting an idle watch, and find a client whose host is gone.
  */
 import type { Socket } from 'node:net';
 import process from 'node:process';
 
-/** As in etcd. */
-const PROBE_EVERY_MS = 30_000;
+/** etcd uses the same interval. */
+const PROBE_INTERVAL_MS = 30_000;
 /** Node fixes the time between unanswered probes at this, and their number at ten. */
-const REPEAT_MS = 1_000;
+const RETRY_INTERVAL_MS = 1_000;
 
 /**
+ * Probes the connection until it closes.
+ *
  * With Node's fixed numbers, a network outage of 10 s could end a watch, and its client would never learn that. So keepalive is on only
  * for one probe at a time. Linux keeps counting the unanswered ones, and gives up after about five minutes, as it does for etcd.
  */
 export function keepAlive(socket: Socket): void {
   if (process.platform !== 'linux') {
-    socket.setKeepAlive(true, PROBE_EVERY_MS);
+    socket.setKeepAlive(true, PROBE_INTERVAL_MS);
     return;
   }
   const timer = setInterval(() => {
-    socket.setKeepAlive(true, REPEAT_MS);
-    setTimeout(() => socket.setKeepAlive(false), REPEAT_MS / 2).unref();
-  }, PROBE_EVERY_MS).unref();
+    socket.setKeepAlive(true, RETRY_INTERVAL_MS);
+    setTimeout(() => socket.setKeepAlive(false), RETRY_INTERVAL_MS / 2).unref();
+  }, PROBE_INTERVAL_MS).unref();
   socket.once('close', () => clearInterval(timer));
 }

@@ -1,7 +1,7 @@
 /**
- * The session streams of the clients and proxies that are connected to this process. If a client does not take its
- * replies, or has more requests in flight than it may, no more requests are read from it until it has caught up. Others
- * are not delayed.
+ * Keeps the session streams of the clients and proxies that are connected to this node or proxy, and applies
+ * back-pressure. If a client does not read its replies, or has too many requests in flight, its stream is paused until it
+ * has caught up. Other clients are not delayed.
  */
 import type { Server } from '@grpc/grpc-js';
 import {
@@ -23,19 +23,24 @@ import {
   type SessionHandler,
 } from './server.js';
 
-/** The limit for the unread bytes of replies. */
+/** A stream with more unread bytes of replies is paused. */
 const UNREAD_BYTES_MAX = 8 * 1024 * 1024;
-const LOOK_AGAIN_MS = 20;
+const RESUME_CHECK_INTERVAL_MS = 20;
 
-/** `connection`: the id of a stream. Ids are positive and never used twice. */
+/**
+ * The events for the node or proxy. `connection` is the id of a stream, which is positive and never reused. `address` is
+ * the caller's IP address.
+ */
 export interface ClientEvents extends Pick<SessionHandler, 'versions' | 'welcome'> {
   /** Clients and proxies were refused: they speak another protocol, or look for another cluster. */
   refused(report: RejectionReport): void;
-  /** `address`: without the port. */
   opened?(connection: number, address: string): void;
   requests(connection: number, requests: Request[], isProxy: boolean, address: string): void;
   closed(connection: number): void;
-  /** What a sender counts as that greets as a proxy. With TLS, the greeting of a client's certificate was refused before. */
+  /**
+   * How far to trust a caller that claims to be a proxy. With TLS, such a claim with a client's certificate is already
+   * refused.
+   */
   readonly proxies: Sender;
 }
 
@@ -45,7 +50,7 @@ interface ClientStream {
   /** The address and the certificate of the other end. */
   readonly caller: Caller;
   readonly requestsMax: number;
-  /** Requests without a final reply, except watches, which have no end. */
+  /** The number of requests without a final reply. Watches do not count, because they have no end. */
   inFlight: number;
   /** The ids of its open watches. */
   readonly watches: Set<number>;
@@ -78,11 +83,11 @@ export class ClientStreams {
       requests: (connection, requests) => {
         const stream = this.#streams.get(connection.id);
         if (stream === undefined) return;
-        this.#count(stream, requests);
+        this.#countInFlight(stream, requests);
         const { sender, caller } = stream;
         sealEnvelopes(requests, sender, caller);
         events.requests(connection.id, requests, sender !== 'client', hostOf(connection.address));
-        // Afterwards, because a client at its limit may still send a ping, which is answered at once.
+        // This check comes last, because a client at its limit may still send a ping, which is answered at once.
         if (stream.inFlight > stream.requestsMax) this.#pause(stream);
       },
       closed: ({ id }) => {
@@ -97,7 +102,7 @@ export class ClientStreams {
     return this.#streams.size;
   }
 
-  /** Replies to a stream that has closed are dropped. */
+  /** Sends replies, or drops them if the stream has closed. */
   reply(connection: number, replies: readonly Reply[]): void {
     const stream = this.#streams.get(connection);
     if (stream === undefined) return;
@@ -107,7 +112,7 @@ export class ClientStreams {
     if (stream.connection.pendingBytes > UNREAD_BYTES_MAX) this.#pause(stream);
   }
 
-  /** Encoded bytes of replies that the client has not accepted yet. */
+  /** Returns the encoded bytes of replies that the client has not accepted yet. */
   unread(connection: number): number {
     return this.#streams.get(connection)?.connection.pendingBytes ?? 0;
   }
@@ -124,13 +129,14 @@ export class ClientStreams {
     for (const { connection } of this.#streams.values()) connection.end();
   }
 
-  #count(stream: ClientStream, requests: readonly Request[]): void {
+  #countInFlight(stream: ClientStream, requests: readonly Request[]): void {
     for (const { id, kind } of requests) {
       if (kind === RequestKind.watch) stream.watches.add(id);
       else if (awaitsReply(kind)) stream.inFlight += 1;
     }
   }
 
+  /** Stops reading from a stream until it is back at half of both limits. */
   #pause(stream: ClientStream): void {
     if (stream.isPaused) return;
     stream.isPaused = true;
@@ -144,6 +150,6 @@ export class ClientStreams {
       clearInterval(timer);
       stream.isPaused = false;
       if (isOpen) connection.resume();
-    }, LOOK_AGAIN_MS);
+    }, RESUME_CHECK_INTERVAL_MS);
   }
 }

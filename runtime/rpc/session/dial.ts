@@ -1,4 +1,8 @@
-/** The calling side of the session stream: from a client to a proxy or node, and from a proxy to its nodes. */
+/**
+ * Opens a session stream, which is one gRPC call that carries batches of requests and replies. The client library opens
+ * one to a proxy or node, and a proxy opens one to each node. The caller sends a `Greeting` first, and the server answers
+ * with a `Welcome`.
+ */
 import { status } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../tls/index.js';
 import type { Greeting, Welcome } from '../../../proto/generated/relevo/v1/session.js';
@@ -29,13 +33,13 @@ import {
 
 export const SESSION_PATH = '/relevo.v1.Session/Connect';
 
-/** More than the fields of a request that `sizeOf` does not count. */
+/** An upper bound for the fields of a request that `sizeOf` does not count. */
 const ENVELOPE_BYTES_MAX = 4 * 1024;
 
 /** Events in the order in which they happened: `connected` comes first, `lost` last. */
 export interface SessionEvents {
   connected(welcome: Welcome): void;
-  /** Called once, as the last event. Not called after `close()`. To connect again, call `dialSession` again. */
+  /** Reports the end of the session once, but not after `close()`. To reconnect, call `dialSession` again. */
   lost(reason: StreamEnd): void;
   /** Payloads are views of one received message. Copy what you keep. */
   replies(replies: Reply[]): void;
@@ -46,13 +50,13 @@ export interface SessionEvents {
 }
 
 export interface DialOptions {
-  /** How long the other side's greeting may take; default 5,000. */
+  /** The timeout for the server's `Welcome`. The default is 5 s. */
   readonly greetingTimeoutMs?: number;
   /** Opens the stream. The default uses grpc-js, and a proxy may pass `dialFastStream` instead. */
   readonly dial?: typeof dialStream | undefined;
-  /** Default: a plaintext connection. */
+  /** The TLS identity of this side. Without one, the connection is plaintext. */
   readonly identity?: TlsIdentity | null;
-  /** Default: the resolver that this process shares. */
+  /** The default is the resolver that this process shares. */
   readonly names?: HostNames | undefined;
 }
 
@@ -81,18 +85,19 @@ export function dialSession(
     events.connected(welcome);
   };
   /** Refuses the requests for which the other side would end the stream, and returns the others. */
-  const withoutTooLarge = (requests: readonly Request[]): readonly Request[] => {
+  const refuseTooLarge = (requests: readonly Request[]): readonly Request[] => {
     if (requests.every(fits)) return requests;
-    const refused = requests.filter((each) => !fits(each));
+    const refused = requests.filter((request) => !fits(request));
     setImmediate(() => {
-      if (!stream.isOver) events.replies(refused.map((each) => tooLarge(each, requestBytesMax)));
+      if (!stream.isOver)
+        events.replies(refused.map((request) => tooLargeReply(request, requestBytesMax)));
     });
     return requests.filter(fits);
   };
   const stream: DialedSession = dial(
     { address, path: SESSION_PATH, security, names, greetingTimeoutMs },
     {
-      encode: (requests, push) => encodeRequests(withoutTooLarge(requests), push),
+      encode: (requests, push) => encodeRequests(refuseTooLarge(requests), push),
       received: (message) => receive(stream, message, greeting, events, connected),
       receiving: () => events.receiving?.(),
       ended: (reason) => events.lost(streamEnd(address, reason)),
@@ -120,7 +125,7 @@ function receive(
   }
   const { welcome, state, replies } = decoded;
   if (welcome !== null && !stream.isGreeted) {
-    const problem = problemOf(welcome, greeting);
+    const problem = checkProtocol(welcome, greeting);
     if (problem !== null) {
       stream.lose({ code: status.FAILED_PRECONDITION, details: problem });
       return;
@@ -134,7 +139,7 @@ function receive(
 }
 
 /** Returns an error if the other side chose a protocol version that this side did not offer, else null. */
-function problemOf({ protocol, name, release }: Welcome, ours: Greeting): string | null {
+function checkProtocol({ protocol, name, release }: Welcome, ours: Greeting): string | null {
   const versions = { release, protocolMin: protocol, protocolMax: protocol, formatMax: 0 };
   return protocolProblem(
     { who: name, versions },
@@ -142,7 +147,7 @@ function problemOf({ protocol, name, release }: Welcome, ours: Greeting): string
   );
 }
 
-function tooLarge(request: Request, max: number): Reply {
+function tooLargeReply(request: Request, max: number): Reply {
   const message = `the request has ${requestBytes(request)} bytes, more than MAX_REQUEST_BYTES ${max}; split it`;
   return failure(request.id, Outcome.refused, 'too-large', message);
 }

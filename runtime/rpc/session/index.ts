@@ -1,9 +1,14 @@
-/** The session streams between clients, proxies and nodes. Their frames are in `core/session/frames.ts`. */
-export { CallError, ClientConnection } from '../http2/client-connection.js';
+/**
+ * What nodes and proxies need to serve and open session streams. A session stream is one gRPC call that carries all
+ * requests of a client in batches, and their replies (`core/session/frames.ts`).
+ *
+ * The client library imports `dial.ts` directly, so that it does not load the server and our own HTTP/2.
+ */
+export { ClientConnection } from '../http2/client-connection.js';
 export { CHANNEL_OPTIONS, MESSAGE_BYTES_MAX } from '../transport/channel.js';
 export {
   clientPortOptions,
-  PATIENT_KEEPALIVE,
+  PROXY_KEEPALIVE,
   SERVER_OPTIONS,
   SESSION_LIMITS,
 } from '../server/port-options.js';

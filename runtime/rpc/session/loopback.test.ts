@@ -65,7 +65,7 @@ test.each([
   [
     'another protocol',
     { protocolMin: 8, protocolMax: 9, release: '9.0' },
-    /who calls \(release 9.0\) speaks versions 8 to 9 .*ada \(release 0.1.0\) version 1: upgrade by way/,
+    /the caller \(release 9.0\) speaks versions 8 to 9 .*ada \(release 0.1.0\) version 1: upgrade by way/,
   ],
 ])('a greeting of %s is rejected with both values and the remedy', async (_, change, text) => {
   const { journal, address } = await serve();
@@ -91,7 +91,7 @@ test('nobody listening is told apart: refused, not rejected', async () => {
   server.forceShutdown();
   const end = await dial(address).lost();
   expect(end).toMatchObject({ refused: true, rejected: false, code: status.UNAVAILABLE });
-  expect(end.message).toBe(`nobody listens at ${address} (connection refused)`);
+  expect(end.message).toBe(`nothing listens at ${address} (connection refused)`);
 });
 
 test('a listener that never greets is given up, and is not refused', async () => {

@@ -1,23 +1,26 @@
 /**
- * Checks each reply before it is encoded. A reply that its receiver can't read would end the whole stream, with the requests of
+ * Checks each reply before the session codec encodes it. A reply that its receiver can't read would end the whole stream, with the requests of
  * all other clients in it.
  */
 import { failure, Outcome, type Reply } from '../../../core/session/frames.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel.js';
 
-/** In characters. An honest error has a few hundred. */
-const TEXT_MAX = 2_000;
-/** The rest of a message is for the other fields. */
+/** Longer error texts are cut to this many characters. A normal one has a few hundred. */
+const TEXT_LENGTH_MAX = 2_000;
+/** The limit for the data of a reply. It leaves 1 KiB of the message for the other fields. */
 const DATA_BYTES_MAX = SERVER_MESSAGE_BYTES_MAX - 1_024;
+/** One UTF-16 unit of a string takes at most this many bytes in UTF-8. */
+const UTF8_BYTES_PER_UNIT = 3;
 
 const isUint32 = (value: number): boolean => value >>> 0 === value;
 
 /** Returns the reply itself, the same with a shorter text, or an error for its request. */
 export function sendable(reply: Reply): Reply {
   const { id, payload, position, message, number, servedBy, leader, session } = reply;
-  if (message.length > TEXT_MAX) return sendable({ ...reply, message: message.slice(0, TEXT_MAX) });
-  const bytes = payload.length + position.length + 3 * message.length;
+  if (message.length > TEXT_LENGTH_MAX)
+    return sendable({ ...reply, message: message.slice(0, TEXT_LENGTH_MAX) });
+  const bytes = payload.length + position.length + UTF8_BYTES_PER_UNIT * message.length;
   if (bytes > DATA_BYTES_MAX) {
     const text = `the answer has ${bytes} bytes, more than the ${DATA_BYTES_MAX} of one message; ask for less`;
     return failure(id, Outcome.unknown, 'too-large', text);

@@ -1,4 +1,8 @@
-/** The answering side of the session stream, on a node and on a proxy. */
+/**
+ * The Session service of a node or a proxy. A session stream is one gRPC call that carries batches of requests and
+ * replies. This file checks the caller's `Greeting`, decodes its requests, and ends a stream that breaks a limit.
+ * `ClientStreams` adds back-pressure on top of it.
+ */
 import { type Server, status } from '@grpc/grpc-js';
 import {
   type Greeting,
@@ -11,7 +15,7 @@ import {
   protocolProblem,
   type Versions,
 } from '../../../core/session/versions.js';
-import { callerOf, certificateIn, type KnownCaller } from '../login.js';
+import { callerOf, certificateUser, type KnownCaller } from '../login.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import {
@@ -32,15 +36,15 @@ import { isOfCluster } from '../../../core/session/cluster-id.js';
 import { isLimited, type Reply, type Request } from '../../../core/session/frames.js';
 import { SESSION_PATH } from './dial.js';
 
-/** `end()` is followed by `closed` of the handler. */
+/** The stream of one caller. Ending it causes the handler's `closed` event. */
 export type SessionConnection = MessageStream<Reply>;
 
 export interface SessionHandler {
-  /** Default: the versions of this release. */
+  /** The protocol versions to offer. The default is those of this release. */
   readonly versions?: Versions | undefined;
-  /** The greeting for a new connection. The server adds the protocol version that both sides speak. */
+  /** Returns the answer to a new caller's greeting. The server adds the protocol version that both sides speak. */
   welcome(): Omit<Welcome, 'protocol' | 'release'>;
-  /** A caller was rejected because of its greeting. For the log. */
+  /** Reports a caller that was rejected because of its greeting, so that the process can log it. */
   readonly refused?: ((address: string, message: string) => void) | undefined;
   opened(connection: SessionConnection, caller: KnownCaller): void;
   /** Payloads are views of one received message. Copy what you keep. */
@@ -52,7 +56,7 @@ export interface SessionHandler {
 export interface ServeLimits {
   /** A connection with more unread bytes of replies is ended. */
   readonly pendingBytesMax: number;
-  /** Limit for the unread bytes of all connections together. Above it, the connection with the most is ended. */
+  /** The limit for the unread bytes of all connections together. Above it, the connection with the most is ended. */
   readonly allPendingBytesMax: number;
   readonly greetingTimeoutMs: number;
 }
@@ -64,40 +68,43 @@ const DEFAULT_LIMITS: ServeLimits = {
 };
 
 /** The total is checked only when one connection has more unread bytes than this. */
-const UNREAD_BYTES = 1024 * 1024;
+const TOTAL_CHECK_BYTES_MIN = 1024 * 1024;
+/** An error quotes at most this many characters of the caller's cluster id. */
+const QUOTED_LENGTH_MAX = 80;
 
 /** Registers the Session service. */
 export function serveSession(
   server: Server,
   handler: SessionHandler,
-  limits: Partial<ServeLimits> = {},
+  overrides: Partial<ServeLimits> = {},
 ): void {
-  const all = { ...DEFAULT_LIMITS, ...limits };
+  const limits = { ...DEFAULT_LIMITS, ...overrides };
   const connections = new Set<SessionConnection>();
-  const unread = (): void => endFullest(connections, all.allPendingBytesMax);
+  const checkTotal = (): void => enforceTotalLimit(connections, limits.allPendingBytesMax);
   server.addService(streamService(SESSION_PATH), {
     connect(call: IncomingCall): void {
-      const connection = answer(call, handler, all, unread);
+      const connection = serveCall(call, handler, limits, checkTotal);
       connections.add(connection);
       whenBroken(call, () => connections.delete(connection));
     },
   });
 }
 
-function endFullest(connections: ReadonlySet<SessionConnection>, bytesMax: number): void {
+/** Ends the connection with the most unread bytes, if all connections together have more than `bytesMax`. */
+function enforceTotalLimit(connections: ReadonlySet<SessionConnection>, bytesMax: number): void {
   let bytes = 0;
-  let fullest: SessionConnection | null = null;
+  let slowest: SessionConnection | null = null;
   for (const connection of connections) {
     const { pendingBytes } = connection;
     bytes += pendingBytes;
-    if (!connection.isOver && pendingBytes > (fullest?.pendingBytes ?? 0)) fullest = connection;
+    if (!connection.isOver && pendingBytes > (slowest?.pendingBytes ?? 0)) slowest = connection;
   }
-  if (bytes <= bytesMax || fullest === null) return;
-  endOverfull(fullest, `all connections together, ${bytes} of ${bytesMax}`);
+  if (bytes <= bytesMax || slowest === null) return;
+  endSlowReader(slowest, `all connections together, ${bytes} of ${bytesMax}`);
 }
 
-/** `limit`: a text that names the exceeded limit. */
-function endOverfull(connection: SessionConnection, limit: string): void {
+/** Ends a connection that does not read its replies. `limit` names the exceeded limit in the error text. */
+function endSlowReader(connection: SessionConnection, limit: string): void {
   const pending = connection.pendingBytes;
   // Drop the unread replies, else the error would wait behind them.
   connection.drop();
@@ -109,12 +116,12 @@ function endOverfull(connection: SessionConnection, limit: string): void {
   });
 }
 
-/** `unread` is called when the other side has left many bytes unread. */
-function answer(
+/** Serves one call. It calls `checkTotal` when the caller has left many bytes unread. */
+function serveCall(
   call: IncomingCall,
   handler: SessionHandler,
   { greetingTimeoutMs, pendingBytesMax }: ServeLimits,
-  unread: () => void,
+  checkTotal: () => void,
 ): SessionConnection {
   /** How many requests may be in flight, as Welcome says. It also limits the requests of one message. */
   let requestsMax = 0;
@@ -129,22 +136,27 @@ function answer(
       });
       const { pendingBytes } = connection;
       if (pendingBytes > pendingBytesMax + largestBytes) {
-        endOverfull(connection, `the limit of ${pendingBytesMax}`);
-      } else if (pendingBytes > UNREAD_BYTES) unread();
+        endSlowReader(connection, `the limit of ${pendingBytesMax}`);
+      } else if (pendingBytes > TOTAL_CHECK_BYTES_MIN) checkTotal();
     },
     received: (message) => {
-      const decoded = decodedOf(connection, message);
+      const decoded = decodeOrEnd(connection, message);
       if (decoded === null) return;
       const { greeting, requests } = decoded;
       if (!connection.isGreeted) {
-        const welcome = greet(connection, greeting, handler, certificateIn(call.metadata));
+        const welcome = acceptGreeting(
+          connection,
+          greeting,
+          handler,
+          certificateUser(call.metadata),
+        );
         if (welcome === null) return;
         ({ requestsMax } = welcome);
         if (greeting?.takesSameData === true) encode = encodeSharedReplies;
         handler.opened(connection, callerOf(call));
       }
-      const awaited = countAwaited(requests, requestsMax);
-      if (awaited > requestsMax) endOverCredit(connection, awaited, requestsMax);
+      const count = countLimitedRequests(requests, requestsMax);
+      if (count > requestsMax) endForTooManyRequests(connection, count, requestsMax);
       else if (requests.length > 0) handler.requests(connection, requests);
     },
     ended: () => {
@@ -154,7 +166,8 @@ function answer(
   return connection;
 }
 
-function decodedOf(connection: SessionConnection, message: Buffer): RequestsMessage | null {
+/** Decodes a message. If it is malformed, this ends the connection and returns null. */
+function decodeOrEnd(connection: SessionConnection, message: Buffer): RequestsMessage | null {
   try {
     return decodeRequests(message);
   } catch (error) {
@@ -169,7 +182,11 @@ function decodedOf(connection: SessionConnection, message: Buffer): RequestsMess
   }
 }
 
-function endOverCredit(connection: SessionConnection, count: number, requestsMax: number): void {
+function endForTooManyRequests(
+  connection: SessionConnection,
+  count: number,
+  requestsMax: number,
+): void {
   connection.end({
     code: status.RESOURCE_EXHAUSTED,
     details:
@@ -178,8 +195,11 @@ function endOverCredit(connection: SessionConnection, count: number, requestsMax
   });
 }
 
-/** Answers the greeting. Returns null if it ended the connection instead. `certificate`: see `certificateIn`. */
-function greet(
+/**
+ * Verifies and answers the greeting. Returns null if it has ended the connection instead. `certificate` is defined only
+ * if the caller has connected over TLS as a client.
+ */
+function acceptGreeting(
   connection: SessionConnection,
   greeting: Greeting | null,
   handler: SessionHandler,
@@ -204,10 +224,10 @@ function greet(
   // Sessions have no storage format; only nodes compare formats.
   const theirs = { ...greeting, formatMax: 0 };
   const problem =
-    protocolProblem({ who: 'who calls', versions: theirs }, { who: offered.name, versions }) ??
-    clusterProblem(greeting, offered);
+    protocolProblem({ who: 'the caller', versions: theirs }, { who: offered.name, versions }) ??
+    checkCluster(greeting, offered);
   if (problem !== null) return refuse(status.FAILED_PRECONDITION, problem);
-  // There is a common version, because there is no problem.
+  // The check above guarantees a common version.
   const protocol = commonProtocol(theirs, versions) ?? 0;
   const welcome: Welcome = { ...offered, protocol, release: versions.release };
   connection.greeted(isProxy ? 'proxy' : 'client', greeting.name);
@@ -215,19 +235,19 @@ function greet(
   return welcome;
 }
 
-function clusterProblem(
+function checkCluster(
   { clusterId }: Greeting,
   ours: Pick<Welcome, 'name' | 'clusterId'>,
 ): string | null {
   if (isOfCluster(ours.clusterId, clusterId)) return null;
   return (
-    `you expect cluster ${clusterId.slice(0, 80)}, but ${ours.name} belongs to cluster ${ours.clusterId}; ` +
+    `you expect cluster ${clusterId.slice(0, QUOTED_LENGTH_MAX)}, but ${ours.name} belongs to cluster ${ours.clusterId}; ` +
     'check the address and CLUSTER_NAME'
   );
 }
 
-/** Counts the requests that the limit applies to. The exact number matters only if it is above `enough`. */
-function countAwaited(requests: readonly Request[], enough: number): number {
-  if (requests.length <= enough) return requests.length;
+/** Counts the requests that the limit applies to. The exact number matters only if it is above `requestsMax`. */
+function countLimitedRequests(requests: readonly Request[], requestsMax: number): number {
+  if (requests.length <= requestsMax) return requests.length;
   return requests.filter(({ kind }) => isLimited(kind)).length;
 }

@@ -1,4 +1,7 @@
-/** The settings of all gRPC channels and servers. Each value has its reason beside it. */
+/**
+ * The sizes, timeouts and channel options of gRPC connections between Relevo's processes. They are in one file because
+ * both ends must agree on them. The servers derive their options from them in `../server/port-options.ts`.
+ */
 import { logVerbosity, setLogVerbosity, type ChannelOptions } from '@grpc/grpc-js';
 import { receivedBytesMax, REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
 
@@ -23,7 +26,7 @@ export function messageBytesMaxFor(requestBytesMax: number): number {
   return Math.max(MESSAGE_BYTES_MAX, 2 * receivedBytesMax(requestBytesMax));
 }
 
-/** How long it may take from dialling until the other side's greeting arrives. */
+/** How long it may take from dialling until the other side's first message (its greeting) arrives. */
 export const GREETING_TIMEOUT_MS = 5_000;
 
 /**
@@ -33,7 +36,7 @@ export const GREETING_TIMEOUT_MS = 5_000;
  */
 export const WINDOW_BYTES = 2 * MIB;
 
-/** For the calling side. */
+/** The limits of a client connection, with grpc-js and with our own HTTP/2. */
 export const CLIENT_LIMITS = {
   windowBytes: WINDOW_BYTES,
   messageBytesMax: SERVER_MESSAGE_BYTES_MAX,
@@ -44,7 +47,10 @@ export const CLIENT_LIMITS = {
   keepaliveTimeoutMs: 3_000,
 } as const;
 
-/** The same for grpc-js. Each dial is one attempt with one stream. The caller decides when to dial again. */
+/**
+ * The default options of a grpc-js channel. The code that opens a channel decides when to retry, so grpc-js retries no
+ * call.
+ */
 export const CHANNEL_OPTIONS: ChannelOptions = {
   // Each dial gets its own connection, without the state or the backoff of an earlier one.
   'grpc.use_local_subchannel_pool': 1,

@@ -1,4 +1,8 @@
-/** Finds out why a node or a proxy has no connection to a node, and tells the log and the cluster's status. */
+/**
+ * Finds out why a node or a proxy has no connection to a node. While a connection is missing, it probes the ports of that
+ * node. It logs the cause, and provides it for the cluster's status, so that an operator can tell a firewall from a
+ * stopped process.
+ */
 import { performance } from 'node:perf_hooks';
 import type { Cause, Destination } from '../../../core/diagnostics/connection-cause.js';
 import type { ConnectionProblems } from '../../../core/session/frames.js';
@@ -10,46 +14,48 @@ import { probeCause } from './port-probe.js';
 /** A connection that this process needs, and does not have. */
 export interface MissingConnection {
   readonly node: number;
-  /** For the log. */
+  /** The name of the node, for the log. */
   readonly name: string;
   /** Where the node may answer, the most likely address first. */
   readonly destinations: readonly Destination[];
+  /** The last failed attempt to connect, or null if none has failed. */
   readonly failure: DialFailure | null;
   /** Why the node last rejected this process. A node that cannot start says why before it ends. */
   readonly rejection?: string;
-  /** Set if the node should connect to this process, and not the other way round: the text for the log. */
+  /** Present if the missing connection is the one from the node to this process. It is the text for the log. */
   readonly incoming?: string;
 }
 
-interface Watched {
+interface TrackedOutage {
   readonly outage: Outage;
   readonly connection: MissingConnection;
-  /** When to look for the cause next; Infinity: a probe is under way. */
-  dueAt: number;
+  /** When the next probe is due. It is Infinity while a probe runs. */
+  nextProbeAt: number;
 }
 
-const LOOK_MS = 500;
-const PROBE_PAUSE_MS = 1_000;
-/** The other node may be in an attempt that began while this one was down. */
-const INCOMING_MS_MAX = 5_000;
+const POLL_INTERVAL_MS = 500;
+const PROBE_INTERVAL_MS = 1_000;
+/** An incoming connection may be missing for this long, because the other node may still wait in an earlier attempt. */
+const INCOMING_GRACE_MS = 5_000;
 
 export class ConnectionWatch {
-  readonly #missing: () => readonly MissingConnection[];
+  readonly #listMissing: () => readonly MissingConnection[];
   readonly #names: HostNames;
   readonly #log: Log;
-  readonly #watched = new Map<string, Watched>();
-  readonly #timer = setInterval(() => this.#look(), LOOK_MS).unref();
+  readonly #outages = new Map<string, TrackedOutage>();
+  readonly #timer = setInterval(() => this.#poll(), POLL_INTERVAL_MS).unref();
 
-  constructor(missing: () => readonly MissingConnection[], names: HostNames, log: Log) {
-    this.#missing = missing;
+  /** Polls `listMissing` until `close` is called. */
+  constructor(listMissing: () => readonly MissingConnection[], names: HostNames, log: Log) {
+    this.#listMissing = listMissing;
     this.#names = names;
     this.#log = log;
   }
 
-  /** The known causes of missing outgoing connections; undefined: there are none. */
+  /** The known causes of missing outgoing connections, or undefined if there are none. */
   get problems(): ConnectionProblems | undefined {
-    if (this.#watched.size === 0) return undefined;
-    const problems = [...this.#watched.values()].flatMap(({ outage: { cause }, connection }) =>
+    if (this.#outages.size === 0) return undefined;
+    const problems = [...this.#outages.values()].flatMap(({ outage: { cause }, connection }) =>
       cause === null || connection.incoming !== undefined
         ? []
         : [{ node: connection.node, text: cause.text, isMistake: cause.isMistake }],
@@ -59,40 +65,43 @@ export class ConnectionWatch {
 
   close(): void {
     clearInterval(this.#timer);
-    this.#watched.clear();
+    this.#outages.clear();
   }
 
-  #look(): void {
+  #poll(): void {
     const now = performance.now();
-    const missing = new Map(this.#missing().map((each) => [keyOf(each), each]));
-    for (const [key, { outage, connection }] of this.#watched) {
+    const missing = new Map(
+      this.#listMissing().map((candidate) => [connectionKey(candidate), candidate]),
+    );
+    for (const [key, { outage, connection }] of this.#outages) {
       if (missing.has(key)) continue;
-      this.#watched.delete(key);
+      this.#outages.delete(key);
       if (outage.hasWarned)
         this.#log('info', 'connection problem is over', { peer: connection.name });
     }
     for (const [key, connection] of missing) {
-      const watched = this.#watched.get(key);
-      if (watched === undefined) {
-        const dueAt = now + (connection.incoming === undefined ? 0 : INCOMING_MS_MAX);
-        this.#watched.set(key, { outage: new Outage(now), connection, dueAt });
-      } else if (now >= watched.dueAt) void this.#examine(watched, connection);
+      const tracked = this.#outages.get(key);
+      if (tracked === undefined) {
+        const nextProbeAt = now + (connection.incoming === undefined ? 0 : INCOMING_GRACE_MS);
+        this.#outages.set(key, { outage: new Outage(now), connection, nextProbeAt });
+      } else if (now >= tracked.nextProbeAt) void this.#probe(tracked, connection);
     }
   }
 
-  async #examine(watched: Watched, connection: MissingConnection): Promise<void> {
+  async #probe(tracked: TrackedOutage, connection: MissingConnection): Promise<void> {
     const { name, destinations } = connection;
-    const { outage } = watched;
-    watched.dueAt = Infinity;
+    const { outage } = tracked;
+    tracked.nextProbeAt = Infinity;
     const causes = await Promise.all(destinations.map((to) => probeCause(to, this.#names)));
     const now = performance.now();
-    watched.dueAt = now + PROBE_PAUSE_MS;
-    const key = keyOf(connection);
-    if (this.#watched.get(key) !== watched) return;
-    const current = this.#missing().find((each) => keyOf(each) === key);
+    tracked.nextProbeAt = now + PROBE_INTERVAL_MS;
+    const key = connectionKey(connection);
+    // The connection may have come back during the probe.
+    if (this.#outages.get(key) !== tracked) return;
+    const current = this.#listMissing().find((candidate) => connectionKey(candidate) === key);
     if (current === undefined) return;
-    const probed = causes.includes(null) ? null : (causes[0] ?? null);
-    const cause = bestCause(current, probed);
+    const probeResult = causes.includes(null) ? null : (causes[0] ?? null);
+    const cause = chooseCause(current, probeResult);
     const level =
       cause === null ? outage.portIsOpen(current.failure, now) : outage.found(cause, now);
     if (level === null) return;
@@ -101,14 +110,15 @@ export class ConnectionWatch {
   }
 }
 
-function bestCause(
+/** Chooses the most helpful explanation. `probeResult` is null if a port of the node is open. */
+function chooseCause(
   { incoming, rejection = '' }: MissingConnection,
-  probed: Cause | null,
+  probeResult: Cause | null,
 ): Cause | null {
   if (incoming !== undefined) return { text: incoming, isMistake: true };
-  if (probed === null || probed.isMistake || rejection === '') return probed;
+  if (probeResult === null || probeResult.isMistake || rejection === '') return probeResult;
   return { text: `it does not run. Its last answer was: ${rejection}`, isMistake: true };
 }
 
-const keyOf = ({ node, incoming }: MissingConnection): string =>
+const connectionKey = ({ node, incoming }: MissingConnection): string =>
   `${incoming === undefined ? 'to' : 'from'} ${node}`;

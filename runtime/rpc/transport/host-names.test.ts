@@ -21,7 +21,7 @@ function names(options: HostNamesOptions = {}): { server: NameServer; names: Hos
     if (answer === 'silent') return new Promise(() => undefined);
     return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
   };
-  return { server, names: new HostNames({ lookup, patienceMs: 20, ...options }) };
+  return { server, names: new HostNames({ lookup, lookupTimeoutMs: 20, ...options }) };
 }
 
 test('a silent name server is asked once, and the last address goes on being dialled', async () => {

@@ -1,6 +1,6 @@
 /**
- * Resolves host names for all connections. If the name server fails while the hosts are healthy, it returns the
- * address that was reached last.
+ * Resolves host names for all outgoing connections. If the name server fails or is slow, it returns the addresses that it
+ * knows from before. So an outage of DNS does not stop a cluster whose hosts are healthy.
  */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -9,112 +9,114 @@ import { isIP } from 'node:net';
 export type Lookup = (host: string) => Promise<readonly string[]>;
 
 export interface HostNamesOptions {
-  /** Default: the lookup of the operating system, with /etc/hosts and search domains. */
+  /** The default is the lookup of the operating system, with /etc/hosts and search domains. */
   readonly lookup?: Lookup;
-  /** How long a lookup may take before a known address is used instead, ms. */
-  readonly patienceMs?: number;
-  /** A name does not resolve, and the known `addresses` are used. Called once until the name resolves again. */
-  readonly stale?: (host: string, addresses: readonly string[], why: string) => void;
-  /** The reached address of each name, from an earlier process that saved the argument of `changed`. */
+  /** How long a lookup may take before a known address is used instead. */
+  readonly lookupTimeoutMs?: number;
+  /** Reports that a name does not resolve, and that the known `addresses` are used. It is called once for each outage. */
+  readonly stale?: (host: string, addresses: readonly string[], reason: string) => void;
+  /** The last working address of each name, from an earlier process that saved the argument of `changed`. */
   readonly remembered?: Readonly<Record<string, string>>;
-  /** Called with all reached addresses when one of them changes. */
+  /** Receives the last working address of every name when one of them changes. */
   readonly changed?: (remembered: Readonly<Record<string, string>>) => void;
 }
 
-interface Name {
+interface CacheEntry {
   /** The addresses from the last successful lookup. */
   resolved: readonly string[];
-  /** The address that was reached last; empty: none. */
+  /** The address that was reached last, or '' if none was reached yet. */
   reached: string;
-  pending: Pending | null;
+  pending: PendingLookup | null;
   isStale: boolean;
 }
 
-interface Pending {
+interface PendingLookup {
   readonly answer: Promise<readonly string[]>;
-  /** Resolves `patienceMs` after the start of the lookup. */
-  readonly late: Promise<null>;
+  /** Resolves `lookupTimeoutMs` after the start of the lookup. */
+  readonly timeout: Promise<null>;
 }
 
-const PATIENCE_MS = 250;
-/** More names than a process ever dials: its nodes and proxies. */
+const LOOKUP_TIMEOUT_MS = 250;
+/** The size of the cache. It is far above the number of nodes and proxies that a process dials. */
 const NAMES_MAX = 1_000;
 
 export class HostNames {
   readonly #options: HostNamesOptions;
-  readonly #names = new Map<string, Name>();
+  readonly #cache = new Map<string, CacheEntry>();
 
   constructor(options: HostNamesOptions = {}) {
     this.#options = options;
     for (const [host, address] of Object.entries(options.remembered ?? {})) {
-      if (isIP(address) !== 0) this.#nameOf(host).reached = address;
+      if (isIP(address) !== 0) this.#getOrAddEntry(host).reached = address;
     }
   }
 
   /**
-   * Returns the addresses to try, in order; never empty. Rejects if the name does not resolve and no address is known.
+   * Returns the addresses to try, in order, and at least one. Rejects if the name does not resolve and no address is known.
    *
    * Each name has at most one lookup at a time. The system's lookups run in the thread pool that file operations need
    * too, and may take up to half of it. A lookup without an answer blocks its thread for 10 s or more.
    */
   async addressesOf(host: string): Promise<readonly string[]> {
     if (isIP(host) !== 0) return [host];
-    const name = this.#nameOf(host);
-    const { answer, late } = (name.pending ??= this.#lookUp(host, name));
-    const known = [...new Set([name.reached, ...name.resolved])].filter((each) => each !== '');
+    const entry = this.#getOrAddEntry(host);
+    const { answer, timeout } = (entry.pending ??= this.#lookUp(host, entry));
+    const known = [...new Set([entry.reached, ...entry.resolved])].filter((each) => each !== '');
     if (known.length === 0) return answer;
-    let why = 'the name server does not answer';
-    const found = await Promise.race([answer, late]).catch((error: unknown) => {
-      why = error instanceof Error ? error.message : String(error);
+    let reason = 'the name server does not answer';
+    const found = await Promise.race([answer, timeout]).catch((error: unknown) => {
+      reason = error instanceof Error ? error.message : String(error);
       return null;
     });
     if (found !== null) return found;
-    if (!name.isStale) this.#options.stale?.(host, known, why);
-    name.isStale = true;
+    if (!entry.isStale) this.#options.stale?.(host, known, reason);
+    entry.isStale = true;
     return known;
   }
 
   /** Remembers that `address` answered when `host` was dialled. */
   reached(host: string, address: string): void {
     if (isIP(host) !== 0 || isIP(address) === 0) return;
-    const name = this.#nameOf(host);
-    if (name.reached === address) return;
-    name.reached = address;
-    const reached = [...this.#names].filter(([, each]) => each.reached !== '');
-    this.#options.changed?.(Object.fromEntries(reached.map(([each, at]) => [each, at.reached])));
+    const entry = this.#getOrAddEntry(host);
+    if (entry.reached === address) return;
+    entry.reached = address;
+    const remembered = [...this.#cache]
+      .map(([name, { reached }]) => [name, reached] as const)
+      .filter(([, reached]) => reached !== '');
+    this.#options.changed?.(Object.fromEntries(remembered));
   }
 
-  #nameOf(host: string): Name {
-    let name = this.#names.get(host);
-    if (name === undefined) {
-      const [oldest] = this.#names.keys();
-      if (this.#names.size >= NAMES_MAX && oldest !== undefined) this.#names.delete(oldest);
-      name = { resolved: [], reached: '', pending: null, isStale: false };
-      this.#names.set(host, name);
+  #getOrAddEntry(host: string): CacheEntry {
+    let entry = this.#cache.get(host);
+    if (entry === undefined) {
+      const [oldest] = this.#cache.keys();
+      if (this.#cache.size >= NAMES_MAX && oldest !== undefined) this.#cache.delete(oldest);
+      entry = { resolved: [], reached: '', pending: null, isStale: false };
+      this.#cache.set(host, entry);
     }
-    return name;
+    return entry;
   }
 
-  #lookUp(host: string, name: Name): Pending {
-    const { lookup: lookUp = systemLookup, patienceMs = PATIENCE_MS } = this.#options;
+  #lookUp(host: string, entry: CacheEntry): PendingLookup {
+    const { lookup: lookUp = systemLookup, lookupTimeoutMs = LOOKUP_TIMEOUT_MS } = this.#options;
     let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<null>((resolve) => {
-      timer = setTimeout(resolve, patienceMs, null);
+    const timeout = new Promise<null>((resolve) => {
+      timer = setTimeout(resolve, lookupTimeoutMs, null);
     });
     const answer = lookUp(host)
       .then((addresses) => {
         if (addresses.length === 0) throw new Error(`${host} has no address`);
-        name.resolved = addresses;
-        name.isStale = false;
+        entry.resolved = addresses;
+        entry.isStale = false;
         return addresses;
       })
       .finally(() => {
         clearTimeout(timer);
-        name.pending = null;
+        entry.pending = null;
       });
     // Avoid an unhandled rejection if nothing awaits the lookup any more.
     answer.catch(() => undefined);
-    return { answer, late };
+    return { answer, timeout };
   }
 }
 
@@ -126,8 +128,8 @@ async function systemLookup(host: string): Promise<readonly string[]> {
 /** The resolver that this process shares. Connections use it by default. */
 export const HOST_NAMES = new HostNames();
 
-/** The text for an error of `addressesOf`. */
-export function unresolved(error: unknown): string {
-  const why = error instanceof Error ? error.message : String(error);
-  return `its name does not resolve (${why}); check the name, and the name server of this host`;
+/** Explains an error of `addressesOf` to the user. */
+export function explainLookupError(error: unknown): string {
+  const reason = error instanceof Error ? error.message : String(error);
+  return `its name does not resolve (${reason}); check the name, and the name server of this host`;
 }

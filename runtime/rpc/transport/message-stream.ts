@@ -38,48 +38,52 @@ export interface EndReason {
 
 export type ProcessKind = 'client' | 'proxy' | 'node';
 
-/** What a stream asks and tells the code that opened it. */
+/** The code that has opened a stream. It encodes the outgoing items, and handles the incoming messages. */
 export interface StreamOwner<Item> {
-  /** Encodes the items of one turn, in order. Calls `push` with each message. */
+  /** Encodes a batch of items in order, and calls `push` with each message. */
   encode(items: readonly Item[], push: (message: EncodedMessage) => void): void;
   received(message: Buffer): void;
   /** A long message is arriving slowly, so the other side is alive. */
   receiving?(): void;
-  /** Called once, as the last event. Not called after `close()`. Null: the other side ended the stream. */
+  /** Reports the end of the stream once, but not after `close()`. `reason` is null if there is no error status. */
   ended(reason: EndReason | null): void;
 }
 
 /** How many bytes the transport may hold. Further messages wait here, where they can still be dropped. */
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 
-const RECEIVING_EVERY_MS = 20;
+/** The shortest time between two calls of `owner.receiving`. */
+const PROGRESS_INTERVAL_MS = 20;
 
 let lastId = 0;
 
 export class MessageStream<Item> {
-  /** Unique in this process, never reused. */
+  /** No other stream of this process ever has the same id. */
   readonly id = (lastId += 1);
-  /** `host:port` of the other side. */
+  /** The `host:port` of the other side. */
   readonly address: string;
-  /** What the other side is, and its name. Valid after its greeting. */
+  /** The kind and the name of the other process. Both are valid only after its greeting. */
   kind: ProcessKind = 'client';
   name = '';
   /** True once the greeting of the other side was accepted. */
   isGreeted = false;
+  /** True once the stream has ended. It then ignores all items and messages. */
   isOver = false;
   readonly #call: UnderlyingCall;
   readonly #owner: StreamOwner<Item>;
   readonly #side: Side;
   readonly #greetingTimer: NodeJS.Timeout;
+  /** The items of the next batch. */
   #items: Item[] = [];
-  #first: Buffer | null = null;
+  #priorityMessage: Buffer | null = null;
   #isFlushScheduled = false;
+  /** Encoded messages that wait until fewer bytes are in flight. */
   #waiting: EncodedMessage[] = [];
   #waitingBytes = 0;
   #inFlightBytes = 0;
   #onDrained: (() => void) | null = null;
-  /** When to tell the owner that the present message is still arriving; null: none has begun. */
-  #receivingAt: number | null = null;
+  /** When to report that the current message is still arriving, or null between messages. */
+  #nextProgressAt: number | null = null;
 
   /** Use `dialStream` or `answerStream`. */
   constructor(
@@ -101,27 +105,27 @@ export class MessageStream<Item> {
     }, greetingTimeoutMs);
   }
 
-  /** A message has arrived on the call. */
+  /** The transport calls this for each complete message. */
   receive(message: Buffer): void {
-    this.#receivingAt = null;
+    this.#nextProgressAt = null;
     if (!this.isOver) this.#owner.received(message);
   }
 
-  /** A part of a message has arrived. */
+  /** The transport calls this when a part of a message has arrived. */
   receivePart(): void {
     const now = performance.now();
-    this.#receivingAt ??= now + RECEIVING_EVERY_MS;
-    if (now < this.#receivingAt) return;
-    this.#receivingAt = now + RECEIVING_EVERY_MS;
+    this.#nextProgressAt ??= now + PROGRESS_INTERVAL_MS;
+    if (now < this.#nextProgressAt) return;
+    this.#nextProgressAt = now + PROGRESS_INTERVAL_MS;
     if (!this.isOver && this.isGreeted) this.#owner.receiving?.();
   }
 
-  /** Encoded bytes that the other side has not received. If they grow, it does not keep up. */
+  /** The encoded bytes that are not sent yet. If this number grows, the other side does not keep up. */
   get pendingBytes(): number {
     return this.#waitingBytes + this.#inFlightBytes;
   }
 
-  /** The owner accepts the greeting of the other side. */
+  /** Records that the owner has accepted the greeting of the other side, and stops the timeout for it. */
   greeted(kind: ProcessKind, name: string): void {
     clearTimeout(this.#greetingTimer);
     this.isGreeted = true;
@@ -129,7 +133,7 @@ export class MessageStream<Item> {
     this.name = name;
   }
 
-  /** Queues items until the end of this turn of the event loop. Never blocks. They are lost if the stream breaks. */
+  /** Adds items to the next batch, which is encoded in this turn of the event loop. They are lost if the stream breaks. */
   send(items: readonly Item[]): void {
     if (this.isOver) return;
     if (this.#items.length === 0) this.#items = items.slice();
@@ -146,18 +150,18 @@ export class MessageStream<Item> {
   /** Queues a message that is sent before the items of this turn. Of several in one turn, only the last is sent. */
   sendFirst(message: Buffer): void {
     if (this.isOver) return;
-    this.#first = message;
+    this.#priorityMessage = message;
     this.#flushSoon();
   }
 
   /** Sends the queued items now. */
   flush(): void {
     const items = this.#items;
-    const first = this.#first;
-    if (items.length === 0 && first === null) return;
+    const priorityMessage = this.#priorityMessage;
+    if (items.length === 0 && priorityMessage === null) return;
     this.#items = [];
-    this.#first = null;
-    if (first !== null) this.push(first);
+    this.#priorityMessage = null;
+    if (priorityMessage !== null) this.push(priorityMessage);
     this.#owner.encode(items, this.push);
   }
 
@@ -181,8 +185,8 @@ export class MessageStream<Item> {
   }
 
   /**
-   * Ends the stream, and tells the owner. The answering side first sends what is pending, and then the reason. The
-   * calling side closes the connection at once.
+   * Ends the stream, and notifies the owner. A server first sends the pending messages, and then the status. A client
+   * closes the connection at once.
    */
   end(reason: EndReason | null = null): void {
     const side = this.#side;
@@ -200,14 +204,14 @@ export class MessageStream<Item> {
     this.#endIfDrained();
   }
 
-  /** The connection is lost, or useless. */
+  /** Closes the stream at once because of a failure, and notifies the owner. */
   lose(reason: EndReason | null): void {
     const wasOver = this.isOver;
     this.close();
     if (!wasOver) this.#owner.ended(reason);
   }
 
-  /** Closes the stream at once. The owner is not told. */
+  /** Closes the stream at once, without notifying the owner. */
   close(): void {
     const wasOver = this.isOver;
     this.isOver = true;
@@ -220,7 +224,7 @@ export class MessageStream<Item> {
   /** Drops everything that was not passed to the transport yet. */
   drop(): void {
     this.#items = [];
-    this.#first = null;
+    this.#priorityMessage = null;
     this.#waiting = [];
     this.#waitingBytes = 0;
   }
@@ -247,7 +251,7 @@ export class MessageStream<Item> {
     this.#inFlightBytes += message.length;
     this.#call.write(message, () => {
       this.#inFlightBytes -= message.length;
-      // Later, because `#writeWaiting` may be the caller.
+      // This is deferred, because `#writeWaiting` may be the caller.
       if (this.#waiting.length > 0) queueMicrotask(() => this.#writeWaiting());
       if (this.#onDrained !== null) this.#endIfDrained();
     });

@@ -1,4 +1,7 @@
-/** Tries plain TCP connections, to tell a dropped port from a closed one and from a host that is down. */
+/**
+ * Probes a port with a plain TCP connection, to find out why a server cannot be reached: a firewall drops the packets, no
+ * process listens, or the host is down. Nodes, proxies and the command line use the result in their error messages.
+ */
 import { connect } from 'node:net';
 import {
   explainFailedConnection,
@@ -8,10 +11,10 @@ import {
 } from '../../../core/diagnostics/connection-cause.js';
 import { HOST_NAMES, type HostNames } from './host-names.js';
 
-/** TCP repeats a lost first packet after one second. */
-const ANSWER_MS_MAX = 2_000;
+/** This leaves time for one retransmission, which TCP sends after one second. */
+const PROBE_TIMEOUT_MS = 2_000;
 
-const STATES: Readonly<Record<string, PortState>> = {
+const STATE_BY_ERROR_CODE: Readonly<Record<string, PortState>> = {
   ECONNREFUSED: 'refused',
   ETIMEDOUT: 'silent',
   EHOSTUNREACH: 'no-route',
@@ -22,36 +25,45 @@ const STATES: Readonly<Record<string, PortState>> = {
   EACCES: 'no-route',
 };
 
-/** Why no connection is possible; null: the port is open. Takes at most 2 s after the lookup of the name. Never rejects. */
+/**
+ * Returns why no connection is possible, or null if the port is open. It takes at most 2 s after the lookup of the name,
+ * and never rejects.
+ */
 export async function probeCause(
-  to: Destination,
+  destination: Destination,
   names: HostNames = HOST_NAMES,
 ): Promise<Cause | null> {
-  const addresses = await names.addressesOf(to.host).catch(() => null);
-  if (addresses === null) return explainFailedConnection(to, 'no-name', null);
-  const other = to.otherPort === null ? null : stateAt(addresses, to.otherPort);
-  const state = await stateAt(addresses, to.port);
-  return state === 'open' ? null : explainFailedConnection(to, state, await other);
+  const addresses = await names.addressesOf(destination.host).catch(() => null);
+  if (addresses === null) return explainFailedConnection(destination, 'no-name', null);
+  const otherPortState =
+    destination.otherPort === null ? null : probeHost(addresses, destination.otherPort);
+  const state = await probeHost(addresses, destination.port);
+  return state === 'open'
+    ? null
+    : explainFailedConnection(destination, state, await otherPortState);
 }
 
-async function stateAt(addresses: readonly string[], port: number): Promise<PortState> {
+/** Probes all addresses of a host, and returns the state of the one that comes closest to a connection. */
+async function probeHost(addresses: readonly string[], port: number): Promise<PortState> {
   const states = await Promise.all(addresses.map((address) => probePort(address, port)));
   return (
-    (['open', 'refused', 'silent'] as const).find((each) => states.includes(each)) ?? 'no-route'
+    (['open', 'refused', 'silent'] as const).find((state) => states.includes(state)) ?? 'no-route'
   );
 }
 
-/** `address`: an IP address. An error that says nothing about the other host, such as too many open files, counts as `open`. */
+/** Probes one IP address. An error that says nothing about the other host, such as too many open files, counts as `open`. */
 export function probePort(address: string, port: number): Promise<PortState> {
   return new Promise((resolve) => {
-    const socket = connect({ host: address, port, timeout: ANSWER_MS_MAX });
-    const end = (state: PortState): void => {
+    const socket = connect({ host: address, port, timeout: PROBE_TIMEOUT_MS });
+    const finish = (state: PortState): void => {
       resolve(state);
       socket.destroy();
     };
-    socket.once('connect', () => end('open'));
+    socket.once('connect', () => finish('open'));
     // If this process was busy or paused, the answer may have arrived in time. It is read before this callback.
-    socket.once('timeout', () => setImmediate(end, 'silent'));
-    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => end(STATES[code] ?? 'open'));
+    socket.once('timeout', () => setImmediate(finish, 'silent'));
+    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) =>
+      finish(STATE_BY_ERROR_CODE[code] ?? 'open'),
+    );
   });
 }

@@ -1,78 +1,100 @@
-/** TLS for the calling side: the certificate to present, and the check of the other side's certificate. */
+/**
+ * Builds the TLS options of an outgoing connection: the certificate to present, and the check of the server's
+ * certificate. Nodes, proxies and clients build them anew for each attempt, so a reloaded certificate applies to the next
+ * connection.
+ */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { DetailedPeerCertificate, PeerCertificate, SecureContext } from 'node:tls';
 import { CLUSTER_SERVER_NAME, hasHost, verifyNames, type TlsIdentity } from '../../tls/index.js';
 
-/** Options of `tls.connect`; null: a plaintext connection. */
+/** The options for `tls.connect`, or null for a plaintext connection. */
 export type Security = {
   readonly secureContext: SecureContext;
-  /** The name to send. It must not be an IP address (RFC 6066). */
+  /** The server name to send (SNI). It must not be an IP address (RFC 6066). */
   readonly servername: string;
-  readonly checkServerIdentity: (name: string, shown: PeerCertificate) => Error | undefined;
+  readonly checkServerIdentity: (name: string, certificate: PeerCertificate) => Error | undefined;
 } | null;
+
+/** This is sent as the server name when the host is an IP address. */
+const PLACEHOLDER_SERVER_NAME = 'relevo.invalid';
+/** An error quotes at most this many characters of the names in a certificate. */
+const QUOTED_LENGTH_MAX = 200;
 
 /** Returns why the certificate is refused, or null. OpenSSL has checked its chain. */
 type Verifier = (certificate: X509Certificate) => string | null;
 
 /**
- * For one connection to a port for clients at `address` (`host:port`); `identity` null: plaintext. If the names of the
- * nodes are listed, the other side must have one of them. Otherwise its certificate must be for the host that is dialled.
+ * Returns the options for a connection to a client port at `address` (`host:port`), or null without an identity. If the
+ * identity lists the names of the nodes, the server's certificate must have one of them. Otherwise it must be valid for
+ * the dialled host.
  */
 export function dialSecurity(identity: TlsIdentity | null, address: string): Security {
   if (identity === null) return null;
   const host = address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
   const { kind } = identity.profile.trust;
-  const hostName = isIP(host) === 0 ? host : 'relevo.invalid';
-  return securityOf(identity, kind === 'servers' ? hostName : CLUSTER_SERVER_NAME, (shown) =>
-    kind === 'names' ? nodeProblem(identity, shown, null) : hostProblem(shown, host),
+  const hostName = isIP(host) === 0 ? host : PLACEHOLDER_SERVER_NAME;
+  return buildOptions(
+    identity,
+    kind === 'servers' ? hostName : CLUSTER_SERVER_NAME,
+    (certificate) =>
+      kind === 'names' ? verifyNode(identity, certificate, null) : verifyHost(certificate, host),
   );
 }
 
-/** For a connection to a peer. Its certificate must be that of a node; the address does not matter. */
+/**
+ * Returns the options for a connection to a peer port. The certificate must be valid for this node id, whatever the
+ * address is.
+ */
 export function peerSecurity(identity: TlsIdentity | null, nodeId: number): Security {
   if (identity === null) return null;
-  return securityOf(identity, CLUSTER_SERVER_NAME, (shown) => nodeProblem(identity, shown, nodeId));
+  return buildOptions(identity, CLUSTER_SERVER_NAME, (certificate) =>
+    verifyNode(identity, certificate, nodeId),
+  );
 }
 
-function hostProblem(shown: X509Certificate, host: string): string | null {
-  if (hasHost(shown, host, true)) return null;
-  const names = shown.subjectAltName?.slice(0, 200) ?? 'no host';
+function verifyHost(certificate: X509Certificate, host: string): string | null {
+  if (hasHost(certificate, host, true)) return null;
+  const names = certificate.subjectAltName?.slice(0, QUOTED_LENGTH_MAX) ?? 'no host';
   return `its certificate is for ${names}, and not for ${host}; use one of these names, or give it another certificate`;
 }
 
-/** `wanted` null: any node. */
-function nodeProblem(
+/**
+ * Returns why this is not the certificate of the expected node, or null. `expectedId` is null if the caller does not know
+ * the id.
+ */
+function verifyNode(
   identity: TlsIdentity,
-  shown: X509Certificate,
-  wanted: number | null,
+  certificate: X509Certificate,
+  expectedId: number | null,
 ): string | null {
-  const names = verifyNames(identity.profile.trust, shown);
+  const names = verifyNames(identity.profile.trust, certificate);
   if (typeof names === 'string') return names;
   const { nodeId } = names;
   if (nodeId === null)
-    return 'its certificate is that of a proxy, and a node is called; check NODES';
-  if (nodeId === 'any' || nodeId === wanted) return null;
-  return `its certificate is node ${nodeId}'s, and node ${wanted} is called; check NODES, and each TLS_DIR`;
+    return 'its certificate is that of a proxy, but a node was expected; check NODES';
+  if (nodeId === 'any' || nodeId === expectedId) return null;
+  return `its certificate is node ${nodeId}'s, but node ${expectedId} was expected; check NODES, and each TLS_DIR`;
 }
 
-function securityOf(identity: TlsIdentity, servername: string, verify: Verifier): Security {
+function buildOptions(identity: TlsIdentity, servername: string, verify: Verifier): Security {
   return {
     secureContext: identity.material.context,
     servername,
-    checkServerIdentity: (_name, shown) => {
+    checkServerIdentity: (_name, certificate) => {
       const problem =
-        identity.checkRevocation(chainOf(shown)) ?? verify(new X509Certificate(shown.raw));
+        identity.checkRevocation(collectChain(certificate)) ??
+        verify(new X509Certificate(certificate.raw));
       return problem === null ? undefined : new Error(problem);
     },
   };
 }
 
-/** Node links each certificate to its issuer, and a root to itself. */
-function chainOf(shown: PeerCertificate): X509Certificate[] {
-  const chain = new Set([shown]);
-  for (const each of chain) {
-    const { issuerCertificate } = each as Partial<DetailedPeerCertificate>;
+/** Returns a certificate with all its issuers. Node links a root to itself, so a set is needed to end the loop. */
+function collectChain(certificate: PeerCertificate): X509Certificate[] {
+  const chain = new Set([certificate]);
+  for (const link of chain) {
+    const { issuerCertificate } = link as Partial<DetailedPeerCertificate>;
     if (issuerCertificate !== undefined) chain.add(issuerCertificate);
   }
   return [...chain].map(({ raw }) => new X509Certificate(raw));

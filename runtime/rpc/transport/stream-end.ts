@@ -10,17 +10,21 @@ import type { EndReason } from './message-stream.js';
 export interface StreamEnd {
   /** The gRPC status. */
   readonly code: number;
-  /** The connection was refused: no process listens at the address. */
+  /** True if the TCP connection was refused, which means that no process listens at the address. */
   readonly refused: boolean;
-  /** The other side rejected us (wrong cluster, protocol, ...). Trying again does not help. */
+  /**
+   * True if the server has rejected this process, for example because it belongs to another cluster. A quick retry does
+   * not help.
+   */
   readonly rejected: boolean;
+  /** The explanation for the user, which includes the address. */
   readonly message: string;
 }
 
-// Plain numbers, because grpc-js reports the code as a number.
+// These are typed as numbers, because grpc-js reports the code as a number.
 const OK: number = status.OK;
 const UNAVAILABLE: number = status.UNAVAILABLE;
-const REJECTIONS: ReadonlySet<number> = new Set<number>([
+const REJECTION_CODES: ReadonlySet<number> = new Set<number>([
   status.FAILED_PRECONDITION,
   status.INVALID_ARGUMENT,
   status.UNIMPLEMENTED,
@@ -29,12 +33,9 @@ const REJECTIONS: ReadonlySet<number> = new Set<number>([
   status.NOT_FOUND,
 ]);
 
-/** `failed`: the value of the call's `error` event; null if the stream ended without an error. */
-export function streamEnd(
-  address: string,
-  failed: { readonly code: number; readonly details: string } | null,
-): StreamEnd {
-  if (failed === null || failed.code === OK) {
+/** Classifies the end of a stream to `address`. `reason` is null if the stream ended without an error. */
+export function streamEnd(address: string, reason: EndReason | null): StreamEnd {
+  if (reason === null || reason.code === OK) {
     return {
       code: OK,
       refused: false,
@@ -43,37 +44,37 @@ export function streamEnd(
     };
   }
   // grpc-js reports the error of the operating system only as text.
-  const refused = failed.code === UNAVAILABLE && /ECONNREFUSED|ENOENT/.test(failed.details);
+  const refused = reason.code === UNAVAILABLE && /ECONNREFUSED|ENOENT/.test(reason.details);
   return {
-    code: failed.code,
+    code: reason.code,
     refused,
-    rejected: REJECTIONS.has(failed.code),
+    rejected: REJECTION_CODES.has(reason.code),
     message: refused
-      ? `nobody listens at ${address} (connection refused)`
-      : `${address}: ${simplified(failed.details)}`,
+      ? `nothing listens at ${address} (connection refused)`
+      : `${address}: ${addSecurityHint(reason.details)}`,
   };
 }
 
-/** Replaces errors of grpc-js and OpenSSL about TLS and certificates with messages that name the remedy. */
+/** The TLS errors of grpc-js and OpenSSL, each with a hint that says what to do. */
 const SECURITY_HINTS: readonly (readonly [RegExp, string])[] = [
   [
     /Protocol not secure enough/,
-    'it lets in nobody without TLS and a certificate that it knows, and its log says what it missed; give this ' +
+    'it requires TLS and a certificate that it trusts, and its log has the details; give this ' +
       'side a certificate of its cluster, for example with TLS_DIR',
   ],
   [
     /alert protocol version|wrong version number/,
-    'it does not speak TLS; give it TLS_DIR as well, or none to this side',
+    'it does not speak TLS; give it TLS_DIR as well, or remove TLS_DIR on this side',
   ],
   [
     /self-signed certificate|unable to (get|verify)|signature failure/,
-    'its certificate is of another authority than ours; compare the files of the trusted authorities on both sides',
+    'its certificate is signed by an authority that this side does not trust; compare the files of the trusted authorities on both sides',
   ],
 ];
 
-function simplified(details: string): string {
-  const known = SECURITY_HINTS.find(([pattern]) => pattern.test(details));
-  return known === undefined ? details : `${known[1]} (${details})`;
+function addSecurityHint(details: string): string {
+  const hint = SECURITY_HINTS.find(([pattern]) => pattern.test(details));
+  return hint === undefined ? details : `${hint[1]} (${details})`;
 }
 
 /** Returns the status of the calls that a GOAWAY frame ends, from its HTTP/2 error code and its debug data. */

@@ -1,6 +1,6 @@
 /**
- * Makes grpc-js resolve `host:port` through `HostNames`. Its own resolver fails when the name server fails. It also
- * keeps no older answer, because each of our dials uses a new channel.
+ * Opens grpc-js clients with Relevo's TLS checks and name resolution. It registers a resolver that uses `HostNames`,
+ * because the resolver of grpc-js fails when the name server fails, and a new channel knows no earlier answer.
  */
 import {
   credentials,
@@ -10,7 +10,7 @@ import {
   type ChannelOptions,
 } from '@grpc/grpc-js';
 import { CHANNEL_OPTIONS } from './channel.js';
-import { HOST_NAMES, HostNames, unresolved } from './host-names.js';
+import { HOST_NAMES, HostNames, explainLookupError } from './host-names.js';
 import type { Security } from './security.js';
 
 const SCHEME = 'relevo';
@@ -46,18 +46,18 @@ export function channelParameters(
     security === null ? {} : { 'grpc.ssl_target_name_override': security.servername };
   return [
     `${SCHEME}:${address}`,
-    credentialsOf(security),
+    createCredentials(security),
     { ...options, ...tlsOptions, [NAMES_OPTION]: names },
   ];
 }
 
-function credentialsOf(security: Security): ChannelCredentials {
+function createCredentials(security: Security): ChannelCredentials {
   if (security === null) return credentials.createInsecure();
   const { secureContext, checkServerIdentity } = security;
   return credentials.createFromSecureContext(secureContext, { checkServerIdentity });
 }
 
-/** Remembers the address that answered. `peer`: the `getPeer()` of a call that the other side has answered. */
+/** Remembers the address that answered. `peer` is the `getPeer()` of a call that the other side has answered. */
 export function rememberPeer(address: string, peer: string, names: HostNames = HOST_NAMES): void {
   const host = experimental.splitHostPort(address)?.host;
   const reached = experimental.splitHostPort(peer)?.host;
@@ -70,9 +70,9 @@ class NameResolver implements experimental.Resolver {
   readonly #names: HostNames;
   readonly #signal: unknown;
   readonly #listener: experimental.ResolverListener;
-  /** Incremented by each `destroy`, so that answers to earlier lookups are ignored. */
-  #life = 0;
-  #isAsked = false;
+  /** Each `destroy` increments this, so that answers to earlier lookups are ignored. */
+  #generation = 0;
+  #hasStartedLookup = false;
 
   constructor(
     { path }: experimental.GrpcUri,
@@ -91,32 +91,32 @@ class NameResolver implements experimental.Resolver {
   }
 
   updateResolution(): void {
-    if (this.#isAsked) return;
-    this.#isAsked = true;
-    const life = this.#life;
-    const answer = (result: Parameters<experimental.ResolverListener>[0]): void => {
-      if (this.#life === life) this.#listener(result, {}, null, '');
+    if (this.#hasStartedLookup) return;
+    this.#hasStartedLookup = true;
+    const generation = this.#generation;
+    const report = (result: Parameters<experimental.ResolverListener>[0]): void => {
+      if (this.#generation === generation) this.#listener(result, {}, null, '');
     };
-    this.#endpoints().then(
-      (endpoints) => answer(experimental.statusOrFromValue(endpoints)),
+    this.#resolveEndpoints().then(
+      (endpoints) => report(experimental.statusOrFromValue(endpoints)),
       (error: unknown) => {
-        // The name may exist soon. A channel that lives on asks again after its backoff.
-        if (this.#life === life) this.#isAsked = false;
-        const details = unresolved(error);
-        answer(experimental.statusOrFromError({ code: status.UNAVAILABLE, details }));
+        // The name may exist soon. A channel that stays open asks again after its backoff.
+        if (this.#generation === generation) this.#hasStartedLookup = false;
+        const details = explainLookupError(error);
+        report(experimental.statusOrFromError({ code: status.UNAVAILABLE, details }));
       },
     );
   }
 
   destroy(): void {
-    this.#life += 1;
-    this.#isAsked = false;
+    this.#generation += 1;
+    this.#hasStartedLookup = false;
   }
 
-  async #endpoints(): Promise<experimental.Endpoint[]> {
-    const at = experimental.splitHostPort(this.#path);
-    if (at?.port === undefined) throw new Error(`'${this.#path}' is not host:port`);
-    const { host, port } = at;
+  async #resolveEndpoints(): Promise<experimental.Endpoint[]> {
+    const hostAndPort = experimental.splitHostPort(this.#path);
+    if (hostAndPort?.port === undefined) throw new Error(`'${this.#path}' is not host:port`);
+    const { host, port } = hostAndPort;
     const addresses = await this.#names.addressesOf(host);
     // grpc-js passes each of these objects to `net.connect`, which also takes the signal from it.
     return addresses.map((address) => ({

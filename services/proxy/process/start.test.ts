@@ -400,7 +400,7 @@ describe('a proxy before one real node', () => {
 test('nobody to connect to: connect fails in its time, and says why', async () => {
   const [port = 0] = await freePorts(1);
   const connecting = Relevo.connect(`${port}`, { timeoutMs: 150 });
-  await expect(connecting).rejects.toThrow(/within 150 ms: nobody listens/);
+  await expect(connecting).rejects.toThrow(/within 150 ms: nothing listens/);
 });
 
 function errorCode(error: unknown): string {

@@ -22,7 +22,7 @@ import {
   ClientStreams,
   ConnectionLimit,
   GrpcServer,
-  PATIENT_KEEPALIVE,
+  PROXY_KEEPALIVE,
   SESSION_LIMITS,
   type GrpcServerOptions,
   type RejectionReport,
@@ -428,7 +428,7 @@ function clientServer(
 ): GrpcServer {
   const { port, requestBytesMax, fastHttp2 } = config;
   return new GrpcServer(
-    { ...clientPortOptions(requestBytesMax), ...PATIENT_KEEPALIVE },
+    { ...clientPortOptions(requestBytesMax), ...PROXY_KEEPALIVE },
     {
       limits: { ...SESSION_LIMITS, ...clients },
       ...options,

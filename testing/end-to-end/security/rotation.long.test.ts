@@ -153,7 +153,7 @@ test('both authorities are replaced under load in three steps: no request fails,
 
   const late = Relevo.connect(cluster.endpoints, { tls: { directory: before }, timeoutMs: 2_000 });
   await expect(late.then((client) => client.get('key-0-0'))).rejects.toThrow(
-    /lets in nobody without TLS and a certificate that it knows/,
+    /requires TLS and a certificate that it trusts/,
   );
   const log = readFileSync(join(cluster.logDirectory, 'proxy.log'), 'utf8');
   expect(log).toMatch(/this port does not trust the authority of the client's certificate/);

@@ -113,7 +113,7 @@ export function serveInMemory(
     },
     {
       checkCaller: () => undefined,
-      cut: () => undefined,
+      reportAbuse: () => undefined,
       memory: new ConnectionMemory(),
       isShortOfMemory: () => true,
       ...port,

@@ -120,7 +120,7 @@ export class Peers {
         this.#incoming.add(greeting.nodeId);
         this.trafficOf(greeting.nodeId).broken();
         this.#receiveGreeting(greeting);
-        this.#links.get(greeting.nodeId)?.hurry();
+        this.#links.get(greeting.nodeId)?.reconnectNow();
       },
       messages: (from, messages) => {
         this.#receive(nodeId(from), messages);

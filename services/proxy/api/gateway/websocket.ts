@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { guardListeners, requestErrors } from '../../../../runtime/rpc/request-errors.js';
 import { CallMemory } from '../../../../runtime/rpc/limits/call-memory.js';
-import { placeOf } from '../../../../runtime/rpc/limits/connection-limit.js';
+import { findSlot } from '../../../../runtime/rpc/limits/connection-limit.js';
 import { answerCall, type Exchange } from './calls.js';
 import { writePieces, type Failure, type Output, type StalledReaders } from './responses.js';
 
@@ -42,7 +42,7 @@ export function answerWebSocket(
     requestErrors.add('http', 'a WebSocket', error);
     socket.terminate();
   };
-  placeOf(request.socket)?.setIdle(false);
+  findSlot(request.socket)?.setIdle(false);
   const body = new Readable({ read: () => socket.resume() });
   guardListeners(socket, fail);
   guardListeners(body, fail);

@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { listen } from '../rpc/server/connection-gate.js';
-import { http1Refusal } from '../rpc/server/first-bytes.js';
+import { http1Refusal } from '../rpc/server/protocol-detection.js';
 import { admit, type ConnectionLimit } from '../rpc/limits/connection-limit.js';
 import { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 import type { TlsIdentity } from '../tls/index.js';

@@ -1,5 +1,5 @@
 /** With the operator's certificates, no client can pass for a node or a proxy, in either direction. */
-import { dialSecurity, peerSecurity } from '../rpc/transport/security.js';
+import { dialSecurity, peerSecurity } from '../rpc/transport/client-tls.js';
 import {
   CLUSTER_SERVER_NAME,
   clientProfile,

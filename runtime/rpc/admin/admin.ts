@@ -19,9 +19,9 @@ import {
 import { NodeState } from '../../../proto/generated/relevo/v1/session.js';
 import { unaryError, type UnaryError } from '../errors.js';
 import { ANONYMOUS, NO_BYTES } from '../../../core/session/frames.js';
-import { callerOf, metadataOf, type Caller } from '../login.js';
-import { dialSecurity } from '../transport/security.js';
-import { openClient } from '../transport/target.js';
+import { callerOf, metadataOf, type Caller } from '../caller.js';
+import { dialSecurity } from '../transport/client-tls.js';
+import { openClient } from '../transport/open-client.js';
 
 /** The longest timeout of a forwarded request. It also applies if the caller sets no deadline. */
 export const ADMIN_TIMEOUT_MS_MAX = 10_000;

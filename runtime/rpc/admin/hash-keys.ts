@@ -9,7 +9,7 @@ import type {
 } from '../../../proto/generated/relevo/v1/admin.js';
 import { adminClient, FORWARDED_KEY, type ForwardOptions } from './admin.js';
 import { OUTCOME_TRAILER, unaryError } from '../errors.js';
-import { callerOf, metadataOf } from '../login.js';
+import { callerOf, metadataOf } from '../caller.js';
 
 /** This timeout is long enough to hash the largest store. */
 const HASH_MS_MAX = 300_000;

@@ -12,9 +12,9 @@ import {
   type ReadFileRequest,
   type ReadFileResponse,
 } from '../../../proto/generated/relevo/v1/observe.js';
-import { metadataOf } from '../login.js';
-import { dialSecurity } from '../transport/security.js';
-import { openClient } from '../transport/target.js';
+import { metadataOf } from '../caller.js';
+import { dialSecurity } from '../transport/client-tls.js';
+import { openClient } from '../transport/open-client.js';
 
 const TIMEOUT_MS = 5_000;
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { cluster, identityIn } from '../../tls/testing/certificates.js';
-import { dialSecurity } from '../transport/security.js';
+import { dialSecurity } from '../transport/client-tls.js';
 import { ClientConnection } from './client-connection.js';
 import { Flag, FrameType } from './frames.js';
 import { encodeTrailers, OK, RESPONSE_HEADERS } from './headers.js';

@@ -5,8 +5,8 @@
 import { connect, isIP, Socket, type LookupFunction } from 'node:net';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { experimental, status } from '@grpc/grpc-js';
-import { CLIENT_LIMITS } from '../transport/channel.js';
-import { PREFACE } from '../server/first-bytes.js';
+import { CLIENT_LIMITS } from '../transport/channel-options.js';
+import { PREFACE } from '../server/protocol-detection.js';
 import { HOST_NAMES, explainLookupError, type HostNames } from '../transport/host-names.js';
 import { goAwayReason } from '../transport/stream-end.js';
 import { Connection, LENT_DATA } from './connection.js';

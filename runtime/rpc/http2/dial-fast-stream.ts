@@ -1,7 +1,7 @@
 /** The client's side of a `MessageStream` on our own HTTP/2. Only a proxy uses it, for its sessions with the nodes. */
 import type { StreamTarget } from '../transport/dial-stream.js';
 import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
-import { rememberPeer } from '../transport/target.js';
+import { rememberPeer } from '../transport/open-client.js';
 import { ClientConnection } from './client-connection.js';
 
 /** Has the same contract as `dialStream`, which uses grpc-js. */

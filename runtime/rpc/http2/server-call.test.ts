@@ -6,7 +6,7 @@ import { unescape } from 'node:querystring';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import fc from 'fast-check';
-import { MESSAGE_BYTES_MAX } from '../transport/channel.js';
+import { MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 import { serveEcho, UNREADABLE, UNWRITABLE, type Echo } from './testing/echo.js';
 import { prefixed } from './testing/memory-socket.js';
 

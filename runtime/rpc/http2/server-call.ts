@@ -8,8 +8,8 @@ import { status, type Metadata } from '@grpc/grpc-js';
 import { requestErrors } from '../request-errors.js';
 import { CallMemory, type RequestLimits } from '../limits/call-memory.js';
 import { UNCHECKED_BYTES_MAX } from '../limits/message-cost.js';
-import { LongMessage, type EncodedMessage } from '../server/long-message.js';
-import type { Explain } from '../server/unary-errors.js';
+import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
+import type { Explain } from '../server/interceptors.js';
 import { encodeTrailers, NOT_GRPC, OK, RESPONSE_HEADERS, type RequestHead } from './headers.js';
 import type { CallStatus, StreamConnection, Stream, StreamListener } from './stream.js';
 

@@ -5,7 +5,7 @@
  */
 import { status, type Metadata } from '@grpc/grpc-js';
 import { decompress } from '../server/decompression.js';
-import { LongMessage, type EncodedMessage } from '../server/long-message.js';
+import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
 import { NOT_COMPRESSED } from '../transport/raw-messages.js';
 import {
   Flag,

@@ -6,7 +6,7 @@
 import { status } from '@grpc/grpc-js';
 import { unaryError, type UnaryError } from '../errors.js';
 import type { CallStatus } from '../http2/stream.js';
-import { hostOf } from '../login.js';
+import { hostOf } from '../caller.js';
 import { internalError } from '../server/call-boundary.js';
 import { decodedBytes, TooComplex, UNCHECKED_BYTES_MAX, type Shape } from './message-cost.js';
 import type { Holder, RequestMemory } from './request-memory.js';

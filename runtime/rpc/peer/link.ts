@@ -12,7 +12,7 @@ import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { dialStream } from '../transport/dial-stream.js';
-import { peerSecurity } from '../transport/security.js';
+import { peerSecurity } from '../transport/client-tls.js';
 import { encodeEnvelopes, encodePeerGreeting, envelopeBytes, type Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 import { NO_MEMBER, PEER_PATH } from './server.js';

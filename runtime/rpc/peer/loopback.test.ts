@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { createServer, type AddressInfo } from 'node:net';
 import { Client, credentials, status } from '@grpc/grpc-js';
-import { goAwayBytes } from '../server/first-bytes.js';
+import { goAwayBytes } from '../server/protocol-detection.js';
 import { PEER_PORT_LIMITS, type PeerGreeting, servePeers, createPeerServer } from './index.js';
 import {
   cleanUp,

@@ -6,7 +6,7 @@ import { type Server, status } from '@grpc/grpc-js';
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { GrpcServer, type GrpcServerOptions } from '../server/grpc-server.js';
 import { PEER_SERVER_OPTIONS } from '../server/port-options.js';
-import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
+import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';
 import { decodeBatch, encodePeerAnswer, type PeerBatch, type Envelope } from './codec.js';

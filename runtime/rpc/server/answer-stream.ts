@@ -1,11 +1,11 @@
 /** The server's side of a `MessageStream`. The Session service and the Peer service make one for each incoming call. */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { StreamingCall } from '../http2/server-call.js';
-import { onDataFrame } from '../limits/limited-calls.js';
+import { onDataFrame } from '../limits/limit-interceptor.js';
 import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
 import { passThrough } from '../transport/raw-messages.js';
 import { internalError } from './call-boundary.js';
-import { asBuffer, type EncodedMessage } from './long-message.js';
+import { asBuffer, type EncodedMessage } from '../transport/encoded-message.js';
 
 export type IncomingCall = ServerDuplexStream<Buffer, EncodedMessage>;
 

@@ -19,7 +19,7 @@ import {
   detectHttp,
   detectTls,
   type FirstBytes,
-} from './first-bytes.js';
+} from './protocol-detection.js';
 import { keepAlive } from './tcp-keepalive.js';
 
 /**

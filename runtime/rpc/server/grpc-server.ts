@@ -8,9 +8,9 @@
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
 import type { Method, Services } from '../http2/server-call.js';
 import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
-import { checkCaller } from '../login.js';
-import { PREFACE } from './first-bytes.js';
-import { callerInterceptor, errorInterceptor, type Explain } from './unary-errors.js';
+import { checkCaller } from '../caller.js';
+import { PREFACE } from './protocol-detection.js';
+import { callerInterceptor, errorInterceptor, type Explain } from './interceptors.js';
 import { callerNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
 import type {
   Http2Server,
@@ -22,7 +22,7 @@ import type { Socket } from 'node:net';
 import { ConnectionGate, type ConnectionGateEvents } from './connection-gate.js';
 import type { ConnectionLimits } from '../limits/connection-limit.js';
 import { ConnectionMemory } from '../limits/connection-memory.js';
-import { ReconnectDelay } from './sent-away.js';
+import { ReconnectDelay } from './reconnect-delay.js';
 import { SessionGuard } from '../limits/session-guard.js';
 import type { SessionLimits, SessionPort } from '../limits/session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
@@ -30,7 +30,7 @@ import { guardHandler, type Handler } from './call-boundary.js';
 import type { RequestLimits } from '../limits/call-memory.js';
 import { isGrpc } from '../http2/headers.js';
 import { wrapNodeStream, HttpBridge, type HttpExchange } from './http-bridge.js';
-import { limitInterceptor } from '../limits/limited-calls.js';
+import { limitInterceptor } from '../limits/limit-interceptor.js';
 import { RequestMemory } from '../limits/request-memory.js';
 import { requestErrors } from '../request-errors.js';
 

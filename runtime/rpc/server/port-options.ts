@@ -6,7 +6,7 @@ import {
   messageBytesMaxFor,
   SERVER_MESSAGE_BYTES_MAX,
   WINDOW_BYTES,
-} from '../transport/channel.js';
+} from '../transport/channel-options.js';
 import type { GrpcServerLimits } from './grpc-server.js';
 
 /** etcd has the same limit. */

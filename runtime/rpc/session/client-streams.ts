@@ -13,7 +13,7 @@ import {
   type Request,
 } from '../../../core/session/frames.js';
 import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
-import { hostOf } from '../login.js';
+import { hostOf } from '../caller.js';
 import { encodeState } from './codec.js';
 import { sealEnvelopes, type Sender } from './envelope.js';
 import {

@@ -5,7 +5,7 @@ import {
   SessionReplies,
   SessionRequests,
 } from '../../../proto/generated/relevo/v1/session.js';
-import { BATCH_BYTES_MAX } from '../transport/channel.js';
+import { BATCH_BYTES_MAX } from '../transport/channel-options.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
   decodeReplies,
@@ -24,7 +24,7 @@ import {
   type Request,
   RequestKind,
 } from '../../../core/session/frames.js';
-import { asBuffer, LongMessage, type EncodedMessage } from '../server/long-message.js';
+import { asBuffer, LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
 import { sized } from '../../../testing/jest/size.js';
 
 const wide = fc.oneof(

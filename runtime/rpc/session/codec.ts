@@ -13,7 +13,7 @@ import {
   type Request,
 } from '../../../core/session/frames.js';
 import * as proto from '../../../proto/generated/relevo/v1/session.js';
-import { LongMessage, type EncodedMessage } from '../server/long-message.js';
+import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
 import { decodeGreeting, decodeItems, encodeBatches } from '../transport/batches.js';
 import { encode, encodedBytes, Reader, Writer } from '../transport/generated-codecs.js';
 import { sendable } from './sendable.js';

@@ -8,12 +8,12 @@ import type { TlsIdentity } from '../../tls/index.js';
 import type { Greeting, Welcome } from '../../../proto/generated/relevo/v1/session.js';
 import { REQUEST_BYTES_DEFAULT } from '../../../core/api/sizes.js';
 import { protocolProblem } from '../../../core/session/versions.js';
-import { GREETING_TIMEOUT_MS, messageBytesMaxFor } from '../transport/channel.js';
+import { GREETING_TIMEOUT_MS, messageBytesMaxFor } from '../transport/channel-options.js';
 import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import type { HostNames } from '../transport/host-names.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { dialStream } from '../transport/dial-stream.js';
-import { dialSecurity } from '../transport/security.js';
+import { dialSecurity } from '../transport/client-tls.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
   decodeReplies,

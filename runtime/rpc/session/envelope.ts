@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net';
 import { ANONYMOUS, type Caller, type Request } from '../../../core/session/frames.js';
-import { boundedToken } from '../login.js';
+import { boundedToken } from '../caller.js';
 
 /**
  * The identity of the other end of a stream.

@@ -5,7 +5,7 @@
  * The client library imports `dial.ts` directly, so that it does not load the server and our own HTTP/2.
  */
 export { ClientConnection } from '../http2/client-connection.js';
-export { CHANNEL_OPTIONS, MESSAGE_BYTES_MAX } from '../transport/channel.js';
+export { CHANNEL_OPTIONS, MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 export {
   clientPortOptions,
   PROXY_KEEPALIVE,
@@ -19,8 +19,8 @@ export {
   type GrpcServerOptions,
 } from '../server/grpc-server.js';
 export { HostNames } from '../transport/host-names.js';
-export type { Security } from '../transport/security.js';
-export { openClient } from '../transport/target.js';
+export type { Security } from '../transport/client-tls.js';
+export { openClient } from '../transport/open-client.js';
 export { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';
 export { type DialedSession, dialSession, type SessionEvents } from './dial.js';

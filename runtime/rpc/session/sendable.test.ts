@@ -6,8 +6,8 @@ import {
   Outcome,
   type Reply,
 } from '../../../core/session/frames.js';
-import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel.js';
-import { asBuffer } from '../server/long-message.js';
+import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
+import { asBuffer } from '../transport/encoded-message.js';
 import { decodeReplies, decodeRequests, encodeRequests, encodeSharedReplies } from './codec.js';
 
 function received(replies: readonly Reply[]): Reply[] {

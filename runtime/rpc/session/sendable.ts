@@ -4,7 +4,7 @@
  */
 import { failure, Outcome, type Reply } from '../../../core/session/frames.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
-import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel.js';
+import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 
 /** Longer error texts are cut to this many characters. A normal one has a few hundred. */
 const TEXT_LENGTH_MAX = 2_000;

@@ -15,8 +15,8 @@ import {
   protocolProblem,
   type Versions,
 } from '../../../core/session/versions.js';
-import { callerOf, certificateUser, type KnownCaller } from '../login.js';
-import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
+import { callerOf, certificateUser, type KnownCaller } from '../caller.js';
+import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import {
   answerStream,

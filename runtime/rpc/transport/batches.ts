@@ -3,7 +3,7 @@
  * their generated codec one by one. So the sender can end a batch when it is full, and the receiver can stop at a limit.
  */
 import { DELIMITED, MalformedMessage } from '../../../core/protobuf/index.js';
-import { BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX } from './channel.js';
+import { BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX } from './channel-options.js';
 import { Reader, Writer, type Codec } from './generated-codecs.js';
 
 /** All batches have the greeting or welcome in field 1, and the items in field 2. SessionReplies has the state in field 3. */

@@ -12,12 +12,12 @@ import type { ClientHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import process from 'node:process';
 import { Client, status, type ChannelCredentials } from '@grpc/grpc-js';
-import { CHANNEL_OPTIONS, CLIENT_LIMITS } from './channel.js';
+import { CHANNEL_OPTIONS, CLIENT_LIMITS } from './channel-options.js';
 import type { HostNames } from './host-names.js';
 import type { EndReason } from './message-stream.js';
-import type { Security } from './security.js';
+import type { Security } from './client-tls.js';
 import { goAwayReason } from './stream-end.js';
-import { channelParameters, SIGNAL_OPTION } from './target.js';
+import { channelParameters, SIGNAL_OPTION } from './open-client.js';
 
 export interface ConnectionEvents {
   /** A DATA frame has arrived. */

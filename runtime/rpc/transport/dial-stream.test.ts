@@ -7,10 +7,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
-import { goAwayBytes } from '../server/first-bytes.js';
+import { goAwayBytes } from '../server/protocol-detection.js';
 import { dialStream } from './dial-stream.js';
 import type { EndReason } from './message-stream.js';
-import type { Security } from './security.js';
+import type { Security } from './client-tls.js';
 import { Journal } from './testing/journal.js';
 
 const EMPTY_SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);

@@ -3,13 +3,13 @@
  * Each stream has a channel of its own, so the backoff of grpc-js never delays the next attempt.
  */
 import type { ServiceError } from '@grpc/grpc-js';
-import { asBuffer } from '../server/long-message.js';
+import { asBuffer } from './encoded-message.js';
 import { ChannelConnection } from './channel-connection.js';
 import type { HostNames } from './host-names.js';
 import { MessageStream, type StreamOwner } from './message-stream.js';
 import { passThrough } from './raw-messages.js';
-import type { Security } from './security.js';
-import { rememberPeer } from './target.js';
+import type { Security } from './client-tls.js';
+import { rememberPeer } from './open-client.js';
 
 export interface StreamTarget {
   /** The server, as `host:port`. */

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 import { Client } from '@grpc/grpc-js';
 import { HostNames, type HostNamesOptions } from './host-names.js';
-import { openClient } from './target.js';
+import { openClient } from './open-client.js';
 
 /** What the name server does with the next lookups. */
 interface NameServer {

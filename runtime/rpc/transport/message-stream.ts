@@ -6,7 +6,7 @@
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { status } from '@grpc/grpc-js';
-import type { EncodedMessage } from '../server/long-message.js';
+import type { EncodedMessage } from './encoded-message.js';
 
 /** The gRPC call under a stream. */
 interface UnderlyingCall {

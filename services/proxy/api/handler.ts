@@ -4,8 +4,8 @@
  */
 import type { Method, MethodName, METHODS } from '../../../core/api/methods.js';
 import type { ResponseHeader } from '../../../proto/generated/messages.js';
-import type { KnownCaller } from '../../../runtime/rpc/login.js';
-import type { EncodedMessage } from '../../../runtime/rpc/server/long-message.js';
+import type { KnownCaller } from '../../../runtime/rpc/caller.js';
+import type { EncodedMessage } from '../../../runtime/rpc/transport/encoded-message.js';
 import type { MessageReader } from '../../client/library/calls.js';
 import type { CallSettings, CancelSignal, OpenWatch } from '../../client/index.js';
 

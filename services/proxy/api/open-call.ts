@@ -1,5 +1,5 @@
 /** A call of a client, from its request to its end. Both transports make one for each call. */
-import type { KnownCaller } from '../../../runtime/rpc/login.js';
+import type { KnownCaller } from '../../../runtime/rpc/caller.js';
 import { parseRequestId, type CancelSignal } from '../../client/index.js';
 import { apiError } from './errors.js';
 import type { ApiCall } from './handler.js';

@@ -5,7 +5,7 @@
 import type { Method, Route } from '../../../core/api/methods.js';
 import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/session/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
-import { detached } from '../../../runtime/rpc/server/long-message.js';
+import { detached } from '../../../runtime/rpc/transport/encoded-message.js';
 import type { Calls, CallSettings, Done, EncodedRequest, OpenWatch } from '../../client/index.js';
 import type { NeedRoom, UnreadResponses } from './limits/unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';

@@ -17,9 +17,9 @@ import {
   type MessageType,
 } from '../../../core/protobuf/index.js';
 import { WatchResponse } from '../../../proto/generated/messages.js';
-import { metadataOf } from '../../../runtime/rpc/login.js';
-import { dialSecurity } from '../../../runtime/rpc/transport/security.js';
-import { openClient } from '../../../runtime/rpc/transport/target.js';
+import { metadataOf } from '../../../runtime/rpc/caller.js';
+import { dialSecurity } from '../../../runtime/rpc/transport/client-tls.js';
+import { openClient } from '../../../runtime/rpc/transport/open-client.js';
 import {
   Calls,
   DEFAULT_CALL,

@@ -8,7 +8,7 @@ import { hashSync } from 'bcryptjs';
 import { AdminService, HashKeysRequest } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../runtime/rpc/errors.js';
-import { metadataOf } from '../../../runtime/rpc/login.js';
+import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
 import { followersOf, leaderOf, sharedCluster, until } from '../temporary.js';
 

@@ -8,9 +8,9 @@ import { KVClient, PutRequest, RangeRequest } from '../../generated/etcd/rpc.js'
 import { AdminClient } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverClient } from '../../../proto/generated/relevo/v1/observe.js';
 import { CODE_TRAILER } from '../../../runtime/rpc/errors.js';
-import { metadataOf } from '../../../runtime/rpc/login.js';
-import { dialSecurity } from '../../../runtime/rpc/transport/security.js';
-import { openClient } from '../../../runtime/rpc/transport/target.js';
+import { metadataOf } from '../../../runtime/rpc/caller.js';
+import { dialSecurity } from '../../../runtime/rpc/transport/client-tls.js';
+import { openClient } from '../../../runtime/rpc/transport/open-client.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Relevo } from '../../../services/client/index.js';
 

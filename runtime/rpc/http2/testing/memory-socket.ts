@@ -1,7 +1,7 @@
 /** Connections without a network, so that a test decides which bytes arrive together. */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { CLIENT_LIMITS } from '../../transport/channel.js';
+import { CLIENT_LIMITS } from '../../transport/channel-options.js';
 import { SESSION_LIMITS } from '../../server/port-options.js';
 import { ConnectionMemory } from '../../limits/connection-memory.js';
 import type { SessionPort } from '../../limits/session-limits.js';

@@ -17,7 +17,7 @@ import {
   evaluateHealth,
   type ClusterView,
 } from '../../../../runtime/rpc/admin/admin.js';
-import { metadataOf } from '../../../../runtime/rpc/login.js';
+import { metadataOf } from '../../../../runtime/rpc/caller.js';
 import { OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import type {
   AdminClient,

@@ -6,9 +6,9 @@
 import { Client, status } from '@grpc/grpc-js';
 import { METHODS, type NewRequest, type ResponseOf } from '../../../../core/api/methods.js';
 import { decode, encode, type Rpc } from '../../../../core/protobuf/index.js';
-import { metadataOf } from '../../../../runtime/rpc/login.js';
-import { dialSecurity } from '../../../../runtime/rpc/transport/security.js';
-import { openClient } from '../../../../runtime/rpc/transport/target.js';
+import { metadataOf } from '../../../../runtime/rpc/caller.js';
+import { dialSecurity } from '../../../../runtime/rpc/transport/client-tls.js';
+import { openClient } from '../../../../runtime/rpc/transport/open-client.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { KeyState } from './core/events.js';
 import { RelevoError, type User } from '../../index.js';

@@ -1,5 +1,5 @@
 import { unaryError } from '../../../../runtime/rpc/errors.js';
-import { metadataOf } from '../../../../runtime/rpc/login.js';
+import { metadataOf } from '../../../../runtime/rpc/caller.js';
 import type { AuditRecord } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import { LoneLeader } from '../../core/testing/leader.js';

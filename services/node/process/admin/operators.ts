@@ -11,7 +11,7 @@ import {
   unaryError,
   type UnaryError,
 } from '../../../../runtime/rpc/errors.js';
-import { callerOf } from '../../../../runtime/rpc/login.js';
+import { callerOf } from '../../../../runtime/rpc/caller.js';
 import { digest } from '../digest.js';
 import { isDenial } from '../../core/auth/audit.js';
 import type { AuditRecord, ReplicaEvent } from '../../core/ports.js';

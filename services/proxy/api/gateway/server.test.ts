@@ -3,7 +3,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { METHODS } from '../../../../core/api/methods.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { listen } from '../../../../runtime/rpc/server/connection-gate.js';
-import { joined } from '../../../../runtime/rpc/server/long-message.js';
+import { joined } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { RequestMemory } from '../../../../runtime/rpc/limits/request-memory.js';
 import type { Endpoint } from '../dispatch.js';
 import type { UnaryHandler as Handler } from '../handler.js';

@@ -8,8 +8,11 @@ import type {
 } from '@grpc/grpc-js';
 import { grpcStatus, unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
 import { StreamingCall } from '../../../../runtime/rpc/http2/server-call.js';
-import { callerOf } from '../../../../runtime/rpc/login.js';
-import { asBuffer, type EncodedMessage } from '../../../../runtime/rpc/server/long-message.js';
+import { callerOf } from '../../../../runtime/rpc/caller.js';
+import {
+  asBuffer,
+  type EncodedMessage,
+} from '../../../../runtime/rpc/transport/encoded-message.js';
 import { NotBegun } from '../cut-off-calls.js';
 import type { Endpoint } from '../dispatch.js';
 import { failureOf } from '../errors.js';

@@ -1,7 +1,7 @@
 /** Runs reads within the memory for large responses. `ResponseMemory` decides which of them must wait. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
-import type { EncodedMessage } from '../../../../runtime/rpc/server/long-message.js';
+import type { EncodedMessage } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { hasCode, RelevoError } from '../../../client/index.js';
 import { Claim, ResponseMemory, SMALL_BYTES_MAX } from '../core/index.js';
 import { apiError } from '../errors.js';

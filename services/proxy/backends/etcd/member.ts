@@ -35,7 +35,7 @@ import {
   type HostNames,
   type Security,
 } from '../../../../runtime/rpc/session/index.js';
-import { asBuffer } from '../../../../runtime/rpc/server/long-message.js';
+import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { apiError } from '../../api/errors.js';
 import type { Arrivals } from './core/incoming-responses.js';
 import { hasOrderedProgress, type MemberWatch } from './core/member-watch.js';

@@ -27,7 +27,7 @@ import { checksRightsWithinTransactions } from './routes.js';
 import { EtcdViewers } from './viewers.js';
 import { SESSION_TTL, WriteSessions } from './write-sessions.js';
 import { loadIdentity } from '../../../../runtime/lifecycle/index.js';
-import { dialSecurity } from '../../../../runtime/rpc/transport/security.js';
+import { dialSecurity } from '../../../../runtime/rpc/transport/client-tls.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
 

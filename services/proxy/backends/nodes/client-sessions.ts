@@ -10,7 +10,7 @@ import {
   failure,
 } from '../../../../core/session/frames.js';
 import { outcomeName } from '../../../../runtime/rpc/errors.js';
-import type { KnownCaller } from '../../../../runtime/rpc/login.js';
+import type { KnownCaller } from '../../../../runtime/rpc/caller.js';
 import { RelevoError, type Link, type Transport } from '../../../client/index.js';
 
 /** As long as the router counts a session that is not used. Then the connection is closed. */

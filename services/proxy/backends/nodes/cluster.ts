@@ -19,7 +19,7 @@ import {
   joined,
   LongMessage,
   type EncodedMessage,
-} from '../../../../runtime/rpc/server/long-message.js';
+} from '../../../../runtime/rpc/transport/encoded-message.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../../client/index.js';
 import { apiError, LoginBeforeRepeat } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';

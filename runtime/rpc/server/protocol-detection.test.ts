@@ -1,4 +1,4 @@
-import { PREFACE, detectHttp, detectTls } from './first-bytes.js';
+import { PREFACE, detectHttp, detectTls } from './protocol-detection.js';
 
 test("HTTP/2's preface is known at its last byte, with whatever comes behind it", () => {
   for (let length = 0; length < PREFACE.length; length += 1) {

@@ -9,9 +9,9 @@ import {
   type ChannelCredentials,
   type ChannelOptions,
 } from '@grpc/grpc-js';
-import { CHANNEL_OPTIONS } from './channel.js';
+import { CHANNEL_OPTIONS } from './channel-options.js';
 import { HOST_NAMES, HostNames, explainLookupError } from './host-names.js';
-import type { Security } from './security.js';
+import type { Security } from './client-tls.js';
 
 const SCHEME = 'relevo';
 /** This channel option passes the `HostNames` to the resolver. */

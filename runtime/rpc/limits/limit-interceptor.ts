@@ -9,7 +9,7 @@ import { sendableDetails } from '../server/call-boundary.js';
 import { CallMemory, type RequestLimits } from './call-memory.js';
 import { decompress } from '../server/decompression.js';
 import { NOT_COMPRESSED, passThrough } from '../transport/raw-messages.js';
-import { asInterceptor } from '../server/unary-errors.js';
+import { asInterceptor } from '../server/interceptors.js';
 
 /** grpc-js 1.14 shows an interceptor only decoded messages, so this uses private members of its call. */
 interface BaseCall {

@@ -11,7 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import type { CertificateNames } from '../../tls/index.js';
 import { OUTCOME_TRAILER, type UnaryError } from '../errors.js';
-import { checkCaller } from '../login.js';
+import { checkCaller } from '../caller.js';
 
 /**
  * Returns a better error for a unary request that gRPC has refused as too large or malformed, or null to keep the

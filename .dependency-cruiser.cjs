@@ -194,6 +194,13 @@ module.exports = {
       to: { path: '^runtime/rpc/http2/', reachable: true },
     },
     {
+      name: 'dashboard-server-through-its-index',
+      comment: 'The proxy starts the server of the dashboard, and knows nothing of its parts.',
+      severity: 'error',
+      from: { path: '^services/', pathNot: TEST },
+      to: { path: '^dashboard/server/(?!index[.]ts$)' },
+    },
+    {
       name: 'nothing-imports-main',
       comment:
         'A main.ts starts a process as soon as it is loaded; move shared code to another file.',

@@ -10,7 +10,7 @@ const options = program
   .description(
     'Writes the playground and the lessons as one HTML file. See docs/getting-started.md.',
   )
-  .option('--out <folder>', 'where to write it (default: dist/playground)')
+  .option('--out <directory>', 'where to write it (default: dist/playground)')
   .parse()
   .opts();
 const out = resolve(options.out ?? fileURLToPath(new URL('../dist/playground', import.meta.url)));
@@ -24,7 +24,7 @@ const files = readdirSync(site).filter((name) => ![style, script, 'index.html'].
 const texts = Object.fromEntries(files.map((name) => [`/${name}`, read(name)]));
 
 // The second argument is a function, because `$` is special in a replacement string.
-const whole = html
+const standalone = html
   .replace(/<link rel="stylesheet"[^>]*>/, () => `<style>${read(style)}</style>`)
   .replace(/<script type="module"[^>]*><\/script>/, '')
   .replace('</body>', () =>
@@ -35,5 +35,5 @@ const whole = html
     ].join('\n'),
   );
 mkdirSync(out, { recursive: true });
-writeFileSync(join(out, 'index.html'), whole);
-console.log(`${join(out, 'index.html')}: ${(whole.length / 1e6).toFixed(1)} MB`);
+writeFileSync(join(out, 'index.html'), standalone);
+console.log(`${join(out, 'index.html')}: ${(standalone.length / 1e6).toFixed(1)} MB`);

@@ -9,11 +9,11 @@ import { fileURLToPath } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const OUT = 'dist/site';
-const KEPT = 'testing/mutants/kept';
+const TRACES_DIRECTORY = 'testing/mutants/kept';
 /** Size limit for all JavaScript of the dashboard, gzipped, in bytes. Most of it is the production core. */
 const SCRIPT_BYTES_MAX = 310_000;
 
-const COMMON = {
+const ESBUILD_OPTIONS = {
   bundle: true,
   format: 'esm',
   platform: 'browser',
@@ -31,18 +31,18 @@ const COMMON = {
 /** Throws if the JavaScript is larger than SCRIPT_BYTES_MAX. */
 export async function buildDashboard() {
   mkdirSync(OUT, { recursive: true });
-  const worker = await built('src/sources/worker.ts');
-  const style = await built('src/style.css');
-  const page = await built('src/main.tsx', {
+  const worker = await bundle('src/sources/worker.ts');
+  const style = await bundle('src/style.css');
+  const main = await bundle('src/main.tsx', {
     WORKER_FILE: JSON.stringify(`/${worker}`),
-    LESSONS_FILE: JSON.stringify(`/${await lessonsFile()}`),
-    BUGS_FILE: JSON.stringify(`/${bugsFile()}`),
+    LESSONS_FILE: JSON.stringify(`/${await writeLessons()}`),
+    BUGS_FILE: JSON.stringify(`/${writeBugs()}`),
   });
   const html = readFileSync(join(here, 'index.html'), 'utf8')
     .replace('STYLE_FILE', style)
-    .replace('PAGE_FILE', page);
+    .replace('SCRIPT_FILE', main);
   writeFileSync(join(OUT, 'index.html'), html);
-  checkBytes([worker, page]);
+  checkBytes([worker, main]);
 }
 
 function checkBytes(scripts) {
@@ -56,8 +56,10 @@ function checkBytes(scripts) {
   );
 }
 
-/** The scenarios and their texts from scenarios/. The compiled program in dist/ parses them. */
-async function lessonsFile() {
+/**
+ * Writes all scenarios and their texts into one file. The compiled parser in dist/ reads them, so it is built first.
+ */
+async function writeLessons() {
   const { listScenarios, readScenario, parseLesson } = await import(
     new URL('../dist/tools/scenarios/files.js', import.meta.url).href
   );
@@ -69,31 +71,39 @@ async function lessonsFile() {
     });
     return { name, text: source.text, rule: scenario.rule, texts: Object.fromEntries(plain) };
   });
-  return named('lessons', 'json', JSON.stringify(lessons));
+  return writeHashed('lessons', 'json', JSON.stringify(lessons));
 }
 
-/** The list of mutants, from the first lines of their counter-examples. Each counter-example is a file of its own. */
-function bugsFile() {
-  const kept = readdirSync(KEPT).filter((file) => file.endsWith('.txt'));
+/** Writes the list of mutants, from the first lines of their counter-examples, and a file for each counter-example. */
+function writeBugs() {
+  const kept = readdirSync(TRACES_DIRECTORY).filter((file) => file.endsWith('.txt'));
   const bugs = kept.map((file) => {
-    const text = readFileSync(join(KEPT, file), 'utf8');
+    const text = readFileSync(join(TRACES_DIRECTORY, file), 'utf8');
     const [name, what, ...facts] = text.split('\n', 5);
     const [rule, source, foundBy] = facts.map((line) => line.slice(line.indexOf(': ') + 2));
-    return { name, what, rule, source, foundBy, trace: `/${named(`trace-${name}`, 'txt', text)}` };
+    return {
+      name,
+      what,
+      rule,
+      source,
+      foundBy,
+      trace: `/${writeHashed(`trace-${name}`, 'txt', text)}`,
+    };
   });
-  return named('bugs', 'json', JSON.stringify(bugs));
+  return writeHashed('bugs', 'json', JSON.stringify(bugs));
 }
 
 /** Writes a file with a hash of its content in the name. */
-function named(stem, ending, text) {
+function writeHashed(stem, extension, text) {
   const sum = createHash('sha256').update(text).digest('hex').slice(0, 8).toUpperCase();
-  const name = `${stem}-${sum}.${ending}`;
+  const name = `${stem}-${sum}.${extension}`;
   writeFileSync(join(OUT, name), text);
   return name;
 }
 
-async function built(path, define = {}) {
-  const { metafile } = await build({ ...COMMON, entryPoints: [join(here, path)], define });
+/** Bundles one entry point, and returns the name of the output file. */
+async function bundle(path, define = {}) {
+  const { metafile } = await build({ ...ESBUILD_OPTIONS, entryPoints: [join(here, path)], define });
   const [output] = Object.keys(metafile.outputs);
   return basename(output);
 }

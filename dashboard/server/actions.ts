@@ -5,8 +5,8 @@
  */
 import { z } from 'zod';
 import { escapeControl } from '../../core/text/safe-text.js';
-import { RelevoError, type Compare, type Relevo } from '../../services/client/index.js';
 import type { InflictRequest } from '../../proto/generated/relevo/v1/observe.js';
+import { RelevoError, type Compare, type Relevo } from '../../services/client/index.js';
 import type { ClusterClient, Via } from './cluster-client.js';
 import type { ClusterWatch } from './status/cluster-watch.js';
 import { PROCESS_ACTIONS, type ProcessAction } from './supervisor.js';

@@ -1,5 +1,4 @@
 /** Long answers as they come in, part by part, over a link that the test plays. */
-import type { Link, LinkEvents } from '../../services/client/index.js';
 import {
   emptyReply,
   Outcome,
@@ -7,6 +6,7 @@ import {
   type Reply,
   type Request,
 } from '../../core/session/frames.js';
+import type { Link, LinkEvents } from '../../services/client/index.js';
 import { withAnswerLimit } from './answer-limit.js';
 
 const MIB = 1024 * 1024;

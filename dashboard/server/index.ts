@@ -2,16 +2,16 @@
  * The entry point of the dashboard's server, and the only file of it that the proxy imports. The server runs inside the
  * proxy. It watches the nodes while a dashboard is open, and carries out the user's actions.
  */
-import type { Calls, Transport } from '../../services/client/index.js';
+import { phrase } from '../../core/events/phrase.js';
 import type { ProxyConfig } from '../../runtime/config/index.js';
+import type { Log } from '../../runtime/telemetry/index.js';
+import type { Calls, Transport } from '../../services/client/index.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
-import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { DataApi, type ClientPort } from './data-api.js';
 import { DashboardLogin } from './login.js';
 import { DashboardServer } from './server.js';
+import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { Supervisor } from './supervisor.js';
-import type { Log } from '../../runtime/telemetry/index.js';
-import { phrase } from '../../core/events/phrase.js';
 
 export type { DashboardServer };
 

@@ -4,8 +4,8 @@
  * front of etcd, etcd decides instead.
  */
 import { METHODS } from '../../core/api/methods.js';
-import type { NodeState } from '../../core/session/frames.js';
 import { encode } from '../../core/protobuf/index.js';
+import type { NodeState } from '../../core/session/frames.js';
 import { DEFAULT_CALL, RelevoError, type Calls } from '../../services/client/index.js';
 import { envelopeOf } from '../../services/proxy/api/upstream.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';

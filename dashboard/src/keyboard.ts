@@ -1,24 +1,28 @@
-/** Keyboard shortcuts for frequent actions. They are ignored while the user types. */
+/**
+ * The dashboard's keyboard shortcuts, which let a lecturer work without the mouse. They are ignored while the user
+ * types. The help dialog lists them.
+ */
+import { applyAction, forkLive } from './state/commands.js';
 import {
-  applyAction,
-  cursor,
   forkHere,
-  forkLive,
-  frame,
   goLive,
-  isHelpOpen,
-  isPresenting,
-  kind,
-  say,
-  seesCluster,
-  selected,
   shiftCursor,
   shiftEvent,
   shiftSpeed,
   togglePlay,
+} from './state/playback.js';
+import {
+  cursor,
+  frame,
+  isHelpOpen,
+  isPresenting,
+  kind,
+  showToast,
+  seesCluster,
+  selected,
   view,
 } from './state/store.js';
-import { confirmed } from './views/actions.js';
+import { confirmAndApply } from './views/actions.js';
 import { mayBeLost } from './views/labels.js';
 import { t } from './views/translations.js';
 
@@ -26,16 +30,16 @@ export function listenToKeys(): void {
   addEventListener('keydown', (event) => {
     const { target, key, shiftKey } = event;
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    if (target instanceof HTMLElement && isItsOwn(target, key)) {
+    if (target instanceof HTMLElement && consumesKey(target, key)) {
       if (key === 'Escape') target.blur();
       return;
     }
-    // The help dialog hides the rest of the page.
+    // The help dialog hides the rest of the dashboard.
     if (isHelpOpen.value && key !== '?' && key !== 'Escape') return;
-    // Among the data, a stray key must not stop a node.
+    // In the data browser, a key that is pressed by mistake must not stop a node.
     if ((view.value === 'data' || !seesCluster.value) && key !== '?') return;
     if (shiftKey && key.startsWith('Arrow')) shiftEvent(key === 'ArrowLeft' ? -1 : 1);
-    else if (!press(key)) return;
+    else if (!handleKey(key)) return;
     event.preventDefault();
   });
   // Remove the focus after a mouse click. Otherwise the space key would press the same button again.
@@ -45,7 +49,7 @@ export function listenToKeys(): void {
 }
 
 /** Whether the focused element uses the key itself: to type, to press a button, or to move a slider. */
-function isItsOwn(target: HTMLElement, key: string): boolean {
+function consumesKey(target: HTMLElement, key: string): boolean {
   const isArrow = key.startsWith('Arrow');
   if (target instanceof HTMLInputElement && target.type === 'range') {
     // The time slider is the exception: there, the arrow keys move by frames.
@@ -61,13 +65,13 @@ function dropNext(): void {
   const flights = frame.value?.status.flights ?? [];
   const [next] = flights
     .filter((flight) => mayBeLost(flight) && (node === 0 || flight.to === node))
-    .sort((one, other) => one.dueMs - other.dueMs);
-  if (next === undefined) say(t('no Raft message is in flight to this node'));
+    .sort((a, b) => a.dueMs - b.dueMs);
+  if (next === undefined) showToast(t('no Raft message is in flight to this node'));
   else void applyAction({ type: 'drop', flight: next.flight });
 }
 
 /** Returns false if the key has no function. */
-function press(key: string): boolean {
+function handleKey(key: string): boolean {
   const node = selected.value;
   const member = frame.value?.status.members.find((each) => each.node === node);
   if (/^[1-7]$/.test(key)) {
@@ -75,33 +79,31 @@ function press(key: string): boolean {
     if (chosen !== undefined) selected.value = chosen.node === node ? 0 : chosen.node;
     return true;
   }
-  if (member !== undefined && onNode(key, node, member.state === 'down')) return true;
-  return onAll(key);
+  if (member !== undefined && handleNodeKey(key, node, member.state === 'down')) return true;
+  return handleGlobalKey(key);
 }
 
-function onNode(key: string, node: number, isDown: boolean): boolean {
+function handleNodeKey(key: string, node: number, isDown: boolean): boolean {
   switch (key) {
     case 's':
-      void confirmed(isDown ? { type: 'start', node } : { type: 'stop', node });
-      return true;
     case 'r':
-      void confirmed({ type: isDown ? 'start' : 'stop', node });
+      void confirmAndApply({ type: isDown ? 'start' : 'stop', node });
       return true;
     case 'k':
-      void confirmed({ type: 'kill', node });
+      void confirmAndApply({ type: 'kill', node });
       return true;
     case 't':
       void applyAction({ type: 'expire', node, timer: 'election' });
       return true;
     case 'x':
-      void confirmed({ type: 'isolate', node });
+      void confirmAndApply({ type: 'isolate', node });
       return true;
     default:
       return false;
   }
 }
 
-function onAll(key: string): boolean {
+function handleGlobalKey(key: string): boolean {
   switch (key) {
     case ' ':
       togglePlay();

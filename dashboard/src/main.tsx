@@ -1,17 +1,20 @@
-/** The entry point of the dashboard. */
+/**
+ * The entry point of the dashboard in the browser. It draws the application, installs the listeners that live as long
+ * as the tab, and opens the first source of data: a running cluster, the playground or a lesson.
+ */
 import { render } from 'preact';
 import { listenToKeys } from './keyboard.js';
 import { startClock } from './state/clock.js';
 import { watchDemo } from './state/demo.js';
-import { open } from './state/opening.js';
-import { watchPresentation } from './views/presentation.js';
-import { acceptFiles } from './views/files.js';
-import { guardDraft } from './views/data/editor.js';
+import { openFromUrl } from './state/opening.js';
 import { App } from './views/app.js';
+import { guardDraft } from './views/data/editor.js';
+import { acceptFiles } from './views/files.js';
+import { watchPresentation } from './views/presentation.js';
 import { detectLanguage } from './views/translations.js';
 
 detectLanguage();
-const root = document.getElementById('page');
+const root = document.getElementById('dashboard');
 if (root !== null) render(<App />, root);
 startClock();
 listenToKeys();
@@ -19,4 +22,4 @@ watchDemo();
 watchPresentation();
 acceptFiles();
 guardDraft();
-void open();
+void openFromUrl();

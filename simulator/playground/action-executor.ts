@@ -2,12 +2,12 @@
  * Carries out the user's actions for `Playground`, and adds an event to the feed for each. An impossible action is
  * refused with a reason, and changes nothing.
  */
-import type { SimulatedNode } from '../cluster/node/node.js';
-import { describeLoss, type Faults } from './faults.js';
-import { toClientAction, describeRequest, type CallAction, type Calls } from './calls.js';
-import type { PlaygroundWorld } from './world.js';
-import type { Action, ActionResult, NetworkAction, NodeActionType } from './types.js';
 import { phrase, type Phrase } from '../../core/events/phrase.js';
+import type { SimulatedNode } from '../cluster/node/node.js';
+import { describeRequest, toClientAction, type CallAction, type Calls } from './calls.js';
+import { describeLoss, type Faults } from './faults.js';
+import type { Action, ActionResult, NetworkAction, NodeActionType } from './types.js';
+import type { PlaygroundWorld } from './world.js';
 
 const DONE: ActionResult = Object.freeze({ ok: true });
 const VOTERS_MAX = 7;

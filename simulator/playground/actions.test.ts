@@ -1,5 +1,6 @@
+import { phrase, toEnglish } from '../../core/events/phrase.js';
 import type { Playground } from './index.js';
-import { type Action } from './index.js';
+import type { Action } from './index.js';
 import {
   done,
   elected,
@@ -10,7 +11,6 @@ import {
   texts,
   until,
 } from './testing/played.js';
-import { phrase, toEnglish } from '../../core/events/phrase.js';
 
 /** The last call, once it is over. */
 function outcomeOf(playground: Playground) {

@@ -2,11 +2,11 @@
  * Keeps the requests that the user has sent in the playground, with their results, and describes them for the feed. The
  * dashboard lists them, and scenarios check their outcomes.
  */
-import type { Settlement } from '../../services/client/core/session.js';
-import { fromText, toText } from '../../core/kv/index.js';
-import type { Action as ClientAction, Answer } from '../cluster/oracle/history.js';
-import type { Action, CallStatus, Via } from './types.js';
 import { phrase, type Phrase } from '../../core/events/phrase.js';
+import { fromText, toText } from '../../core/kv/index.js';
+import type { Settlement } from '../../services/client/core/session.js';
+import type { Answer, Action as ClientAction } from '../cluster/oracle/history.js';
+import type { Action, CallStatus, Via } from './types.js';
 
 export type CallAction = Extract<Action, { readonly via: Via }>;
 type MutableCall = { -readonly [K in keyof CallStatus]: CallStatus[K] };

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { describeCuts, type CutLink } from './cut-descriptions.js';
 import { toEnglish } from '../../core/events/phrase.js';
+import { describeCuts, type CutLink } from './cut-descriptions.js';
 
 const NODES = [1, 2, 3, 4, 5];
 

@@ -1,6 +1,6 @@
-import { elected, leaderOf, until } from './testing/played.js';
-import type { Playground } from './index.js';
 import { sized } from '../../testing/jest/size.js';
+import type { Playground } from './index.js';
+import { elected, leaderOf, until } from './testing/played.js';
 
 const KILLS = sized(50);
 

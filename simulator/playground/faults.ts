@@ -2,11 +2,11 @@
  * Injects the user's faults into the links and disks of the playground. It remembers them, so that the dashboard can
  * list them and `heal` can end them all.
  */
+import { phrase, type Phrase } from '../../core/events/phrase.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import { computeDelays } from './plan.js';
-import type { PlaygroundWorld } from './world.js';
 import type { DiskState } from './types.js';
-import { phrase, type Phrase } from '../../core/events/phrase.js';
+import type { PlaygroundWorld } from './world.js';
 
 export class Faults {
   private readonly cuts = new Map<string, readonly [SimulatedNode, SimulatedNode]>();

@@ -3,11 +3,11 @@
  * file checks them with the production recovery, derives the membership, and puts them on the simulated disks.
  */
 import { logIndex, nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
-import { Storage } from '../cluster/state-machines.js';
 import { SimulatedDisk } from '../cluster/disk/disk.js';
 import type { Named } from '../cluster/node/config.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import { Random } from '../cluster/random.js';
+import { Storage } from '../cluster/state-machines.js';
 import type { ForkedNode } from './types.js';
 
 export interface Fork {
@@ -57,7 +57,7 @@ function readClusterId(withFiles: readonly ForkedNode[]): string {
     const identity = files.find(({ path }) => path === 'identity.json');
     const id = /"clusterId":"([^"\\]*)"/.exec(identity?.text ?? '')?.[1];
     if (id === undefined)
-      throw new RangeError(`node ${String(node)}: the file identity.json is missing or invalid`);
+      throw new RangeError(`node ${node}: the file identity.json is missing or invalid`);
     return id;
   });
   const [first] = ids;
@@ -72,7 +72,7 @@ function readClusterId(withFiles: readonly ForkedNode[]): string {
 /** Runs the same recovery as the node will, on a temporary disk. */
 function recoverOrThrow(member: ForkedNode, clusterId: string, seed: number): Recovered {
   const result = recover(member, clusterId, seed);
-  if ('code' in result) throw new RangeError(`node ${String(member.node)}: ${result.message}`);
+  if ('code' in result) throw new RangeError(`node ${member.node}: ${result.message}`);
   return result;
 }
 

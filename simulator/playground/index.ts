@@ -3,12 +3,11 @@
  * it. It needs nothing of Node, so it also runs in browsers. README.md has its contract.
  */
 export { named } from '../cluster/state-machines.js';
-export { Playground, type DataFile, type ResolveRules } from './playground.js';
 export { describeFailure } from './calls.js';
 export { describeCuts } from './cut-descriptions.js';
-export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './validation.js';
-export { decodeScript, encodeScript, scriptUntil } from './script.js';
+export { Playground, type DataFile, type ResolveRules } from './playground.js';
 export { ScriptPlayer } from './script-player.js';
+export { decodeScript, encodeScript, scriptUntil } from './script.js';
 export type {
   Action,
   ActionResult,
@@ -23,3 +22,4 @@ export type {
   Start,
   Via,
 } from './types.js';
+export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './validation.js';

@@ -6,7 +6,7 @@ import type { Settlement } from '../../services/client/core/session.js';
 import { answerOf } from '../cluster/clients/actions.js';
 import { ClientProcess } from '../cluster/clients/client-process.js';
 import type { Action, Answer } from '../cluster/oracle/history.js';
-import type { Process, Environment } from '../cluster/process.js';
+import type { Environment, Process } from '../cluster/process.js';
 import { ONCE } from '../cluster/state-machines.js';
 import type { RequestOptions } from './types.js';
 

@@ -3,16 +3,15 @@
  * time. The same start and the same actions always lead to the same events. So a `Script` of them is enough to share a
  * state as a link, or to go back in time by running again.
  */
+import { phrase, toEnglish } from '../../core/events/phrase.js';
 import type { RangeResult } from '../../core/kv/index.js';
 import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
 import type { WorldRules } from '../cluster/state-machines.js';
-import { ActionExecutor } from './action-executor.js';
-import { Faults } from './faults.js';
-import { Calls } from './calls.js';
 import { Trace } from '../cluster/trace.js';
+import { ActionExecutor } from './action-executor.js';
+import { Calls } from './calls.js';
+import { Faults } from './faults.js';
 import { findDeletions, listKeys, readRange, type KeyQuery } from './keys.js';
-import { PlaygroundWorld } from './world.js';
-import { checkAction, checkStart } from './validation.js';
 import { clusterStatus } from './statuses.js';
 import type {
   Action,
@@ -24,7 +23,8 @@ import type {
   ScriptedAction,
   Start,
 } from './types.js';
-import { phrase, toEnglish } from '../../core/events/phrase.js';
+import { checkAction, checkStart } from './validation.js';
+import { PlaygroundWorld } from './world.js';
 
 /** Finds mutants (deliberately wrong rules of the protocol) by name. Throws a RangeError for an unknown name. */
 export type ResolveRules = (rulesOff: readonly string[]) => WorldRules;
@@ -171,7 +171,7 @@ export class Playground {
    */
   range(node: number, query: KeyQuery): RangeResult | null {
     const store = this.world.node(node)?.replica?.store;
-    if (store === undefined) throw new RangeError(`node ${String(node)} does not run`);
+    if (store === undefined) throw new RangeError(`node ${node} does not run`);
     return readRange(store, query);
   }
 
@@ -193,7 +193,7 @@ export class Playground {
       .node(node)
       ?.disk.files()
       .find(([name]) => name === path);
-    if (file === undefined) throw new RangeError(`node ${String(node)} has no file ${path}`);
+    if (file === undefined) throw new RangeError(`node ${node} has no file ${path}`);
     return decoder.decode(file[1]);
   }
 
@@ -203,7 +203,7 @@ export class Playground {
     digest.mixText(this.world.trace.hash);
     digest.mix(this.world.events);
     for (const node of this.world.nodes) {
-      digest.mixText(`${node.name} ${node.state} ${String(node.incarnation)}`);
+      digest.mixText(`${node.name} ${node.state} ${node.incarnation}`);
       for (const [path, bytes] of node.disk.files()) {
         digest.mixText(path);
         for (const byte of bytes) digest.mix(byte);

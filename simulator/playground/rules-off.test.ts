@@ -1,7 +1,7 @@
-import { rulesOf, RULES_OFF } from '../mutants/rules.js';
+import { toEnglish } from '../../core/events/phrase.js';
+import { RULES_OFF, rulesOf } from '../mutants/rules.js';
 import { Playground } from './index.js';
 import { done, elected, leaderOf } from './testing/played.js';
-import { toEnglish } from '../../core/events/phrase.js';
 
 /** Isolates the leader and sends it a write. The other nodes continue without it. */
 function cutOff(rulesOff: readonly string[]): Playground {

@@ -3,8 +3,8 @@
  * prefix, followed by the script's JSON in base64url.
  */
 import { fromBase64, fromBytes, toBase64, toBytes } from '../../core/kv/index.js';
-import { checkScript, SCRIPT_LIMITS } from './validation.js';
 import type { Moment, Script } from './types.js';
+import { checkScript, SCRIPT_LIMITS } from './validation.js';
 
 const VERSION = '1.';
 
@@ -27,7 +27,7 @@ export function encodeScript(script: Script): string {
 /** Throws a RangeError that explains what is wrong with the text. */
 export function decodeScript(text: string): Script {
   if (text.length > SCRIPT_LIMITS.encodedMax)
-    throw new RangeError(`the link is longer than ${String(SCRIPT_LIMITS.encodedMax)} characters`);
+    throw new RangeError(`the link is longer than ${SCRIPT_LIMITS.encodedMax} characters`);
   if (!text.startsWith(VERSION))
     throw new RangeError(
       `the link is from another version; expected one that starts with ${VERSION}`,

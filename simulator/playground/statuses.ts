@@ -2,6 +2,7 @@
  * Builds the `ClusterStatus` of a playground. A running cluster reports the same message, so the dashboard draws both
  * with the same views. Only the playground also knows the messages in flight.
  */
+import { Outcome } from '../../core/session/frames.js';
 import type {
   ClusterStatus,
   CountersStatus,
@@ -10,7 +11,6 @@ import type {
   MemberStatus,
   ProxyStatus,
 } from '../../proto/generated/relevo/v1/status.js';
-import { Outcome } from '../../core/session/frames.js';
 import type { Flight } from '../cluster/network.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import type { WireMessage } from '../cluster/process.js';
@@ -99,14 +99,14 @@ function describeMessage(message: WireMessage): MessageDescription {
     case 'peer':
       return describePeer(message.message);
     case 'requests':
-      return { kind: 'requests', text: `${String(message.requests.length)} requests` };
+      return { kind: 'requests', text: `${message.requests.length} requests` };
     case 'replies': {
       const failed = message.replies.filter(({ outcome }) => outcome !== Outcome.ok);
       const text = failed.map(({ code }) => code).join(', ');
       return { kind: 'replies', text: text === '' ? 'ok' : text };
     }
     case 'state':
-      return { kind: 'state', text: `applied ${String(message.state.appliedIndex)}` };
+      return { kind: 'state', text: `applied ${message.state.appliedIndex}` };
     case 'peer-greeting':
     case 'greeting':
     case 'welcome':
@@ -124,18 +124,16 @@ function describePeer(
   if (message instanceof Uint8Array) return { kind: 'bytes', text: '' };
   if (message.type !== 'raft') return { kind: message.type, text: '' };
   const { message: raftMessage } = message;
-  const term = `term ${String(raftMessage.term)}`;
+  const term = `term ${raftMessage.term}`;
   switch (raftMessage.type) {
     case 'append-request': {
       const [first] = raftMessage.entries;
       const last = raftMessage.entries.at(-1);
-      const committed = `committed ${String(raftMessage.commitIndex)}`;
+      const committed = `committed ${raftMessage.commitIndex}`;
       if (first === undefined || last === undefined)
         return { kind: raftMessage.type, text: `${term}, no entries, ${committed}` };
       const indexes =
-        first === last
-          ? `entry ${String(first.index)}`
-          : `entries ${String(first.index)} to ${String(last.index)}`;
+        first === last ? `entry ${first.index}` : `entries ${first.index} to ${last.index}`;
       return { kind: raftMessage.type, text: `${term}, ${indexes}, ${committed}` };
     }
     case 'vote-reply':

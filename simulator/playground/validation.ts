@@ -9,10 +9,10 @@ import type {
   DiskState,
   ForkedNode,
   NodeActionType,
+  RequestOptions,
   Script,
   ScriptedAction,
   Start,
-  RequestOptions,
 } from './types.js';
 
 export const SCRIPT_LIMITS = Object.freeze({
@@ -59,7 +59,7 @@ export function checkScript(from: unknown): Script {
   const { start, actions, events, atMs } = checkObject(from, 'the script');
   const { actionsMax, eventsMax } = SCRIPT_LIMITS;
   if (!Array.isArray(actions) || actions.length > actionsMax)
-    throw new RangeError(`actions: give a list of at most ${String(actionsMax)}`);
+    throw new RangeError(`actions: give a list of at most ${actionsMax}`);
   const script = {
     start: checkStart(start),
     actions: actions.map(checkScriptedAction),
@@ -69,7 +69,7 @@ export function checkScript(from: unknown): Script {
   let last: Pick<ScriptedAction, 'at' | 'atMs'> = { at: 0, atMs: 0 };
   for (const item of script.actions) {
     if (item.at < last.at || item.atMs < last.atMs || item.at > script.events)
-      throw new RangeError(`actions: the action at event ${String(item.at)} is out of order`);
+      throw new RangeError(`actions: the action at event ${item.at} is out of order`);
     last = item;
   }
   return script;
@@ -133,7 +133,7 @@ export const ELECTION_HEARTBEATS = 3;
 
 function checkTimeouts(from: unknown, nodes: number, heartbeatMs: number): (number | null)[] {
   if (!Array.isArray(from) || from.length > nodes)
-    throw new RangeError(`electionMs: give a list of at most ${String(nodes)}, one for each node`);
+    throw new RangeError(`electionMs: give a list of at most ${nodes}, one for each node`);
   return from.map((ms: unknown) =>
     ms === null
       ? null
@@ -149,13 +149,13 @@ function checkRuleNames(from: unknown): string[] {
 
 function checkForkedNodes(from: unknown): ForkedNode[] {
   if (!Array.isArray(from) || from.length === 0 || from.length > NODES_MAX)
-    throw new RangeError(`files: give 1 to ${String(NODES_MAX)} nodes`);
+    throw new RangeError(`files: give 1 to ${NODES_MAX} nodes`);
   const nodes = from.map(checkForkedNode);
   const size = nodes.reduce((all, { files }) => {
     return files.reduce((sum, item) => sum + item.text.length, all);
   }, 0);
   if (size > SCRIPT_LIMITS.filesMax)
-    throw new RangeError(`files: at most ${String(SCRIPT_LIMITS.filesMax)} characters in all`);
+    throw new RangeError(`files: at most ${SCRIPT_LIMITS.filesMax} characters in all`);
   if (new Set(nodes.map(({ node }) => node)).size < nodes.length)
     throw new RangeError('files: a node appears twice');
   return nodes;
@@ -267,18 +267,18 @@ function optional<Checked>(from: unknown, check: (from: unknown) => Checked): Ch
 
 function checkText(from: unknown, field: string, max: number): string {
   if (typeof from !== 'string' || from.length > max)
-    throw new RangeError(`${field}: give a text of at most ${String(max)} characters`);
+    throw new RangeError(`${field}: give a text of at most ${max} characters`);
   return from;
 }
 
 function checkNumber(from: unknown, field: string, min: number, max: number): number {
   if (typeof from !== 'number' || !(from >= min && from <= max))
-    throw new RangeError(`${field}: give a number from ${String(min)} to ${String(max)}`);
+    throw new RangeError(`${field}: give a number from ${min} to ${max}`);
   return from;
 }
 
 function checkInteger(from: unknown, field: string, min: number, max: number): number {
   if (!Number.isInteger(from))
-    throw new RangeError(`${field}: give a whole number from ${String(min)} to ${String(max)}`);
+    throw new RangeError(`${field}: give a whole number from ${min} to ${max}`);
   return checkNumber(from, field, min, max);
 }

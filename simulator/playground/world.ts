@@ -3,23 +3,6 @@
  * parts of the random simulator, but nothing fails by itself. A violated invariant is reported in the feed and the run
  * continues, so that a lesson can show the consequences.
  */
-import type { FeedLine, SimulatedConditions } from '../../proto/generated/relevo/v1/status.js';
-import { nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
-import { Invariants, PropertyBroken } from '../cluster/invariants/index.js';
-import type { WorldRules } from '../cluster/state-machines.js';
-import { namedNode, type Named } from '../cluster/node/config.js';
-import type { SimulatedNode } from '../cluster/node/node.js';
-import { Operator } from '../cluster/faults/operator.js';
-import type { Process, Signal, PeerPayload } from '../cluster/process.js';
-import { SimulatedProxy } from '../cluster/proxy.js';
-import { Random } from '../cluster/random.js';
-import { Simulation } from '../cluster/simulation.js';
-import { Trace } from '../cluster/trace.js';
-import { ManualClient } from './manual-client.js';
-import { DEFAULTS, createPlan, JITTER } from './plan.js';
-import { fork, type Fork } from './fork.js';
-import type { Start } from './types.js';
-import { PlaygroundWatch, type LastStatus } from './watch.js';
 import {
   describeViolation,
   feedEvent,
@@ -27,6 +10,23 @@ import {
   toEnglish,
   type Phrase,
 } from '../../core/events/phrase.js';
+import { nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
+import type { FeedLine, SimulatedConditions } from '../../proto/generated/relevo/v1/status.js';
+import { Operator } from '../cluster/faults/operator.js';
+import { Invariants, PropertyBroken } from '../cluster/invariants/index.js';
+import { namedNode, type Named } from '../cluster/node/config.js';
+import type { SimulatedNode } from '../cluster/node/node.js';
+import type { PeerPayload, Process, Signal } from '../cluster/process.js';
+import { SimulatedProxy } from '../cluster/proxy.js';
+import { Random } from '../cluster/random.js';
+import { Simulation } from '../cluster/simulation.js';
+import type { WorldRules } from '../cluster/state-machines.js';
+import { Trace } from '../cluster/trace.js';
+import { fork, type Fork } from './fork.js';
+import { ManualClient } from './manual-client.js';
+import { createPlan, DEFAULTS, JITTER } from './plan.js';
+import type { Start } from './types.js';
+import { PlaygroundWatch, type LastStatus } from './watch.js';
 
 /** The maximum number of nodes, including those that may be added later. */
 const NODES_MAX = 14;

@@ -2,14 +2,10 @@
  * The entry point of scenarios: stories about a cluster that are both lessons and tests (see README.md). It exports the
  * pure parts, which the dashboard and `npm run scenario` share: the parser, the runner, and the reports.
  */
-export { whySimulatorOnly } from './runner/simulator-only.js';
+export { COURSE } from './course.js';
 export { splitLesson, type LessonFile } from './language/lesson-file.js';
 export { parseScenario } from './language/parser.js';
-export { runScenario, listRuns } from './runner/runner.js';
-export type { RunObserver, ScenarioRunOptions } from './runner/run-options.js';
 export { ScenarioError } from './language/scenario-error.js';
-export type * from './runner/record.js';
-export type * from './runner/stage.js';
 export type { Scenario, Statement, Step } from './language/syntax.js';
 export {
   LANGUAGES,
@@ -18,15 +14,19 @@ export {
   type ScenarioTexts,
   type StepTexts,
 } from './language/texts.js';
-export { PlaygroundStage, type PlaygroundStageOptions } from './runner/playground-stage.js';
+export { renderHtml } from './report/html.js';
+export { LABELS, type Labels } from './report/labels.js';
+export { renderMarkdown } from './report/markdown.js';
 export {
-  hasPassed,
+  formatDuration,
   formatRunTitle,
   formatVerdict,
-  formatDuration,
+  hasPassed,
   type Report,
 } from './report/report.js';
-export { renderHtml } from './report/html.js';
-export { renderMarkdown } from './report/markdown.js';
-export { LABELS, type Labels } from './report/labels.js';
-export { COURSE } from './course.js';
+export { PlaygroundStage, type PlaygroundStageOptions } from './runner/playground-stage.js';
+export type * from './runner/record.js';
+export type { RunObserver, ScenarioRunOptions } from './runner/run-options.js';
+export { listRuns, runScenario } from './runner/runner.js';
+export { whySimulatorOnly } from './runner/simulator-only.js';
+export type * from './runner/stage.js';

@@ -10,7 +10,7 @@ async function shared(
   watched: WatchedPage,
 ): Promise<{ readonly url: string; readonly hash: string }> {
   await watched.press('link');
-  const said = watched.page.locator('.said', { hasText: 'state' });
+  const said = watched.page.locator('.toast', { hasText: 'state' });
   await said.waitFor();
   const hash = / state (\S+)$/.exec((await said.innerText()).trim())?.[1] ?? '';
   return { url: watched.page.url(), hash };

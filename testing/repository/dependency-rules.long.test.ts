@@ -10,6 +10,12 @@ interface Plant {
 }
 
 const PLANTS: readonly Plant[] = [
+  { file: 'core/events/a.ts', text: "import '../kv/index.js';", rule: 'core-events-imports' },
+  {
+    file: 'services/proxy/guarded.ts',
+    text: "import '../../dashboard/server/guard.js';",
+    rule: 'dashboard-server-through-its-index',
+  },
   { file: 'core/raft/a.ts', text: "import '../kv/index.js';", rule: 'core-raft-imports' },
   {
     file: 'core/kv/a.ts',
@@ -119,6 +125,7 @@ const PLANTS: readonly Plant[] = [
 /** Files that follow the rules. */
 const RESPECTABLE: Readonly<Record<string, string>> = {
   'core/raft/index.ts': "export * from './inside.js';",
+  'dashboard/server/guard.ts': 'export const guard = 1;',
   'core/raft/inside.ts': 'export const inside = 1;',
   'core/raft/testing/double.ts': "import 'fast-check';",
   'core/raft/inside.test.ts':

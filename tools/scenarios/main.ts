@@ -2,14 +2,14 @@
  * The program of `npm run scenario`: it runs scenarios and explains them step by step (docs/scenarios.md). The exit
  * status is 0 if all have passed, 1 if one has failed, and 2 for a wrong command or an invalid scenario.
  */
-import process from 'node:process';
 import { CommanderError } from 'commander';
+import process from 'node:process';
 import { invocationDirectory } from '../../runtime/config/index.js';
+import { ScenarioError } from '../../simulator/scenarios/index.js';
+import { runLesson } from './cli/lesson-run.js';
 import { formatList } from './cli/listing.js';
 import { parseScenarioOptions, type ScenarioOptions } from './cli/options.js';
-import { runLesson } from './cli/lesson-run.js';
-import { ScenarioError } from '../../simulator/scenarios/index.js';
-import { parseLesson, listScenarios, readScenario, type Lesson } from './files.js';
+import { listScenarios, parseLesson, readScenario, type Lesson } from './files.js';
 
 // npm runs this in the package's directory, but paths in the options are relative to the user's directory.
 process.chdir(invocationDirectory(process.env, process.cwd()));

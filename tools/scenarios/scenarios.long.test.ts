@@ -1,15 +1,15 @@
 /** Runs every scenario in the simulator: with its wrong rule, if it has one, and with the production rules. */
 import { createHash } from 'node:crypto';
 import { RULES_OFF, rulesOf } from '../../simulator/mutants/rules.js';
-import { parseLesson, listScenarios, readScenario } from './files.js';
 import {
   COURSE,
   LANGUAGES,
+  listRuns,
   parseScenario,
   PlaygroundStage,
-  listRuns,
   type ScenarioRunRecord,
 } from '../../simulator/scenarios/index.js';
+import { listScenarios, parseLesson, readScenario } from './files.js';
 
 const stage = {
   resolve: rulesOf,

@@ -3,7 +3,7 @@
  * reports of all nodes, the view of the proxy, and the process states from the supervisor. event-streams.ts starts it
  * only while a dashboard is open, so it costs nothing otherwise.
  */
-import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
+import { feedEvent, phrase, type Phrase } from '../../../core/events/phrase.js';
 import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
 import type {
   ClusterStatus,
@@ -11,13 +11,13 @@ import type {
   LinkStatus,
   MemberStatus,
 } from '../../../proto/generated/relevo/v1/status.js';
+import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { RouterView } from '../../../services/proxy/core/types.js';
-import { SafetyChecker } from './safety-checker.js';
+import type { Supervisor } from '../supervisor.js';
 import { NodeWatch, type NodeReports, type WatchedNode } from './node-watch.js';
 import { RouterReports } from './router-reports.js';
-import type { Supervisor } from '../supervisor.js';
-import { feedEvent, phrase, type Phrase } from '../../../core/events/phrase.js';
+import { SafetyChecker } from './safety-checker.js';
 
 const LINES_KEPT = 1_000;
 

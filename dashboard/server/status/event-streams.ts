@@ -6,8 +6,8 @@
  * The id of an event is `epoch.lines`, so a dashboard that reconnects continues where it was. A slow reader misses
  * statuses, but no line that is still kept.
  */
-import type { ServerResponse } from 'node:http';
 import { randomBytes } from 'node:crypto';
+import type { ServerResponse } from 'node:http';
 import { UpdateThrottle } from '../../../runtime/lifecycle/index.js';
 import type { ClusterWatch } from './cluster-watch.js';
 import { StatusHistory } from './status-history.js';

@@ -4,8 +4,8 @@
  */
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import { performance } from 'node:perf_hooks';
-import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
 import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
+import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 
 const REDIAL_MS = 500;

@@ -1,6 +1,6 @@
+import { toEnglish } from '../../../core/events/phrase.js';
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { SafetyChecker } from './safety-checker.js';
-import { toEnglish } from '../../../core/events/phrase.js';
 
 const cell = (index: number, term: number, text = `put x = ${index}`) => ({
   index,

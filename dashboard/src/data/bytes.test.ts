@@ -2,13 +2,13 @@ import {
   dumpLine,
   endOfPrefix,
   fromText,
-  hexOf,
-  keyText,
+  toHex,
+  formatKey,
   parseHex,
   parseKey,
-  shortKeyText,
+  formatShortKey,
 } from './bytes.js';
-import { formatsOf, formattedJson, linesOf } from './value-format.js';
+import { detectFormats, indentJson, splitLines } from './value-format.js';
 
 const ALL_BYTES = String.fromCharCode(...Array.from({ length: 256 }, (_, at) => at));
 
@@ -19,11 +19,11 @@ test.each([
   ['\xff\0', String.raw`\xff\x00`],
   [String.raw`\xff`, String.raw`\\xff`],
 ])('a key hides nothing, and can be typed again: %#', (key, text) => {
-  expect([keyText(key), parseKey(text)]).toEqual([text, key]);
+  expect([formatKey(key), parseKey(text)]).toEqual([text, key]);
 });
 
 test('every byte survives both editors', () => {
-  expect([parseKey(keyText(ALL_BYTES)), parseHex(hexOf(ALL_BYTES))]).toEqual([
+  expect([parseKey(formatKey(ALL_BYTES)), parseHex(toHex(ALL_BYTES))]).toEqual([
     ALL_BYTES,
     ALL_BYTES,
   ]);
@@ -31,7 +31,7 @@ test('every byte survives both editors', () => {
 });
 
 test('a long key is cut between characters', () => {
-  expect(shortKeyText(fromText('日'.repeat(100)), 14)).toBe('日日 … 日日日');
+  expect(formatShortKey(fromText('日'.repeat(100)), 14)).toBe('日日 … 日日日');
 });
 
 test('the end of a prefix', () => {
@@ -44,7 +44,7 @@ test('a short line of a dump keeps its columns', () => {
 
 test('the first format fits the value', () => {
   const values = [' {"a":1}', '{"a":', '1', '', 'k8s\0', '\xff'];
-  expect(values.map((value) => formatsOf(value)[0])).toEqual([
+  expect(values.map((value) => detectFormats(value)[0])).toEqual([
     'json',
     'text',
     'text',
@@ -56,7 +56,7 @@ test('the first format fits the value', () => {
 
 test('indenting JSON changes no number, name or string', () => {
   const json = String.raw`{"id":12345678901234567890,"id":[ ],"a\"{,":[1.0e3,"\\"]}`;
-  expect(formattedJson(json).split('\n')).toEqual([
+  expect(indentJson(json).split('\n')).toEqual([
     '{',
     '  "id": 12345678901234567890,',
     '  "id": [],',
@@ -69,8 +69,8 @@ test('indenting JSON changes no number, name or string', () => {
 });
 
 test('deep nesting and long lines stay in proportion', () => {
-  expect(formattedJson('['.repeat(50_000) + ']'.repeat(50_000)).length).toBeLessThan(6_000_000);
-  expect(linesOf(`${'x'.repeat(4_500)}\n\ny`).map(({ length }) => length)).toEqual([
+  expect(indentJson('['.repeat(50_000) + ']'.repeat(50_000)).length).toBeLessThan(6_000_000);
+  expect(splitLines(`${'x'.repeat(4_500)}\n\ny`).map(({ length }) => length)).toEqual([
     2_000, 2_000, 500, 0, 1,
   ]);
 });

@@ -1,17 +1,22 @@
 /**
- * Keys and values as people read and type them. They are hostile: nothing here lets a character hide, or change the order
- * of the text around it.
+ * Converts keys and values between bytes and the text that the data browser shows and accepts. Any client may have
+ * written them. So these functions escape each character that is invisible, or that would reorder the text around it.
  */
 
 /** A string with one character for each byte. */
 export type Bytes = string;
 
-const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-/** Controls, format characters such as those for the direction of text, and characters that look like nothing or a space. */
+const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** Matches control characters, format characters (such as those for text direction), and unusual spaces. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]|[^\P{Zs} ]/gu;
 const HEX_ROW = 16;
+/** How much of a long key is shown in a list, and in a heading. */
+const SHORT_KEY_BYTES = 200;
+export const TITLE_KEY_BYTES = 1_000;
+/** A call with many more arguments could overflow the stack. */
+const ARGUMENTS_MAX = 8_192;
 
-export function arrayOf(bytes: Bytes): Uint8Array<ArrayBuffer> {
+export function toArray(bytes: Bytes): Uint8Array<ArrayBuffer> {
   const array = new Uint8Array(bytes.length);
   for (let at = 0; at < bytes.length; at += 1) array[at] = bytes.charCodeAt(at);
   return array;
@@ -19,65 +24,71 @@ export function arrayOf(bytes: Bytes): Uint8Array<ArrayBuffer> {
 
 export function fromArray(array: Uint8Array): Bytes {
   let bytes = '';
-  for (let at = 0; at < array.length; at += 8_192) {
-    bytes += String.fromCharCode(...array.subarray(at, at + 8_192));
+  for (let at = 0; at < array.length; at += ARGUMENTS_MAX) {
+    bytes += String.fromCharCode(...array.subarray(at, at + ARGUMENTS_MAX));
   }
   return bytes;
 }
 
 export const fromText = (text: string): Bytes => fromArray(new TextEncoder().encode(text));
 
-/** Null: the bytes are not UTF-8. */
-export function textOf(bytes: Bytes): string | null {
+/** Returns null if the bytes are not valid UTF-8. */
+export function toText(bytes: Bytes): string | null {
   try {
-    return STRICT.decode(arrayOf(bytes));
+    return STRICT_UTF8.decode(toArray(bytes));
   } catch {
     return null;
   }
 }
 
-const hexOfByte = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
-const escaped = (bytes: Bytes): string => bytes.replace(/./gs, (byte) => `\\x${hexOfByte(byte)}`);
+const byteToHex = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
+const escapeBytes = (bytes: Bytes): string =>
+  bytes.replace(/./gs, (byte) => `\\x${byteToHex(byte)}`);
 
 /** Shows the invisible characters of a text as `\xNN`. Tabs and line ends stay. */
-export const visibleText = (text: string): string =>
-  text.replace(INVISIBLE, (found) => (/[\t\n]/.test(found) ? found : escaped(fromText(found))));
+export const escapeInvisible = (text: string): string =>
+  text.replace(INVISIBLE, (character) =>
+    /[\t\n]/.test(character) ? character : escapeBytes(fromText(character)),
+  );
 
-/** One line that `parseKey` reads back. Different keys never give the same text. */
-export function keyText(key: Bytes): string {
+/** Formats a key as one line, which `parseKey` reads back. Different keys never give the same text. */
+export function formatKey(key: Bytes): string {
   const plain = key.replaceAll('\\', '\\\\');
-  const text = textOf(plain) ?? plain.replace(/[\x80-\xff]/g, escaped);
-  return text.replace(INVISIBLE, (found) => escaped(fromText(found))).replace(/^ | $/g, escaped);
+  const text = toText(plain) ?? plain.replace(/[\x80-\xff]/g, escapeBytes);
+  return text
+    .replace(INVISIBLE, (character) => escapeBytes(fromText(character)))
+    .replace(/^ | $/g, escapeBytes);
 }
 
-/** `keyText` of at most about `most` bytes of a key. The middle is left out. */
-export function shortKeyText(key: Bytes, most = 200): string {
-  if (key.length <= most) return keyText(key);
+/** Formats about `lengthMax` bytes of a key, and leaves out the middle of a longer one. */
+export function formatShortKey(key: Bytes, lengthMax = SHORT_KEY_BYTES): string {
+  if (key.length <= lengthMax) return formatKey(key);
   const startOfCharacter = (from: number): number => {
     let at = from;
+    // A UTF-8 character has up to three continuation bytes, of the form 10xxxxxx.
     while (at > from - 3 && (key.charCodeAt(at) & 0xc0) === 0x80) at -= 1;
     return at;
   };
-  const [head, tail] = [most / 2, key.length - most / 2].map(startOfCharacter);
-  return `${keyText(key.slice(0, head))} … ${keyText(key.slice(tail))}`;
+  const [head, tail] = [lengthMax / 2, key.length - lengthMax / 2].map(startOfCharacter);
+  return `${formatKey(key.slice(0, head))} … ${formatKey(key.slice(tail))}`;
 }
 
-/** `\xNN` is one byte, and `\\` a backslash. */
+/** Parses a key that the user has typed. `\xNN` is one byte, and `\\` a backslash. */
 export function parseKey(text: string): Bytes {
   return fromText(text).replace(/\\(?:\\|x([0-9a-f]{2}))/gi, (_, hex?: string) =>
     hex === undefined ? '\\' : String.fromCharCode(parseInt(hex, 16)),
   );
 }
 
-/** Pairs of digits, 16 in a line. */
-export function hexOf(bytes: Bytes): string {
+/** Formats bytes as pairs of hexadecimal digits, 16 in a line. */
+export function toHex(bytes: Bytes): string {
   const lines = Array.from({ length: Math.ceil(bytes.length / HEX_ROW) }, (_, row) =>
-    Array.from(bytes.slice(row * HEX_ROW, (row + 1) * HEX_ROW), hexOfByte).join(' '),
+    Array.from(bytes.slice(row * HEX_ROW, (row + 1) * HEX_ROW), byteToHex).join(' '),
   );
   return lines.join('\n');
 }
 
-/** Null: the text has something else than pairs of hexadecimal digits and white space. */
+/** Returns null unless the text consists of pairs of hexadecimal digits and white space. */
 export function parseHex(text: string): Bytes | null {
   const digits = text.replace(/\s+/g, '');
   if (digits.length % 2 !== 0 || /[^0-9a-f]/i.test(digits)) return null;
@@ -88,11 +99,11 @@ export function parseHex(text: string): Bytes | null {
 export function dumpLine(bytes: Bytes, row: number, width: number): string {
   const part = bytes.slice(row * width, (row + 1) * width);
   const offset = (row * width).toString(16).padStart(6, '0');
-  const digits = Array.from(part, hexOfByte).join(' ');
+  const digits = Array.from(part, byteToHex).join(' ');
   return `${offset}  ${digits.padEnd(3 * width)} ${part.replace(/[^ -~]/g, '·')}`;
 }
 
-/** The first key after all keys with this prefix; null: there is none. */
+/** Returns the first key after all keys with this prefix, or null if there is none. */
 export function endOfPrefix(prefix: Bytes): Bytes | null {
   let last = prefix.length - 1;
   while (last >= 0 && prefix[last] === '\xff') last -= 1;

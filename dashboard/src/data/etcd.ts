@@ -1,13 +1,14 @@
 /**
- * A running cluster, through etcd's JSON gateway and nothing else. There, bytes are in base64, 64-bit numbers are text, and
- * fields with a default value are left out. Each method rejects as `ProxyApi.json` does.
+ * The data browser's client for a running cluster. It uses only etcd's JSON gateway, so it works with Relevo's nodes
+ * and in front of etcd. In that API, bytes are in base64, 64-bit numbers are text, and fields with a default value are
+ * left out. Each method rejects as `ProxyApi.json` does.
  */
-import { partsOf, Refusal, type ProxyApi } from '../sources/proxy-api.js';
+import { splitStream, Refusal, type ProxyApi } from '../sources/proxy-api.js';
 import { endOfPrefix, type Bytes } from './bytes.js';
 import {
-  only,
-  partsWithin,
-  type Found,
+  singleKey,
+  intersectRanges,
+  type RangeResult,
   type KeyRange,
   type KeyStore,
   type Pair,
@@ -15,7 +16,7 @@ import {
 } from './key-store.js';
 
 const PERMISSION_DENIED = 7;
-const RIGHTS_MS = 10_000;
+const PERMISSIONS_TTL_MS = 10_000;
 const EVERYTHING: KeyRange = { from: '', to: null };
 
 type Fields<Name extends string> = Readonly<Partial<Record<Name, string>>>;
@@ -32,7 +33,7 @@ interface WatchMessage {
 }
 
 export interface Lease {
-  /** In seconds. Negative: the lease has ended. */
+  /** The remaining time in seconds. It is negative if the lease has ended. */
   readonly ttl: number;
   readonly grantedTtl: number;
   readonly keys: readonly Bytes[];
@@ -63,13 +64,13 @@ export class Etcd implements KeyStore {
     this.#api = api;
   }
 
-  async range(query: Query): Promise<Found | null> {
+  async range(query: Query): Promise<RangeResult | null> {
     try {
       if (performance.now() > this.#readableUntil) await this.#readRights();
-      return await this.#readableParts(query).catch(async (error: unknown) => {
+      return await this.#readPermittedParts(query).catch(async (error: unknown) => {
         if (!isDenied(error) || this.#api.login.peek() === null) throw error;
         await this.#readRights();
-        return this.#readableParts(query);
+        return this.#readPermittedParts(query);
       });
     } catch (error) {
       if (error instanceof Refusal && error.message.includes('has been compacted')) return null;
@@ -77,22 +78,27 @@ export class Etcd implements KeyStore {
     }
   }
 
-  async #readableParts(query: Query): Promise<Found> {
-    const parts = partsWithin(query, this.#readable);
+  /** etcd refuses a whole range if the user may not read a part of it. So this reads each permitted part separately. */
+  async #readPermittedParts(query: Query): Promise<RangeResult> {
+    const parts = intersectRanges(query, this.#readable);
     // Without a readable part, etcd is still asked for its revision. It refuses a user who may read nothing.
-    const [other = EVERYTHING] = this.#readable;
+    const [permitted = EVERYTHING] = this.#readable;
     if (parts.length === 0)
-      return { ...(await this.#range({ ...only(other.from), limit: 0 })), count: 0 };
-    let all: Found = { revision: 0, count: 0, pairs: [] };
+      return { ...(await this.#range({ ...singleKey(permitted.from), limit: 0 })), count: 0 };
+    let all: RangeResult = { revision: 0, count: 0, pairs: [] };
     for (const part of parts) {
-      const found = await this.#range({ ...query, ...part, limit: query.limit - all.pairs.length });
-      const pairs = [...all.pairs, ...found.pairs];
-      all = { revision: all.revision || found.revision, count: all.count + found.count, pairs };
+      const result = await this.#range({
+        ...query,
+        ...part,
+        limit: query.limit - all.pairs.length,
+      });
+      const pairs = [...all.pairs, ...result.pairs];
+      all = { revision: all.revision || result.revision, count: all.count + result.count, pairs };
     }
     return all;
   }
 
-  async #range({ limit, revision, withValues, ...range }: Query): Promise<Found> {
+  async #range({ limit, revision, withValues, ...range }: Query): Promise<RangeResult> {
     const request = {
       ...rangeFields(range),
       limit,
@@ -101,14 +107,14 @@ export class Etcd implements KeyStore {
       keys_only: withValues !== true,
     };
     const { header, count = 0, kvs = [] } = await this.#call<RangeResponse>('kv/range', request);
-    return { revision: Number(header.revision), count: Number(count), pairs: kvs.map(pairOf) };
+    return { revision: Number(header.revision), count: Number(count), pairs: kvs.map(toPair) };
   }
 
   async #readRights(): Promise<void> {
-    const roles = await this.rolesOf(this.#api.login.peek()?.name ?? '');
-    const permissions = await Promise.all(roles.map((role) => this.permissionsOf(role)));
+    const roles = await this.userRoles(this.#api.login.peek()?.name ?? '');
+    const permissions = await Promise.all(roles.map((role) => this.rolePermissions(role)));
     this.#readable = permissions.flat().filter(({ type }) => type !== 'WRITE');
-    this.#readableUntil = performance.now() + RIGHTS_MS;
+    this.#readableUntil = performance.now() + PERMISSIONS_TTL_MS;
   }
 
   async followDeletions(
@@ -121,7 +127,10 @@ export class Etcd implements KeyStore {
       create_request: { key: btoa(key), start_revision: revision, filters: ['NOPUT'] },
     };
     let compacted = 0;
-    for await (const line of partsOf(await this.#api.open('v3/watch', { body, signal }), '\n')) {
+    for await (const line of splitStream(
+      await this.#api.open('v3/watch', { body, signal }),
+      '\n',
+    )) {
       const { events = [], compact_revision = 0 } = (JSON.parse(line) as WatchMessage).result ?? {};
       compacted = Number(compact_revision);
       if (compacted > 0) break;
@@ -130,20 +139,25 @@ export class Etcd implements KeyStore {
     if (compacted > revision) await this.followDeletions(key, compacted, deleted, signal);
   }
 
-  /** `seen`: the key as the user saw it; null: it did not exist. Resolves with false if it has changed since. Its lease stays. */
-  put(key: Bytes, value: Bytes, seen: Pair | null): Promise<boolean> {
-    const put = { key: btoa(key), value: btoa(value), ignore_lease: seen !== null };
-    return this.#unlessChanged(only(key), 'EQUAL', seen?.modRevision ?? 0, { request_put: put });
+  /**
+   * Writes a key and keeps its lease. `expected` is the key as the user saw it, or null if it did not exist. Resolves with
+   * false if it has changed since.
+   */
+  put(key: Bytes, value: Bytes, expected: Pair | null): Promise<boolean> {
+    const put = { key: btoa(key), value: btoa(value), ignore_lease: expected !== null };
+    return this.#unlessChanged(singleKey(key), 'EQUAL', expected?.modRevision ?? 0, {
+      request_put: put,
+    });
   }
 
   /** Resolves with false if the key has changed since the user saw it. */
   delete({ key, modRevision }: Pair): Promise<boolean> {
-    const change = { request_delete_range: rangeFields(only(key)) };
-    return this.#unlessChanged(only(key), 'EQUAL', modRevision, change);
+    const change = { request_delete_range: rangeFields(singleKey(key)) };
+    return this.#unlessChanged(singleKey(key), 'EQUAL', modRevision, change);
   }
 
-  /** All keys that `deletePrefix` would delete. Unlike `range`, it rejects if the user may not read them all. */
-  count(prefix: Bytes): Promise<Found> {
+  /** Counts the keys that `deletePrefix` would delete. Unlike `range`, it rejects if the user may not read them all. */
+  count(prefix: Bytes): Promise<RangeResult> {
     return this.#range({ from: prefix, to: endOfPrefix(prefix), limit: 0 });
   }
 
@@ -166,7 +180,7 @@ export class Etcd implements KeyStore {
     return answer.succeeded === true;
   }
 
-  /** The ids, in decimal. */
+  /** Returns the ids of all leases, in decimal. */
   async leases(): Promise<readonly string[]> {
     const { leases = [] } = await this.#call<{ leases?: { ID: string }[] }>('kv/lease/leases');
     return leases.map(({ ID }) => ID).sort();
@@ -195,17 +209,19 @@ export class Etcd implements KeyStore {
     return (await this.#call<{ users?: string[] }>('auth/user/list')).users ?? [];
   }
 
-  async rolesOf(name: string): Promise<readonly string[]> {
+  async userRoles(name: string): Promise<readonly string[]> {
     return (await this.#call<{ roles?: string[] }>('auth/user/get', { name })).roles ?? [];
   }
 
-  async permissionsOf(role: string): Promise<readonly Permission[]> {
+  async rolePermissions(role: string): Promise<readonly Permission[]> {
     if (role === 'root') return [{ ...EVERYTHING, type: 'READWRITE' }];
-    type Given = Fields<'key' | 'range_end'> & { permType?: Permission['type'] };
-    const { perm = [] } = await this.#call<{ perm?: Given[] }>('auth/role/get', { role });
+    type WirePermission = Fields<'key' | 'range_end'> & { permType?: Permission['type'] };
+    const { perm = [] } = await this.#call<{ perm?: WirePermission[] }>('auth/role/get', { role });
     return perm.map(({ key = '', range_end = '', permType: type = 'READ' }) => {
       const [from, end] = [atob(key), atob(range_end)];
-      return end === '' ? { ...only(from), type } : { from, to: end === '\0' ? null : end, type };
+      return end === ''
+        ? { ...singleKey(from), type }
+        : { from, to: end === '\0' ? null : end, type };
     });
   }
 
@@ -223,7 +239,7 @@ function rangeFields({ from, to }: KeyRange): Fields<'key' | 'range_end'> {
   return to === `${from}\0` ? { key } : { key, range_end: btoa(to ?? '\0') };
 }
 
-function pairOf({ key = '', value = '', lease = '0', ...numbers }: KeyValue): Pair {
+function toPair({ key = '', value = '', lease = '0', ...numbers }: KeyValue): Pair {
   return {
     key: atob(key),
     value: atob(value),
@@ -234,5 +250,5 @@ function pairOf({ key = '', value = '', lease = '0', ...numbers }: KeyValue): Pa
   };
 }
 
-/** An id of a lease or a member, as etcdctl prints it. */
+/** Formats the id of a lease or a member as etcdctl prints it. */
 export const hexId = (decimal: string): string => BigInt(decimal).toString(16);

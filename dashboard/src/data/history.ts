@@ -1,38 +1,48 @@
-/** The versions of a key. They are read backwards, one revision after another, and without their values. */
+/**
+ * Reads the earlier versions of a key for the data browser. etcd's API has no call for that, so this walks backwards:
+ * it reads the key at the revision just before its last change, again and again. It does not read the values.
+ */
 import type { Bytes } from './bytes.js';
-import { only, type KeyStore, type Pair } from './key-store.js';
+import { singleKey, type KeyStore, type Pair } from './key-store.js';
 
 export interface Version {
   readonly modRevision: number;
-  /** Null: the key was deleted. */
+  /** The key after the change, or null if the change has deleted it. */
   readonly pair: Pair | null;
   /** The last revision that had this version. The revision of the change itself may be compacted. */
   readonly seenAt: number;
 }
 
 export interface History {
-  /** The newest first. */
+  /** The versions, newest first. */
   readonly versions: readonly Version[];
-  /** Why there are no more. `absent`: the key did not exist before, and no earlier deletion is known. */
+  /** Why the list ends. `absent` means that the key did not exist before, and that no earlier deletion is known. */
   readonly end: 'more' | 'compacted' | 'absent';
 }
 
-/** `revision`: where to begin. `deletions`: revisions at which the key was deleted. Ranges do not show them. */
+/**
+ * Reads up to `versionsMax` versions, from `revision` backwards. A range does not show when a key was deleted, so the caller
+ * passes those revisions as `deletions`.
+ */
 export async function readHistory(
   store: KeyStore,
   key: Bytes,
-  { revision, most, deletions }: { revision: number; most: number; deletions: readonly number[] },
+  {
+    revision,
+    versionsMax,
+    deletions,
+  }: { revision: number; versionsMax: number; deletions: readonly number[] },
 ): Promise<History> {
   const versions: Version[] = [];
   for (let at = revision; at > 0;) {
-    const found = await store.range({ ...only(key), limit: 1, revision: at });
+    const found = await store.range({ ...singleKey(key), limit: 1, revision: at });
     if (found === null) return { versions, end: 'compacted' };
     const [pair = null] = found.pairs;
     const seenAt = at;
     const modRevision =
       pair?.modRevision ?? Math.max(0, ...deletions.filter((each) => each <= seenAt));
     if (modRevision === 0) break;
-    if (versions.length === most) return { versions, end: 'more' };
+    if (versions.length === versionsMax) return { versions, end: 'more' };
     versions.push({ modRevision, pair, seenAt });
     at = modRevision - 1;
   }

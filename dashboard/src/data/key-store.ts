@@ -1,42 +1,45 @@
-/** What the data browser reads. A running cluster answers through etcd's API, and the playground from a simulated node. */
+/**
+ * The interface through which the data browser reads keys. A running cluster implements it with etcd's API (etcd.ts),
+ * and the playground with a simulated node, so the same views work for both.
+ */
 import type { Bytes } from './bytes.js';
 
 export interface KeyRange {
   readonly from: Bytes;
-  /** The first key after the range; null: there is no end. */
+  /** The first key after the range, or null if the range has no end. */
   readonly to: Bytes | null;
 }
 
 export interface Query extends KeyRange {
-  /** 0: only the count. */
+  /** The maximum number of pairs. Unlike in etcd's API, 0 returns only the count. */
   readonly limit: number;
-  /** Default: the newest. */
+  /** The revision to read. The default is the newest. */
   readonly revision?: number;
   readonly withValues?: true;
 }
 
 export interface Pair {
   readonly key: Bytes;
-  /** Empty without `withValues`. */
+  /** The value is empty unless the query has `withValues`. */
   readonly value: Bytes;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** In decimal; `0`: none. */
+  /** The id of the key's lease in decimal, or `0` if it has none. */
   readonly lease: string;
 }
 
-export interface Found {
+export interface RangeResult {
   /** The newest revision of the store. */
   readonly revision: number;
-  /** All keys of the range, also those beyond the limit. */
+  /** The number of keys in the range, including those beyond the limit. */
   readonly count: number;
   readonly pairs: readonly Pair[];
 }
 
 export interface KeyStore {
   /** Leaves out the keys that the user may not read. Resolves with null if the revision is compacted. */
-  range(query: Query): Promise<Found | null>;
+  range(query: Query): Promise<RangeResult | null>;
   /** Reports the revisions at which the key was deleted, from `revision` on, as far as they are not compacted. */
   followDeletions(
     key: Bytes,
@@ -46,20 +49,26 @@ export interface KeyStore {
   ): Promise<void>;
 }
 
-export const only = (key: Bytes): KeyRange => ({ from: key, to: `${key}\0` });
+export const singleKey = (key: Bytes): KeyRange => ({ from: key, to: `${key}\0` });
 
-/** A range at the newest revision, which is never compacted. */
-export async function newest(store: KeyStore, query: Omit<Query, 'revision'>): Promise<Found> {
-  const found = await store.range(query);
-  if (found === null) throw new Error('the newest revision is compacted');
-  return found;
+/** Reads a range at the newest revision, which is never compacted. */
+export async function readLatest(
+  store: KeyStore,
+  query: Omit<Query, 'revision'>,
+): Promise<RangeResult> {
+  const result = await store.range(query);
+  if (result === null) throw new Error('the newest revision is compacted');
+  return result;
 }
 
-/** The parts of `range` that are in one of `allowed`: in order, and without overlap. */
-export function partsWithin(range: KeyRange, allowed: readonly KeyRange[]): readonly KeyRange[] {
+/** Returns the parts of `range` that lie in one of `allowed`, in order and without overlap. */
+export function intersectRanges(
+  range: KeyRange,
+  allowed: readonly KeyRange[],
+): readonly KeyRange[] {
   const parts: KeyRange[] = [];
   let next: Bytes | null = range.from;
-  for (const each of [...allowed].sort((one, other) => (one.from < other.from ? -1 : 1))) {
+  for (const each of [...allowed].sort((a, b) => (a.from < b.from ? -1 : 1))) {
     if (next === null) break;
     const from: Bytes = each.from > next ? each.from : next;
     const to = range.to === null || (each.to !== null && each.to < range.to) ? each.to : range.to;

@@ -1,7 +1,7 @@
 import { readHistory } from './history.js';
-import { partsWithin, type KeyStore, type Pair } from './key-store.js';
+import { intersectRanges, type KeyStore, type Pair } from './key-store.js';
 import { readRows } from './rows.js';
-import { folderOf, NEW_SEARCH, readPage, searchKeys, type Entry } from './tree.js';
+import { findSubfolder, NEW_SEARCH, readPage, searchKeys, type Entry } from './tree.js';
 
 const pairOf = (key: string, modRevision = 1): Pair => ({
   key,
@@ -48,7 +48,7 @@ test.each([99, 100, 101, 202, 350])(
     ]);
     const counts = new Map<string, number>();
     for (const key of sorted) {
-      const folder = folderOf(key, '');
+      const folder = findSubfolder(key, '');
       counts.set(folder ?? key, folder === null ? 0 : (counts.get(folder) ?? 0) + 1);
     }
     const listed: Entry[] = [];
@@ -67,8 +67,8 @@ test('a large tree costs a few requests, and one when nothing has changed', asyn
   const { store, used } = storeOf(
     many(30_000, (at) => `/registry/${['pods', 'nodes', 'events'][at % 3] ?? ''}/${String(at)}`),
   );
-  const unfolding = { isOpen: new Map(), starts: new Map() };
-  const known = await readRows(store, '', unfolding, { known: undefined, isRefresh: false });
+  const expansion = { isOpen: new Map(), starts: new Map() };
+  const known = await readRows(store, '', expansion, { known: undefined, isRefresh: false });
   expect(known.rows.map((row) => row.kind !== 'pages' && described(row))).toEqual([
     '/registry/ 30000',
     '/registry/events/ 10000',
@@ -76,7 +76,7 @@ test('a large tree costs a few requests, and one when nothing has changed', asyn
     '/registry/pods/ 10000',
   ]);
   expect(used).toEqual({ requests: 10, pairs: 404 });
-  await readRows(store, '', unfolding, { known, isRefresh: true });
+  await readRows(store, '', expansion, { known, isRefresh: true });
   expect(used).toEqual({ requests: 11, pairs: 404 });
 });
 
@@ -96,12 +96,12 @@ test('only the ranges that a user may read are asked for, each key once', () => 
     { from: 'a', to: 'c' },
     { from: 'y', to: 'z' },
   ];
-  expect(partsWithin({ from: 'ab', to: null }, allowed)).toEqual([
+  expect(intersectRanges({ from: 'ab', to: null }, allowed)).toEqual([
     { from: 'ab', to: 'c' },
     { from: 'c', to: 'd' },
     { from: 'x', to: null },
   ]);
-  expect(partsWithin({ from: 'd', to: 'x' }, allowed)).toEqual([]);
+  expect(intersectRanges({ from: 'd', to: 'x' }, allowed)).toEqual([]);
 });
 
 test('a history goes back over known deletions, up to the compaction', async () => {
@@ -114,8 +114,12 @@ test('a history goes back over known deletions, up to the compaction', async () 
       return Promise.resolve(revision < 3 ? null : { revision: 9, count: pairs.length, pairs });
     },
   };
-  const read = async (most: number, deletions: number[]) => {
-    const { versions, end } = await readHistory(store, 'a', { revision: 9, most, deletions });
+  const read = async (limit: number, deletions: number[]) => {
+    const { versions, end } = await readHistory(store, 'a', {
+      revision: 9,
+      versionsMax: limit,
+      deletions,
+    });
     return [
       ...versions.map(({ modRevision, seenAt }) => `${String(modRevision)} at ${String(seenAt)}`),
       end,

@@ -1,16 +1,17 @@
 /**
- * The keys as a tree, although etcd's API has only ranges. A folder is listed by reading keys in order, and skipping to the
- * end of each folder within it. So the cost follows what is shown, and not the number of keys.
+ * Lists and searches keys for the data browser, which shows them as a tree. A folder is a key prefix that ends with a
+ * slash. etcd's API has only ranges, so a folder is listed by reading keys in order, and skipping to the end of each
+ * subfolder. The cost thus depends on what is shown, and not on the number of keys.
  */
-import { endOfPrefix, shortKeyText, type Bytes } from './bytes.js';
-import { newest, type KeyStore, type Pair } from './key-store.js';
+import { endOfPrefix, formatShortKey, type Bytes } from './bytes.js';
+import { readLatest, type KeyStore, type Pair } from './key-store.js';
 
-export const PAGE_ENTRIES = 100;
-/** A search reads this many keys with one request, and stops for the user after `SEARCHED_MAX`. */
-const SEARCHED_AT_ONCE = 2_000;
-const SEARCHED_MAX = 50_000;
-/** Of a longer key, only the beginning and the end are searched. */
-const KEY_SEARCHED = 4_096;
+const PAGE_ENTRIES = 100;
+/** A search reads this many keys with one request, and stops for the user after `SEARCH_KEYS_MAX`. */
+const SEARCH_BATCH_KEYS = 2_000;
+const SEARCH_KEYS_MAX = 50_000;
+/** If a key has more bytes than this, only its beginning and its end are searched. */
+const SEARCH_KEY_BYTES = 4_096;
 
 export type Entry =
   | { readonly kind: 'key'; readonly key: Bytes; readonly pair: Pair }
@@ -21,42 +22,46 @@ export interface Page {
   readonly entries: readonly Entry[];
   /** How many keys there are from the beginning of the page to the end of the folder. */
   readonly count: number;
-  /** Where the next page begins; null: this is the last one. */
+  /** The first key of the next page, or null on the last page. */
   readonly next: Bytes | null;
 }
 
-/** The folder below `prefix` that has the key; null: the key is directly in `prefix`. A leading slash is no folder. */
-export function folderOf(key: Bytes, prefix: Bytes): Bytes | null {
+/**
+ * Returns the subfolder of `prefix` that contains the key, or null if there is none. A leading slash does not count.
+ */
+export function findSubfolder(key: Bytes, prefix: Bytes): Bytes | null {
   const slash = key.indexOf('/', Math.max(1, prefix.length));
   return slash < 0 ? null : key.slice(0, slash + 1);
 }
 
-/** `start`: the `next` of the page before, or the prefix. */
+/**
+ * Reads one page of a folder. `start` is the prefix for the first page, and otherwise the `next` of the page before.
+ */
 export async function readPage(store: KeyStore, prefix: Bytes, start: Bytes): Promise<Page> {
   const to = endOfPrefix(prefix);
-  const read = (from: Bytes) => newest(store, { from, to, limit: PAGE_ENTRIES + 1 });
-  let found = await read(start);
-  const { revision, count } = found;
+  const read = (from: Bytes) => readLatest(store, { from, to, limit: PAGE_ENTRIES + 1 });
+  let result = await read(start);
+  const { revision, count } = result;
   const entries: Entry[] = [];
   for (;;) {
-    const isComplete = found.pairs.length >= found.count;
-    const grouped = group(found.pairs, prefix);
+    const isComplete = result.pairs.length >= result.count;
+    const grouped = group(result.pairs, prefix);
     const room = PAGE_ENTRIES - entries.length;
     entries.push(...grouped.slice(0, room));
     const [beyond, last] = [grouped[room], grouped.at(-1)];
     if (beyond !== undefined) return { revision, count, entries, next: beyond.key };
     if (isComplete || last === undefined) return { revision, count, entries, next: null };
     const after = last.kind === 'key' ? `${last.key}\0` : (endOfPrefix(last.key) ?? '');
-    const [whole, rest] = await Promise.all([counted(store, last), read(after)]);
-    entries[entries.length - 1] = whole;
-    found = rest;
+    const [completed, rest] = await Promise.all([countKeys(store, last), read(after)]);
+    entries[entries.length - 1] = completed;
+    result = rest;
   }
 }
 
 function group(pairs: readonly Pair[], prefix: Bytes): readonly Entry[] {
   const entries: Entry[] = [];
   for (const pair of pairs) {
-    const key = folderOf(pair.key, prefix);
+    const key = findSubfolder(pair.key, prefix);
     const last = entries.at(-1);
     if (key === null) entries.push({ kind: 'key', key: pair.key, pair });
     else if (last?.kind !== 'folder' || last.key !== key)
@@ -66,9 +71,14 @@ function group(pairs: readonly Pair[], prefix: Bytes): readonly Entry[] {
   return entries;
 }
 
-async function counted(store: KeyStore, entry: Entry): Promise<Entry> {
+/** The last folder of a response may have more keys than the response, so they are counted separately. */
+async function countKeys(store: KeyStore, entry: Entry): Promise<Entry> {
   if (entry.kind === 'key') return entry;
-  const { count } = await newest(store, { from: entry.key, to: endOfPrefix(entry.key), limit: 0 });
+  const { count } = await readLatest(store, {
+    from: entry.key,
+    to: endOfPrefix(entry.key),
+    limit: 0,
+  });
   return { ...entry, count };
 }
 
@@ -82,23 +92,23 @@ export interface Search {
 
 export const NEW_SEARCH: Search = { matches: [], searched: 0, left: Infinity, next: '' };
 
-/** Continues a search for keys that contain `words`, in any case. It stops after a page of matches, or after many keys. */
+/** Continues a search for keys that contain `searchText`, in any case. It stops after a page of matches, or after many keys. */
 export async function* searchKeys(
   store: KeyStore,
-  words: string,
+  searchText: string,
   before: Search,
 ): AsyncGenerator<Search> {
-  const wanted = words.toLowerCase();
+  const lowerCase = searchText.toLowerCase();
   const isMatch = ({ key }: Pair): boolean =>
-    shortKeyText(key, KEY_SEARCHED).toLowerCase().includes(wanted);
+    formatShortKey(key, SEARCH_KEY_BYTES).toLowerCase().includes(lowerCase);
   let search = before;
   while (
     search.left > 0 &&
     search.matches.length < before.matches.length + PAGE_ENTRIES &&
-    search.searched < before.searched + SEARCHED_MAX
+    search.searched < before.searched + SEARCH_KEYS_MAX
   ) {
-    const query = { from: search.next, to: null, limit: SEARCHED_AT_ONCE };
-    const { pairs, count } = await newest(store, query);
+    const query = { from: search.next, to: null, limit: SEARCH_BATCH_KEYS };
+    const { pairs, count } = await readLatest(store, query);
     search = {
       matches: [...search.matches, ...pairs.filter(isMatch)],
       searched: search.searched + pairs.length,

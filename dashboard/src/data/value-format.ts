@@ -1,17 +1,20 @@
-/** Chooses how a value is shown, and makes its lines. */
-import { textOf, type Bytes } from './bytes.js';
+/**
+ * Chooses whether the data browser shows a value as JSON, as text or as a hex dump, and divides it into lines. A value
+ * may have megabytes of hostile content, so each step has a limit.
+ */
+import { toText, type Bytes } from './bytes.js';
 
 export type Format = 'json' | 'text' | 'hex';
 
-/** Longer lines are divided, so that the page draws only the visible part of a large value. */
+/** Longer lines are divided, so that the dashboard draws only the visible part of a large value. */
 const LINE_MAX = 2_000;
 /** Deeper levels are not indented further. Otherwise a value of a million brackets would grow quadratically. */
 const DEPTH_MAX = 24;
 const JSON_LINES_MAX = 100_000;
 
-/** The formats that can show the value, the best first. */
-export function formatsOf(value: Bytes): readonly [Format, ...Format[]] {
-  const text = textOf(value);
+/** Returns the formats that can show the value, the best first. */
+export function detectFormats(value: Bytes): readonly [Format, ...Format[]] {
+  const text = toText(value);
   if (text === null) return ['hex'];
   if (/^\s*[[{]/.test(text) && isJson(text)) {
     // Hardly any real value has so many lines, and making them takes seconds.
@@ -31,12 +34,12 @@ export function isJson(text: string): boolean {
 }
 
 /** Indents valid JSON. It changes only white space: `JSON.parse` would round large numbers, and drop repeated names. */
-export function formattedJson(json: string): string {
+export function indentJson(json: string): string {
   const parts: string[] = [];
   let depth = 0;
   const newLine = (): string => `\n${'  '.repeat(Math.min(depth, DEPTH_MAX))}`;
   let previous = '';
-  for (const token of tokensOf(json)) {
+  for (const token of tokenize(json)) {
     const followsOpening = previous === '{' || previous === '[';
     if (token === '}' || token === ']') {
       depth -= 1;
@@ -49,21 +52,21 @@ export function formattedJson(json: string): string {
   return parts.join('');
 }
 
-function* tokensOf(json: string): Generator<string> {
+function* tokenize(json: string): Generator<string> {
   const next = /[{}[\],:"]|[^\s{}[\],:"]+/g;
-  for (let found = next.exec(json); found !== null; found = next.exec(json)) {
-    if (found[0] === '"') {
-      let end = found.index + 1;
+  for (let match = next.exec(json); match !== null; match = next.exec(json)) {
+    if (match[0] === '"') {
+      let end = match.index + 1;
       while (end < json.length && json[end] !== '"') end += json[end] === '\\' ? 2 : 1;
       next.lastIndex = end + 1;
     }
-    yield json.slice(found.index, next.lastIndex);
+    yield json.slice(match.index, next.lastIndex);
   }
 }
 
-/** Show each of them with `visibleText`. */
-export function linesOf(text: string): readonly string[] {
-  const piece = new RegExp(`.{1,${String(LINE_MAX)}}`, 'gsu');
+/** Splits a text into lines of a limited length. The caller must still escape invisible characters. */
+export function splitLines(text: string): readonly string[] {
+  const piece = new RegExp(`.{1,${LINE_MAX}}`, 'gsu');
   return text
     .split('\n')
     .flatMap((line) => (line.length <= LINE_MAX ? line : (line.match(piece) ?? [])));

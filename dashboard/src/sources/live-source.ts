@@ -1,23 +1,28 @@
-/** The running cluster, through its proxy. */
+/**
+ * The `Source` for a running cluster. It gets everything from the HTTP API of the proxy that serves the dashboard
+ * (dashboard/server/server.ts).
+ */
 import { batch } from '@preact/signals';
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type { Action } from '../../../simulator/playground/index.js';
 import { Etcd } from '../data/etcd.js';
+import { t } from '../views/translations.js';
 import { LiveStream } from './live-stream.js';
 import { Refusal, type ProxyApi } from './proxy-api.js';
-import {
-  type ActionAnswer,
-  type ForkedNode,
-  type ShownFile,
-  type ReplicaKeys,
-  type Source,
-  type SourceEvents,
+import type {
+  ActionAnswer,
+  ForkedNode,
+  ReplicaKeys,
+  DataFile,
+  Source,
+  SourceEvents,
 } from './source.js';
-import { t } from '../views/translations.js';
 
+/** The response of `/api/about`. */
 interface About {
+  /** Whether the proxy allows changes (its setting CONTROL). */
   readonly control: boolean;
-  /** False: the cluster has users, and this viewer may at most use the data browser. The names are then missing. */
+  /** If this is false, the viewer lacks the role root and may use only the data browser. The names are then missing. */
   readonly seesCluster: boolean;
   readonly cluster?: string;
   readonly proxy?: string;
@@ -25,8 +30,8 @@ interface About {
 }
 
 const FORK_FILES_MAX = 40;
-const FORK_TRIES = 5;
-const NODE_MS_MAX = 2_000;
+const FORK_ATTEMPTS_MAX = 5;
+const NODE_TIMEOUT_MS = 2_000;
 
 export class LiveSource implements Source {
   readonly kind = 'live';
@@ -61,11 +66,11 @@ export class LiveSource implements Source {
   get readOnly(): string | null {
     return this.about.overEtcd
       ? 'read-only: use etcdctl to change an etcd cluster'
-      : this.cannotChange;
+      : this.dataReadOnly;
   }
 
-  /** Why the data browser can't change keys; null: it can. */
-  get cannotChange(): string | null {
+  /** Why the data browser cannot change keys, or null if it can. */
+  get dataReadOnly(): string | null {
     if (!this.about.control) return t('read-only: the setting CONTROL of the proxy is off');
     return this.api.dashboardToken === null
       ? t(
@@ -75,7 +80,7 @@ export class LiveSource implements Source {
   }
 
   async applyAction(action: Action): Promise<ActionAnswer> {
-    // Browsers may resend a request by themselves.
+    // A browser may retry a request by itself. With this key, the proxy deduplicates it.
     const headers = { 'idempotency-key': crypto.getRandomValues(new Uint32Array(4)).join('-') };
     try {
       return await this.api.json<ActionAnswer>('action', { body: action, headers, changes: true });
@@ -88,45 +93,45 @@ export class LiveSource implements Source {
   async keys(node: number, prefix: string): Promise<ReplicaKeys> {
     const query = new URLSearchParams({ prefix, node: String(node) }).toString();
     // A frozen node must not hold up the list of the others.
-    const signal = AbortSignal.timeout(NODE_MS_MAX);
+    const signal = AbortSignal.timeout(NODE_TIMEOUT_MS);
     const { count, pairs } = await this.api.json<ReplicaKeys>(`keys?${query}`, { signal });
     return { count, pairs: pairs.map((pair) => ({ ...pair, key: atob(pair.key) })) };
   }
 
-  async files(node: number): Promise<readonly ShownFile[]> {
-    return (await this.api.json<{ files: readonly ShownFile[] }>(`files/${String(node)}`)).files;
+  async files(node: number): Promise<readonly DataFile[]> {
+    return (await this.api.json<{ files: readonly DataFile[] }>(`files/${node}`)).files;
   }
 
   async readFile(node: number, path: string): Promise<string> {
-    return (await this.api.json<{ text: string }>(`files/${String(node)}/${path}`)).text;
+    return (await this.api.json<{ text: string }>(`files/${node}/${path}`)).text;
   }
 
   /** Reads the data files of all nodes, so that the playground can continue from them. */
   async forkedNodes(status: ClusterStatus): Promise<readonly ForkedNode[]> {
     return Promise.all(
-      status.members.map(async ({ node, name, status: own, state }): Promise<ForkedNode> => {
-        const wasLeader = own?.role === 'leader' && state === 'up';
+      status.members.map(async ({ node, name, status: nodeStatus, state }): Promise<ForkedNode> => {
+        const wasLeader = nodeStatus?.role === 'leader' && state === 'up';
         if (state === 'up') {
-          const files = await this.#filesOf(node);
+          const files = await this.#readDataFiles(node);
           return { node, name, files, wasLeader: wasLeader && files.length > 0 };
         }
         // The supervisor can read the files of a stopped node. Without one, the playground starts without that node.
-        const files = state === 'silent' ? [] : await this.#filesOf(node).catch(() => []);
+        const files = state === 'silent' ? [] : await this.#readDataFiles(node).catch(() => []);
         return { node, name, files, down: true };
       }),
     );
   }
 
   /** Retries if a snapshot has just replaced some of the listed files. */
-  async #filesOf(node: number): Promise<ForkedNode['files']> {
-    for (let tries = 1; ; tries += 1) {
+  async #readDataFiles(node: number): Promise<ForkedNode['files']> {
+    for (let attempt = 1; ; attempt += 1) {
       try {
-        const shown = (await this.files(node)).filter(isNeeded).slice(0, FORK_FILES_MAX);
+        const needed = (await this.files(node)).filter(isNeeded).slice(0, FORK_FILES_MAX);
         return await Promise.all(
-          shown.map(async ({ path }) => ({ path, text: await this.readFile(node, path) })),
+          needed.map(async ({ path }) => ({ path, text: await this.readFile(node, path) })),
         );
       } catch (error) {
-        if (tries === FORK_TRIES) throw error;
+        if (attempt === FORK_ATTEMPTS_MAX) throw error;
       }
     }
   }
@@ -138,6 +143,6 @@ export class LiveSource implements Source {
 }
 
 /** Whether recovery needs the file. */
-function isNeeded({ path }: ShownFile): boolean {
+function isNeeded({ path }: DataFile): boolean {
   return /^(identity\.json|vote\.json|log\/[^/]+|data\/\d+\.jsonl)$/.test(path);
 }

@@ -1,6 +1,9 @@
-/** The proxy's event stream about the running cluster. It reconnects, and reports when the proxy is silent. */
+/**
+ * Receives the statuses and events of a running cluster from `/api/events`, for `LiveSource`. It reconnects when the
+ * stream breaks, and reports a silent proxy, so that the dashboard never shows an old state as current.
+ */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import { partsOf, Refusal, type ProxyApi } from './proxy-api.js';
+import { splitStream, Refusal, type ProxyApi } from './proxy-api.js';
 import type { SourceEvents } from './source.js';
 
 interface LiveEvent {
@@ -10,21 +13,21 @@ interface LiveEvent {
 
 /** Even under load, the proxy sends about three statuses a second. */
 const SILENT_MS = 3_000;
-const AGAIN_MS = 500;
-const LOOK_EVERY_MS = 500;
+const RECONNECT_MS = 500;
+const WATCHDOG_INTERVAL_MS = 500;
 
 /** It reads server-sent events with `fetch`, because an `EventSource` can't send the login in a header. */
 export class LiveStream {
   readonly #api: ProxyApi;
   readonly #events: SourceEvents;
-  readonly #end = new AbortController();
-  readonly #watchdog = setInterval(() => this.#look(), LOOK_EVERY_MS);
-  #heardAt = performance.now();
+  readonly #abort = new AbortController();
+  readonly #watchdog = setInterval(() => this.#checkSilence(), WATCHDOG_INTERVAL_MS);
+  #receivedAt = performance.now();
   #lastId = '';
   /** The time of the newest status, ms. */
   #atMs = 0;
   /** The dashboard's time minus the proxy's time, ms. It changes when the proxy restarts. */
-  #aheadMs = 0;
+  #clockOffsetMs = 0;
   /** Events up to this time are already shown. They came from the proxy before its restart. */
   #knownMs = -Infinity;
 
@@ -36,55 +39,55 @@ export class LiveStream {
 
   close(): void {
     clearInterval(this.#watchdog);
-    this.#end.abort();
+    this.#abort.abort();
   }
 
   async #follow(): Promise<void> {
-    const { signal } = this.#end;
+    const { signal } = this.#abort;
     for (;;) {
-      const ending = await this.#read(signal).catch((error: unknown) => error);
+      const result = await this.#read(signal).catch((error: unknown) => error);
       if (signal.aborted) return;
-      if (ending === 'renew') continue;
-      if (ending instanceof Refusal && ending.needsLogin) this.#events.loginEnded();
-      else if (ending instanceof Refusal) this.#events.trouble(ending.message);
-      this.#events.silence(performance.now() - this.#heardAt);
-      await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
+      if (result === 'renew') continue;
+      if (result instanceof Refusal && result.needsLogin) this.#events.loginEnded();
+      else if (result instanceof Refusal) this.#events.error(result.message);
+      this.#events.silence(performance.now() - this.#receivedAt);
+      await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
     }
   }
 
-  /** `renew`: the proxy has ended the stream to check the rights of the user again. */
+  /** Reads the stream until it ends. Returns `renew` if the proxy has ended it only to check the login again. */
   async #read(signal: AbortSignal): Promise<'renew' | 'ended'> {
     const response = await this.#api.open(`events?last=${this.#lastId}`, { signal });
-    this.#events.trouble(null);
-    for await (const event of partsOf(response, '\n\n')) {
+    this.#events.error(null);
+    for await (const event of splitStream(response, '\n\n')) {
       if (event.startsWith('event: renew')) return 'renew';
       const [, id, data] = /^id: (\S+)\ndata: (.*)$/s.exec(event) ?? [];
-      if (id !== undefined && data !== undefined && !signal.aborted) this.#heard(data, id);
+      if (id !== undefined && data !== undefined && !signal.aborted) this.#receive(data, id);
     }
     return 'ended';
   }
 
-  #heard(data: string, lastEventId: string): void {
+  #receive(data: string, lastEventId: string): void {
     const { status, feed } = JSON.parse(data) as LiveEvent;
     const now = performance.now();
-    const epochOf = (id: string): string => id.split('.', 1)[0] ?? '';
-    if (this.#lastId !== '' && epochOf(lastEventId) !== epochOf(this.#lastId)) {
+    const parseEpoch = (id: string): string => id.split('.', 1)[0] ?? '';
+    if (this.#lastId !== '' && parseEpoch(lastEventId) !== parseEpoch(this.#lastId)) {
       // The proxy has restarted, and its clock began again. Continue the dashboard's time without a jump.
       this.#knownMs = this.#atMs;
-      this.#aheadMs = this.#atMs + now - this.#heardAt - status.atMs;
+      this.#clockOffsetMs = this.#atMs + now - this.#receivedAt - status.atMs;
     }
     this.#lastId = lastEventId;
-    this.#heardAt = now;
-    this.#atMs = status.atMs + this.#aheadMs;
+    this.#receivedAt = now;
+    this.#atMs = status.atMs + this.#clockOffsetMs;
     this.#events.silence(null);
     // Nodes send old events again to a restarted proxy.
-    const lines = feed.map((line) => ({ ...line, atMs: line.atMs + this.#aheadMs }));
+    const lines = feed.map((line) => ({ ...line, atMs: line.atMs + this.#clockOffsetMs }));
     this.#events.lines(lines.filter(({ atMs }) => atMs > this.#knownMs));
     this.#events.frame({ status: { ...status, atMs: this.#atMs } });
   }
 
-  #look(): void {
-    const silentMs = performance.now() - this.#heardAt;
+  #checkSilence(): void {
+    const silentMs = performance.now() - this.#receivedAt;
     if (silentMs > SILENT_MS) this.#events.silence(silentMs);
   }
 }

@@ -1,11 +1,14 @@
-/** The messages between the dashboard and the worker that runs the playground. */
+/**
+ * The messages between the dashboard (playground-source.ts) and the web worker that runs the playground (worker.ts).
+ */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Action, CallStatus, Moment, Start } from '../../../simulator/playground/index.js';
 import type { Query } from '../data/key-store.js';
 
-export type Question =
+/** The worker replies to each of these with `answer` or `refused`. */
+export type WorkerRequest =
   | { readonly type: 'action'; readonly action: Action }
-  /** `node` 0: the node that has applied most. */
+  /** With `node` 0, the node with the highest applied index answers. */
   | { readonly type: 'range'; readonly node: number; readonly query: Query }
   | { readonly type: 'deletions'; readonly key: string }
   | { readonly type: 'files'; readonly node: number }
@@ -14,12 +17,12 @@ export type Question =
   | { readonly type: 'script' };
 
 /** A point in a lesson. It needs the number of actions, because two actions of different steps may have the same time. */
-export type Place = Pick<Moment, 'actions' | 'atMs'>;
+export type LessonPosition = Pick<Moment, 'actions' | 'atMs'>;
 
 export interface LessonStep {
   readonly id: string;
-  readonly began: Place;
-  readonly ended: Place;
+  readonly began: LessonPosition;
+  readonly ended: LessonPosition;
   readonly passed: boolean;
   /** The statements of the step, and what was observed for each. */
   readonly statements: readonly {
@@ -27,15 +30,15 @@ export interface LessonStep {
     readonly description: string;
     readonly held: boolean;
     /** When it was observed. */
-    readonly done: Place;
+    readonly done: LessonPosition;
   }[];
 }
 
 export type ToWorker =
   | { readonly type: 'start'; readonly start: Start }
-  /** `link`: the script of a playground, as encoded in a URL. */
+  /** Replays the script in a shared link. */
   | { readonly type: 'load'; readonly link: string }
-  /** `speed`: simulated ms per real ms; 0: pause. */
+  /** Sets the speed, in simulated ms per real ms. 0 pauses. */
   | { readonly type: 'play'; readonly speed: number }
   | { readonly type: 'step' }
   /** Runs a whole scenario, then returns to its beginning. */
@@ -46,27 +49,32 @@ export type ToWorker =
       readonly ruleOff: boolean;
     }
   /** Plays the lesson from `from` to `to`. Restarts it if `from` has passed. */
-  | { readonly type: 'play-to'; readonly from: Place; readonly to: Place }
-  | { readonly type: 'ask'; readonly id: number; readonly question: Question };
+  | { readonly type: 'play-to'; readonly from: LessonPosition; readonly to: LessonPosition }
+  | { readonly type: 'request'; readonly id: number; readonly request: WorkerRequest };
 
-export interface Picture {
+export interface FrameMessage {
   readonly type: 'frame';
   readonly status: ClusterStatus;
   readonly moment: Moment;
   readonly lines: readonly FeedLine[];
+  /** The user's latest requests, or null if they have not changed. */
   readonly calls: readonly CallStatus[] | null;
 }
 
 export type FromWorker =
-  | Picture
+  | FrameMessage
   /** The frames before the current moment, after a script was loaded. */
-  | { readonly type: 'past'; readonly pictures: readonly Picture[] }
+  | { readonly type: 'past'; readonly frames: readonly FrameMessage[] }
   | { readonly type: 'restarted' }
   /** All frames after this time are discarded. */
   | { readonly type: 'forked'; readonly atMs: number }
   | { readonly type: 'lesson'; readonly steps: readonly LessonStep[] }
   /** The step of the lesson has ended. */
-  | { readonly type: 'held' }
-  | { readonly type: 'trouble'; readonly text: string }
+  | { readonly type: 'step-ended' }
+  | { readonly type: 'error'; readonly text: string }
   | { readonly type: 'answer'; readonly id: number; readonly answer: unknown }
   | { readonly type: 'refused'; readonly id: number; readonly reason: string };
+
+/** Returns the text of an error, as the worker sends it and the dashboard shows it. */
+export const errorMessage = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error);

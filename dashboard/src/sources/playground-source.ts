@@ -1,31 +1,34 @@
-/** The playground: a simulated cluster in a worker. */
+/**
+ * The `Source` for the playground, a simulated cluster. The simulation runs in a web worker (worker.ts), so that it
+ * never blocks the drawing. This class turns calls into messages to the worker, and its messages into `SourceEvents`.
+ */
 import { batch } from '@preact/signals';
 import type { Action, ActionResult, Moment, Start } from '../../../simulator/playground/index.js';
 import { endOfPrefix, fromText } from '../data/bytes.js';
 import type { KeyStore } from '../data/key-store.js';
-import { isAlone, urlOf } from '../state/files.js';
-import type { FromWorker, Place, Question, ToWorker } from './messages.js';
+import { isStandalone, assetUrl } from '../state/files.js';
+import { translate } from '../views/translations.js';
+import type { FromWorker, LessonPosition, WorkerRequest, ToWorker } from './messages.js';
 import type {
   ActionAnswer,
   Playable,
-  Script,
-  ShownFile,
   ReplicaKeys,
+  Script,
+  DataFile,
   SourceEvents,
 } from './source.js';
-import { translate } from '../views/translations.js';
 
 /** The path of the worker's file; the build sets it. */
 declare const WORKER_FILE: string;
 
 const REPLICA_KEYS_MAX = 100;
 
-type Waiting = {
+type PendingRequest = {
   readonly resolve: (answer: never) => void;
   readonly reject: (error: Error) => void;
 };
 
-export type Beginning =
+export type PlaygroundOrigin =
   | { readonly start: Start }
   | { readonly link: string }
   | {
@@ -36,76 +39,76 @@ export class PlaygroundSource implements Playable {
   readonly kind = 'playground';
   readonly readOnly = null;
   readonly store: KeyStore = {
-    range: (query) => this.#ask({ type: 'range', node: 0, query }),
+    range: (query) => this.#request({ type: 'range', node: 0, query }),
     followDeletions: async (key, _revision, deleted) =>
-      deleted(await this.#ask({ type: 'deletions', key })),
+      deleted(await this.#request({ type: 'deletions', key })),
   };
-  readonly #worker = new Worker(urlOf(WORKER_FILE), {
+  readonly #worker = new Worker(assetUrl(WORKER_FILE), {
     // A page that was opened from a file may not start a worker as a module.
-    type: isAlone ? 'classic' : 'module',
+    type: isStandalone ? 'classic' : 'module',
     name: 'playground',
   });
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #pending = new Map<number, PendingRequest>();
   #lastId = 0;
 
   /** A link continues at the end of its script; a start begins a new cluster. */
-  constructor(from: Beginning, events: SourceEvents) {
+  constructor(from: PlaygroundOrigin, events: SourceEvents) {
     this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
-      this.#heard(data, events);
+      this.#receive(data, events);
     };
     this.#worker.onerror = ({ message }: Partial<ErrorEvent>) => {
-      const why = message ?? 'cannot load it, because the proxy does not answer';
-      events.trouble(`the playground stopped: ${why}`);
+      const reason = message ?? 'cannot load it, because the proxy does not answer';
+      events.error(`the playground stopped: ${reason}`);
     };
-    if ('link' in from) this.#tell({ type: 'load', link: from.link });
-    else if ('lesson' in from) this.#tell({ type: 'lesson', ...from.lesson });
-    else this.#tell({ type: 'start', start: from.start });
+    if ('link' in from) this.#post({ type: 'load', link: from.link });
+    else if ('lesson' in from) this.#post({ type: 'lesson', ...from.lesson });
+    else this.#post({ type: 'start', start: from.start });
   }
 
   play(speed: number): void {
-    this.#tell({ type: 'play', speed });
+    this.#post({ type: 'play', speed });
   }
 
   step(): void {
-    this.#tell({ type: 'step' });
+    this.#post({ type: 'step' });
   }
 
-  playTo(from: Place, to: Place): void {
-    this.#tell({ type: 'play-to', from, to });
+  playTo(from: LessonPosition, to: LessonPosition): void {
+    this.#post({ type: 'play-to', from, to });
   }
 
   async applyAction(action: Action): Promise<ActionAnswer> {
-    const result = await this.#ask<ActionResult>({ type: 'action', action });
+    const result = await this.#request<ActionResult>({ type: 'action', action });
     return result.ok ? result : { ok: false, reason: translate(result.reason) };
   }
 
   forkAt(moment: Moment): Promise<void> {
-    return this.#ask({ type: 'fork', moment });
+    return this.#request({ type: 'fork', moment });
   }
 
   script(): Promise<{ readonly script: Script; readonly link: string; readonly hash: string }> {
-    return this.#ask({ type: 'script' });
+    return this.#request({ type: 'script' });
   }
 
   keys(node: number, prefix: string): Promise<ReplicaKeys> {
     const from = fromText(prefix);
     const query = { from, to: endOfPrefix(from), limit: REPLICA_KEYS_MAX };
-    return this.#ask({ type: 'range', node, query });
+    return this.#request({ type: 'range', node, query });
   }
 
-  files(node: number): Promise<readonly ShownFile[]> {
-    return this.#ask({ type: 'files', node });
+  files(node: number): Promise<readonly DataFile[]> {
+    return this.#request({ type: 'files', node });
   }
 
   readFile(node: number, path: string): Promise<string> {
-    return this.#ask({ type: 'read-file', node, path });
+    return this.#request({ type: 'read-file', node, path });
   }
 
   close(): void {
     this.#worker.terminate();
   }
 
-  #heard(message: FromWorker, events: SourceEvents): void {
+  #receive(message: FromWorker, events: SourceEvents): void {
     switch (message.type) {
       case 'frame':
         events.lines(message.lines);
@@ -114,7 +117,7 @@ export class PlaygroundSource implements Playable {
         return;
       case 'past':
         batch(() => {
-          for (const each of message.pictures) this.#heard(each, events);
+          for (const each of message.frames) this.#receive(each, events);
         });
         return;
       case 'restarted':
@@ -126,36 +129,36 @@ export class PlaygroundSource implements Playable {
       case 'lesson':
         events.lesson?.(message.steps);
         return;
-      case 'held':
-        events.held?.();
+      case 'step-ended':
+        events.stepEnded?.();
         return;
-      case 'trouble':
-        events.trouble(message.text);
+      case 'error':
+        events.error(message.text);
         return;
       case 'answer':
-        this.#settle(message.id)?.resolve(message.answer as never);
+        this.#takePending(message.id)?.resolve(message.answer as never);
         return;
       case 'refused':
-        this.#settle(message.id)?.reject(new Error(message.reason));
+        this.#takePending(message.id)?.reject(new Error(message.reason));
     }
   }
 
-  #settle(id: number): Waiting | undefined {
-    const waiting = this.#waiting.get(id);
-    this.#waiting.delete(id);
-    return waiting;
+  #takePending(id: number): PendingRequest | undefined {
+    const pending = this.#pending.get(id);
+    this.#pending.delete(id);
+    return pending;
   }
 
-  #ask<Answer>(question: Question): Promise<Answer> {
+  #request<Answer>(request: WorkerRequest): Promise<Answer> {
     this.#lastId += 1;
     const id = this.#lastId;
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
-      this.#tell({ type: 'ask', id, question });
+      this.#pending.set(id, { resolve, reject });
+      this.#post({ type: 'request', id, request });
     });
   }
 
-  #tell(message: ToWorker): void {
+  #post(message: ToWorker): void {
     this.#worker.postMessage(message);
   }
 }

@@ -1,4 +1,7 @@
-/** Requests to the proxy that serves the page, with the dashboard's token and the login of the user. */
+/**
+ * The HTTP client for the proxy that serves the dashboard. It adds two credentials to each request: the dashboard's
+ * token, which allows changes, and the user's login to the cluster, which it renews when it expires.
+ */
 import { signal } from '@preact/signals';
 import { t } from '../views/translations.js';
 
@@ -17,11 +20,11 @@ interface Login {
 
 /** The proxy or the cluster has refused a request. */
 export class Refusal extends Error {
-  /** gRPC's status; 0: the dashboard's server has refused it. */
+  /** The gRPC status code, or 0 if the dashboard's server itself has refused the request. */
   readonly code: number;
 
   constructor(body: string) {
-    const { message = body.trim(), code = 0 } = errorIn(body);
+    const { message = body.trim(), code = 0 } = parseError(body);
     super(message.replace(/^etcdserver: (mvcc: )?/, ''));
     this.code = code;
   }
@@ -31,7 +34,7 @@ export class Refusal extends Error {
   }
 }
 
-function errorIn(body: string): { message?: string; code?: number } {
+function parseError(body: string): { message?: string; code?: number } {
   if (!body.startsWith('{')) return {};
   const parsed = JSON.parse(body) as { error?: object };
   return parsed.error ?? (parsed as object);
@@ -42,13 +45,14 @@ export interface Request {
   readonly body?: object;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
+  /** Marks a write. If its connection is lost, its outcome is unknown. */
   readonly changes?: true;
 }
 
 export class ProxyApi {
-  /** This tab keeps it. The password is only in memory, for the time when the token ends. */
+  /** The login survives a reload of this tab. The password, which renews it, is kept only in memory. */
   readonly login = signal(JSON.parse(sessionStorage.getItem(LOGIN_KEY) ?? 'null') as Login | null);
-  /** Allows changes; null: the address had none. */
+  /** The token from the dashboard's URL, or null if the URL had none. */
   readonly dashboardToken: string | null;
   #password: string | null = null;
   #hasLoggedOut = false;
@@ -58,10 +62,10 @@ export class ProxyApi {
     this.dashboardToken = dashboardToken;
   }
 
-  /** `path`: after /api/. Rejects with a `Refusal`, or with an Error if there is no answer. */
+  /** Requests `/api/` plus `path`. Rejects with a `Refusal`, or with an Error if there is no answer. */
   async json<Answer>(path: string, request: Request = {}): Promise<Answer> {
     const response = await this.open(path, request);
-    return (await response.json().catch(lost(request))) as Answer;
+    return (await response.json().catch(explainFailure(request))) as Answer;
   }
 
   /** Resolves when the response begins. A request that was refused for its login is sent once more, with a new one. */
@@ -109,21 +113,21 @@ export class ProxyApi {
     };
     const post = body && { method: 'POST', body: JSON.stringify(body) };
     const init = { headers, signal, cache: 'no-store', ...post } as const;
-    const response = await fetch(`/api/${path}`, init).catch(lost(request));
+    const response = await fetch(`/api/${path}`, init).catch(explainFailure(request));
     if (response.ok) return response;
-    throw new Refusal(await response.text().catch(lost(request)));
+    throw new Refusal(await response.text().catch(explainFailure(request)));
   }
 }
 
-/** Replaces the browser's "failed to fetch". */
-const lost =
+/** Returns a handler that replaces the browser's "failed to fetch" by an error that says what to do. */
+const explainFailure =
   ({ changes }: Request) =>
   (cause: unknown): never => {
     throw new Error(t(changes ? UNKNOWN : UNANSWERED), { cause });
   };
 
-/** The parts of a streamed response, without the separator. */
-export async function* partsOf(response: Response, separator: string): AsyncGenerator<string> {
+/** Yields the parts of a streamed response, without the separator. */
+export async function* splitStream(response: Response, separator: string): AsyncGenerator<string> {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   if (reader === undefined) return;
   try {

@@ -1,23 +1,26 @@
-/** Saved frames and events of the dashboard, one JSON value in each line. A recording can only be viewed. */
+/**
+ * Writes and opens recordings: files with the frames and events that the dashboard has seen, one JSON value in each
+ * line. An opened recording is a read-only `Source`, so a failover can be studied later, without the cluster.
+ */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import type { Frame, Source, SourceEvents } from './source.js';
 import { t } from '../views/translations.js';
+import type { Frame, Source, SourceEvents } from './source.js';
 
 const BYTES_MAX = 64 * 1024 * 1024;
 const FIRST_LINE = { relevo: 'recording', format: 1 } as const;
 
 type Line = { readonly frame: Frame } | { readonly line: FeedLine };
 
-export function recordingText(frames: readonly Frame[], lines: readonly FeedLine[]): string {
-  const all: readonly unknown[] = [
+export function encodeRecording(frames: readonly Frame[], lines: readonly FeedLine[]): string {
+  const records: readonly unknown[] = [
     FIRST_LINE,
     ...lines.map((line) => ({ line })),
     ...frames.map((frame) => ({ frame })),
   ];
-  return `${all.map((each) => JSON.stringify(each)).join('\n')}\n`;
+  return `${records.map((each) => JSON.stringify(each)).join('\n')}\n`;
 }
 
-/** Throws an Error that explains what is wrong with the text. */
+/** Passes the whole recording to `events`. Throws an Error that explains what is wrong with the text. */
 export function openRecording(text: string, events: SourceEvents): Source {
   if (text.length > BYTES_MAX) throw new Error('the recording is larger than 64 MiB');
   const [first = '', ...rest] = text.split('\n').filter((line) => line !== '');
@@ -25,15 +28,15 @@ export function openRecording(text: string, events: SourceEvents): Source {
     throw new Error('this file is not a Relevo recording');
   }
   // Parse everything before the dashboard clears its current content.
-  const all = rest.map((line, at) => {
-    const parsed = parsedLine(line);
-    if (parsed === null) throw new Error(`line ${String(at + 2)} of the recording is damaged`);
+  const records = rest.map((line, at) => {
+    const parsed = parseLine(line);
+    if (parsed === null) throw new Error(`line ${at + 2} of the recording is damaged`);
     return parsed;
   });
   events.restarted();
-  events.lines(all.flatMap((each) => ('line' in each ? [each.line] : [])));
-  for (const each of all) if ('frame' in each) events.frame(each.frame);
-  const nothing = (): Promise<never> =>
+  events.lines(records.flatMap((each) => ('line' in each ? [each.line] : [])));
+  for (const each of records) if ('frame' in each) events.frame(each.frame);
+  const rejectRead = (): Promise<never> =>
     Promise.reject(new Error('the recording contains no more data'));
   return {
     kind: 'recording',
@@ -42,14 +45,14 @@ export function openRecording(text: string, events: SourceEvents): Source {
     },
     applyAction: () => Promise.resolve({ ok: false, reason: t('a recording is read-only') }),
     store: null,
-    keys: nothing,
-    files: nothing,
-    readFile: nothing,
+    keys: rejectRead,
+    files: rejectRead,
+    readFile: rejectRead,
     close: () => undefined,
   };
 }
 
-function parsedLine(text: string): Line | null {
+function parseLine(text: string): Line | null {
   try {
     const line = JSON.parse(text) as Partial<{ frame: Frame; line: FeedLine }>;
     const isFrame = typeof line.frame?.status.atMs === 'number';

@@ -1,4 +1,7 @@
-/** The sources of the dashboard's data: a running cluster, the playground or a recording. All have the same interface. */
+/**
+ * A source is where the dashboard's data comes from: a running cluster, the playground or a recording. All three
+ * implement the interface in this file, so the views need not know which one is open.
+ */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type {
   Action,
@@ -8,38 +11,39 @@ import type {
   Script,
 } from '../../../simulator/playground/index.js';
 import type { KeyStore, Pair } from '../data/key-store.js';
-import type { LessonStep, Place } from './messages.js';
+import type { LessonStep, LessonPosition } from './messages.js';
 
 /** The state of the cluster at one moment. */
 export interface Frame {
   readonly status: ClusterStatus;
-  /** Only in the playground: the position in its script. */
+  /** The position in the playground's script. Other sources have none. */
   readonly moment?: Moment;
 }
 
 export interface ActionAnswer {
   readonly ok: boolean;
   readonly reason?: string;
-  /** For `get`: the value; null: the key does not exist. */
+  /** The value that a `get` has found, or null if the key does not exist. */
   readonly value?: string | null;
   readonly revision?: number;
   readonly servedBy?: string;
-  /** For `delete`: whether the key existed. For a compare: whether the comparison held. */
+  /** Whether a `delete` has found the key, or whether a compare-and-swap has written it. */
   readonly succeeded?: boolean;
 }
 
 /** The first keys with a prefix, as one node has them. */
 export interface ReplicaKeys {
-  /** All keys with the prefix. */
+  /** The number of keys with the prefix. */
   readonly count: number;
   readonly pairs: readonly Pick<Pair, 'key' | 'modRevision'>[];
 }
 
-export interface ShownFile {
+export interface DataFile {
   readonly path: string;
   readonly bytes: number;
 }
 
+/** What a source reports to the dashboard. */
 export interface SourceEvents {
   /** Each frame is newer than all before, except after `restarted`. */
   frame(frame: Frame): void;
@@ -48,27 +52,27 @@ export interface SourceEvents {
   restarted(): void;
   /** The history after this time was replaced. Discard everything later. */
   forked(atMs: number): void;
-  /** How long the source has been silent, ms; null: it sends data. */
+  /** Reports for how many ms the source has been silent, or null when it sends data again. */
   silence(ms: number | null): void;
-  /** An error message for people; null: no error. */
-  trouble(text: string | null): void;
+  /** Shows an error to the user. Null removes it. */
+  error(text: string | null): void;
   calls(calls: readonly CallStatus[]): void;
   /** The proxy no longer accepts the login, or now needs one. */
   loginEnded(): void;
-  /** For lessons: `lesson` has the steps after the first run; `held` reports that the played step has ended. */
+  /** Reports the steps of a lesson, once the worker has run it. */
   lesson?(steps: readonly LessonStep[]): void;
-  held?(): void;
+  stepEnded?(): void;
 }
 
 export interface Source {
   readonly kind: 'live' | 'playground' | 'recording';
-  /** Why the user can't change anything here; null: actions are allowed. */
+  /** Why the user cannot change anything here, or null if actions are allowed. */
   readonly readOnly: string | null;
   applyAction(action: Action): Promise<ActionAnswer>;
-  /** Null: the source has no data. */
+  /** The keys for the data browser. A recording has none. */
   readonly store: KeyStore | null;
   keys(node: number, prefix: string): Promise<ReplicaKeys>;
-  files(node: number): Promise<readonly ShownFile[]>;
+  files(node: number): Promise<readonly DataFile[]>;
   readFile(node: number, path: string): Promise<string>;
   close(): void;
 }
@@ -76,12 +80,12 @@ export interface Source {
 /** A source whose time can be paused and rewound. */
 export interface Playable extends Source {
   readonly kind: 'playground';
-  /** `speed`: simulated ms per real ms; 0: pause. */
+  /** Sets the speed, in simulated ms per real ms. 0 pauses. */
   play(speed: number): void;
   /** Runs only the next event. */
   step(): void;
   /** Plays the part of a lesson between two places. */
-  playTo(from: Place, to: Place): void;
+  playTo(from: LessonPosition, to: LessonPosition): void;
   /** Discards everything after this moment, and continues from there. */
   forkAt(moment: Moment): Promise<void>;
   script(): Promise<{ readonly script: Script; readonly link: string; readonly hash: string }>;

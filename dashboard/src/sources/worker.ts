@@ -1,18 +1,29 @@
-/** Runs the playground in a worker: the production replica, router and session in simulated time. */
+/**
+ * The web worker that runs the playground: the production replica, router and session in simulated time. A timer
+ * advances the simulation and sends a frame (the cluster's status) to playground-source.ts. messages.ts has the
+ * protocol.
+ */
+import { rulesOf } from '../../../simulator/mutants/rules.js';
 import {
   decodeScript,
   encodeScript,
   Playground,
-  scriptUntil,
   ScriptPlayer,
+  scriptUntil,
   type Moment,
   type Script,
 } from '../../../simulator/playground/index.js';
-import type { Found, Query } from '../data/key-store.js';
-import { paceAt } from '../state/pace.js';
-import { performLesson } from './lesson.js';
-import type { FromWorker, Picture, Place, Question, ToWorker } from './messages.js';
-import { resolveRules } from './rules.js';
+import type { RangeResult, Query } from '../data/key-store.js';
+import { slowMotionFactor } from '../state/pace.js';
+import { recordLesson } from './lesson.js';
+import type {
+  FromWorker,
+  FrameMessage,
+  LessonPosition,
+  WorkerRequest,
+  ToWorker,
+} from './messages.js';
+import { errorMessage } from './messages.js';
 
 /** The worker's own scope. TypeScript has only the types of a window here. */
 const thread = self as unknown as Pick<Worker, 'onmessage' | 'postMessage'>;
@@ -21,59 +32,63 @@ const FRAME_MS = 40;
 /** The playground skips longer pauses, for example while the tab was inactive. */
 const BEHIND_MS_MAX = 250;
 const STEP_MS_MIN = 0.01;
+/** How many frames of its past a loaded script gets, so that the user can go back. */
+const PAST_FRAMES = 300;
+const CALLS_MAX = 30;
+const NO_MOMENT: Moment = { events: -1, atMs: -1, actions: -1 };
 
 let playground: Playground | null = null;
 let player: ScriptPlayer | null = null;
 let speed = 0;
 let lastAt = performance.now();
-const NONE: Moment = { events: -1, atMs: -1, actions: -1 };
-let last = NONE;
-let told = 0;
-let calls = '';
+// What the dashboard has already received, so that a frame contains only what is new.
+let sentMoment = NO_MOMENT;
+let sentLines = 0;
+let sentCalls = '';
 
 thread.onmessage = ({ data }: MessageEvent<ToWorker>) => {
   try {
-    take(data);
+    handleMessage(data);
   } catch (error) {
-    post({ type: 'trouble', text: textOf(error) });
+    post({ type: 'error', text: errorMessage(error) });
   }
 };
 
 setInterval(() => {
   const now = performance.now();
-  const passed = Math.min(now - lastAt, BEHIND_MS_MAX);
+  const elapsedMs = Math.min(now - lastAt, BEHIND_MS_MAX);
   lastAt = now;
   if (playground === null || speed === 0) return;
   try {
-    pass(playground, passed);
+    advanceRealTime(playground, elapsedMs);
   } catch (error) {
     speed = 0;
-    post({ type: 'trouble', text: textOf(error) });
+    post({ type: 'error', text: errorMessage(error) });
   }
-  show();
+  postFrame();
 }, FRAME_MS);
 
 /** Advances by this much real time. */
-function pass(world: Playground, ms: number): void {
+function advanceRealTime(world: Playground, ms: number): void {
   for (let left = ms * speed; left > 0;) {
-    const pace = paceAt(speed, world.travelMs);
+    const pace = slowMotionFactor(speed, world.travelMs);
     const step = Math.min(left * pace, Math.max(STEP_MS_MIN, world.nextMs - world.atMs));
     left -= step / pace;
     if (player === null) world.advance(step);
     else if (player.advance(world, step)) {
       speed = 0;
-      show();
-      post({ type: 'held' });
+      postFrame();
+      post({ type: 'step-ended' });
       return;
     }
   }
 }
 
-function take(message: ToWorker): void {
+function handleMessage(message: ToWorker): void {
   switch (message.type) {
     case 'lesson': {
-      const { steps, script } = performLesson(message.name, message.text, message.ruleOff);
-      begin(new Playground(script.start, resolveRules));
+      const { steps, script } = recordLesson(message.name, message.text, message.ruleOff);
+      restart(new Playground(script.start, rulesOf));
       player = new ScriptPlayer(script);
       post({ type: 'lesson', steps });
       return;
@@ -82,7 +97,7 @@ function take(message: ToWorker): void {
       playTo(message.from, message.to);
       return;
     case 'start':
-      begin(new Playground(message.start, resolveRules));
+      restart(new Playground(message.start, rulesOf));
       return;
     case 'load':
       load(decodeScript(message.link));
@@ -93,114 +108,109 @@ function take(message: ToWorker): void {
       return;
     case 'step':
       playground?.step();
-      show();
+      postFrame();
       return;
-    case 'ask':
-      answer(message.id, message.question);
+    case 'request':
+      answer(message.id, message.request);
   }
 }
 
 /** Plays the part of the lesson between two places. If `from` has passed, the lesson first runs again up to there. */
-function playTo(from: Place, to: Place): void {
+function playTo(from: LessonPosition, to: LessonPosition): void {
   if (player === null || playground === null) return;
   const { atMs, actions } = playground.moment;
   if (atMs > from.atMs || actions > from.actions) {
     const { script } = player;
-    begin(new Playground(script.start, resolveRules));
+    restart(new Playground(script.start, rulesOf));
     player = new ScriptPlayer(script);
   }
   player.end = from;
   player.advance(playground, Infinity);
   player.end = to;
-  show();
+  postFrame();
 }
-
-/** How many frames of its past a loaded script gets, so that the user can go back. */
-const PICTURES = 300;
 
 function load(script: Script): void {
-  const story = new Playground(script.start, resolveRules);
-  begin(story);
-  const past: Picture[] = [];
-  const whole = new ScriptPlayer(script);
-  whole.end = { actions: script.actions.length, atMs: script.atMs };
-  for (let i = 1; i < PICTURES; i += 1) {
-    whole.advance(story, script.atMs / PICTURES);
-    past.push(...picture());
+  const world = new Playground(script.start, rulesOf);
+  restart(world);
+  const past: FrameMessage[] = [];
+  const replayer = new ScriptPlayer(script);
+  replayer.end = { actions: script.actions.length, atMs: script.atMs };
+  for (let i = 1; i < PAST_FRAMES; i += 1) {
+    replayer.advance(world, script.atMs / PAST_FRAMES);
+    past.push(...takeFrame());
   }
-  post({ type: 'past', pictures: past });
-  for (const action of script.actions.slice(story.moment.actions)) story.redo(action);
-  story.goTo(script);
-  show();
+  post({ type: 'past', frames: past });
+  for (const action of script.actions.slice(world.moment.actions)) world.redo(action);
+  world.goTo(script);
+  postFrame();
 }
 
-function begin(next: Playground): void {
+function restart(next: Playground): void {
   playground = next;
   player = null;
-  told = 0;
-  last = NONE;
-  calls = '';
+  sentLines = 0;
+  sentMoment = NO_MOMENT;
+  sentCalls = '';
   post({ type: 'restarted' });
-  show();
+  postFrame();
 }
 
-function show(): void {
-  for (const each of picture()) post(each);
+function postFrame(): void {
+  for (const each of takeFrame()) post(each);
 }
 
-/** Returns the current frame; empty if nothing has changed since the last one. */
-function picture(): readonly Picture[] {
+/** Returns the current frame, or nothing if there is no change since the last one. */
+function takeFrame(): readonly FrameMessage[] {
   if (playground === null) return [];
   const { moment } = playground;
-  const isNew = moment.atMs !== last.atMs || moment.events !== last.events;
-  if (!isNew && moment.actions === last.actions) return [];
-  last = moment;
-  const lines = playground.feed(told);
-  told += lines.length;
-  const nowCalls = playground.calls().slice(-CALLS_SHOWN);
-  const asText = nowCalls.map(({ call, outcome }) => `${String(call)}${outcome}`).join();
-  const changed = asText === calls ? null : nowCalls;
-  calls = asText;
+  const isNew = moment.atMs !== sentMoment.atMs || moment.events !== sentMoment.events;
+  if (!isNew && moment.actions === sentMoment.actions) return [];
+  sentMoment = moment;
+  const lines = playground.feed(sentLines);
+  sentLines += lines.length;
+  const latestCalls = playground.calls().slice(-CALLS_MAX);
+  const fingerprint = latestCalls.map(({ call, outcome }) => `${call}${outcome}`).join();
+  const changed = fingerprint === sentCalls ? null : latestCalls;
+  sentCalls = fingerprint;
   return [{ type: 'frame', status: playground.status(), moment, lines, calls: changed }];
 }
 
-const CALLS_SHOWN = 30;
-
-function answer(id: number, question: Question): void {
+function answer(id: number, request: WorkerRequest): void {
   if (playground === null) return;
   try {
-    post({ type: 'answer', id, answer: answerTo(playground, question) });
+    post({ type: 'answer', id, answer: handleRequest(playground, request) });
   } catch (error) {
-    post({ type: 'refused', id, reason: textOf(error) });
+    post({ type: 'refused', id, reason: errorMessage(error) });
   }
 }
 
-function answerTo(world: Playground, question: Question): unknown {
-  switch (question.type) {
+function handleRequest(world: Playground, request: WorkerRequest): unknown {
+  switch (request.type) {
     case 'action': {
       // The user's own action ends the lesson.
       player = null;
-      const result = world.applyAction(question.action);
-      show();
+      const result = world.applyAction(request.action);
+      postFrame();
       return result;
     }
     case 'range':
-      return rangeOf(world, question.node || bestNode(world), question.query);
+      return readRange(world, request.node || findNewestNode(world), request.query);
     case 'deletions':
-      return world.deletions(bestNode(world), question.key);
+      return world.deletions(findNewestNode(world), request.key);
     case 'files':
-      return world.files(question.node);
+      return world.files(request.node);
     case 'read-file':
-      return world.readFile(question.node, question.path);
+      return world.readFile(request.node, request.path);
     case 'fork':
-      fork(world, question.moment);
+      fork(world, request.moment);
       return null;
     case 'script':
       return { script: world.script, link: encodeScript(world.script), hash: world.hash() };
   }
 }
 
-function rangeOf(world: Playground, node: number, query: Query): Found | null {
+function readRange(world: Playground, node: number, query: Query): RangeResult | null {
   const { from, to, limit, revision = 0, withValues = false } = query;
   const range = { key: from || '\0', end: to ?? '\0', limit, revision };
   const found = world.range(node, { ...range, keysOnly: !withValues, countOnly: limit === 0 });
@@ -209,27 +219,22 @@ function rangeOf(world: Playground, node: number, query: Query): Found | null {
   return { revision: found.revision, count: found.count, pairs };
 }
 
-/** The node with the highest applied index. */
-function bestNode(world: Playground): number {
-  const statuses = world
+/** Returns the node with the highest applied index. */
+function findNewestNode(world: Playground): number {
+  const [best] = world
     .status(0)
-    .members.map(({ node, status }) => [node, status?.appliedIndex ?? 0]);
-  const [best = [0, 0]] = statuses.sort(([, one = 0], [, other = 0]) => other - one);
-  return best[0] ?? 0;
+    .members.sort((a, b) => (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0));
+  return best?.node ?? 0;
 }
 
 /** Restores the playground at this moment. The later history is discarded; the dashboard already has the earlier one. */
 function fork(world: Playground, moment: Moment): void {
-  playground = Playground.replay(scriptUntil(world.script, moment), resolveRules);
+  playground = Playground.replay(scriptUntil(world.script, moment), rulesOf);
   player = null;
-  told = playground.feed().length;
-  calls = '';
+  sentLines = playground.feed().length;
+  sentCalls = '';
   post({ type: 'forked', atMs: moment.atMs });
-  show();
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  postFrame();
 }
 
 function post(message: FromWorker): void {

@@ -1,6 +1,9 @@
-/** The mutants, and the stored counter-example of each. */
+/**
+ * Loads the catalogue of mutants for the Lessons view. A mutant is a deliberately wrong rule of the protocol. Its
+ * counter-example is a stored trace (testing/mutants/kept) of a run in which a checker has found the bug.
+ */
 import { signal } from '@preact/signals';
-import { textOf } from './files.js';
+import { loadAsset } from './files.js';
 
 /** The path of the list; the build sets it. */
 declare const BUGS_FILE: string;
@@ -23,9 +26,9 @@ export interface Trace {
 }
 
 export const bugs = signal<readonly PlantedBug[]>([]);
-export const opened = signal<(Trace & { readonly bug: PlantedBug }) | null>(null);
+export const currentTrace = signal<(Trace & { readonly bug: PlantedBug }) | null>(null);
 /** The selected step, from 0. */
-export const traceAt = signal(0);
+export const traceStep = signal(0);
 
 /** Each trace begins with the description of the mutant and an empty line. */
 const PREAMBLE_LINES = 6;
@@ -34,18 +37,18 @@ const STEP = /^ *\d+\. |^ *\d+\.\d{3} |^--- |^broken: /;
 
 export async function loadBugs(): Promise<void> {
   if (bugs.value.length > 0) return;
-  const text = await textOf(BUGS_FILE);
+  const text = await loadAsset(BUGS_FILE);
   if (text !== null) bugs.value = JSON.parse(text) as PlantedBug[];
 }
 
 export async function openTrace(bug: PlantedBug): Promise<void> {
-  const text = await textOf(bug.trace);
+  const text = await loadAsset(bug.trace);
   if (text === null) return;
-  opened.value = { bug, ...traceOf(text) };
-  traceAt.value = 0;
+  currentTrace.value = { bug, ...parseTrace(text) };
+  traceStep.value = 0;
 }
 
-export function traceOf(text: string): Trace {
+function parseTrace(text: string): Trace {
   const lines = text.trimEnd().split('\n').slice(PREAMBLE_LINES);
   const head: string[] = [];
   const steps: string[][] = [];

@@ -1,43 +1,38 @@
-/** The time that the dashboard shows, in ms of the source. It advances smoothly between two frames. */
+/**
+ * The clock for animations. A source sends only 10 to 25 frames a second, so this interpolates the time between two
+ * frames. Timers and messages in flight then move smoothly.
+ */
 import { effect, signal } from '@preact/signals';
-import { cursor, frame, isPlaying, replay } from './store.js';
+import { replay } from './playback.js';
+import { cursor, frame, isPlaying } from './store.js';
 
 /** The clock moves to a new frame in as much time as passed between the last two frames, but in at most this time. */
 const GAP_MS_MAX = 250;
 /** If a frame is further ahead than this, the clock jumps to it. */
 const JUMP_MS = 2_000;
 
+/** The time that is being drawn, in ms on the source's clock. */
 export const drawnMs = signal(0);
-/** The number of animation frames in the last second. */
-export const drawnPerSecond = signal(0);
 
 export function startClock(): void {
   let [fromMs, frameMs] = [0, 0];
-  let [heardAt, gapMs] = [0, 1];
+  let [receivedAt, gapMs] = [0, 1];
   effect(() => {
     frameMs = cursor.value ?? frame.value?.status.atMs ?? 0;
     const now = performance.now();
-    gapMs = Math.min(now - heardAt, GAP_MS_MAX);
-    heardAt = now;
+    gapMs = Math.min(now - receivedAt, GAP_MS_MAX);
+    receivedAt = now;
     fromMs = drawnMs.peek();
-    // Jumps to another moment, and steps while the source is paused.
+    // Nothing is interpolated after a jump, in the past, or while the source is paused.
     const isJump = frameMs < fromMs || frameMs > fromMs + JUMP_MS;
     if (isJump || cursor.value !== null || !isPlaying.value) drawnMs.value = fromMs = frameMs;
   });
-  let drawn = 0;
-  let countedAt = performance.now();
   let drawnAt = performance.now();
   const draw = (): void => {
     const now = performance.now();
     replay(Math.min(now - drawnAt, GAP_MS_MAX));
     drawnAt = now;
-    drawn += 1;
-    if (now - countedAt >= 1_000) {
-      drawnPerSecond.value = Math.round((drawn * 1_000) / (now - countedAt));
-      drawn = 0;
-      countedAt = now;
-    }
-    const share = Math.min(1, (now - heardAt) / gapMs);
+    const share = Math.min(1, (now - receivedAt) / gapMs);
     drawnMs.value = fromMs + (frameMs - fromMs) * share;
     requestAnimationFrame(draw);
   };

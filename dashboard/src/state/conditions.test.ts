@@ -1,5 +1,5 @@
 import { Playground } from '../../../simulator/playground/index.js';
-import { warningOf } from './conditions.js';
+import { checkConditions } from './conditions.js';
 
 const FINE = { linkMs: 60, jitter: 0.1, loss: 0, heartbeatMs: 100, electionMs: 1_000 };
 
@@ -9,18 +9,21 @@ const leads = (playground: Playground): boolean =>
 test('settings with a warning have the predicted problem, and settings without one work', () => {
   const works = new Playground({ seed: 1, nodes: 3, linkMs: FINE.linkMs });
   works.advance(10_000);
-  expect({ warning: warningOf(FINE), leads: leads(works) }).toEqual({ warning: null, leads: true });
+  expect({ warning: checkConditions(FINE), leads: leads(works) }).toEqual({
+    warning: null,
+    leads: true,
+  });
 
   const slow = { ...FINE, linkMs: 1_200 };
   const fails = new Playground({ seed: 1, nodes: 3, linkMs: slow.linkMs });
   fails.advance(120_000);
-  expect(warningOf(slow)?.reason.code).toBe('elections-impossible');
+  expect(checkConditions(slow)?.reason.code).toBe('elections-impossible');
   expect(leads(fails)).toBe(false);
 });
 
 test('settings that the playground refuses are marked as refused', () => {
   const tooShort = { ...FINE, electionMs: 250 };
-  expect(warningOf(tooShort)).toMatchObject({ isRefused: true });
+  expect(checkConditions(tooShort)).toMatchObject({ isRefused: true });
   expect(() => new Playground({ seed: 1, nodes: 3, electionMsMin: 250 })).toThrow(/electionMsMin/);
-  expect(warningOf({ ...FINE, loss: 0.6 })).toMatchObject({ isRefused: false });
+  expect(checkConditions({ ...FINE, loss: 0.6 })).toMatchObject({ isRefused: false });
 });

@@ -1,7 +1,12 @@
-/** Settings of the playground that cannot work, or that work badly, with the reason. */
+/**
+ * Warns of network and timer settings with which the playground's elections fail. The sliders show the warning while
+ * the user moves them, because a cluster without a leader would otherwise look like a bug.
+ */
+import { phrase, type Phrase } from '../../../core/events/phrase.js';
 import type { SimulatedConditions } from '../../../proto/generated/relevo/v1/status.js';
 import { ELECTION_HEARTBEATS } from '../../../simulator/playground/index.js';
-import { phrase, type Phrase } from '../../../core/events/phrase.js';
+
+const HEAVY_LOSS = 0.5;
 
 export interface Warning {
   /** The playground refuses these settings. */
@@ -9,21 +14,21 @@ export interface Warning {
   readonly reason: Phrase;
 }
 
-/** Null: the settings are fine. */
-export function warningOf(conditions: SimulatedConditions): Warning | null {
+/** Returns null if the settings are fine. */
+export function checkConditions(conditions: SimulatedConditions): Warning | null {
   const { linkMs, jitter, loss, heartbeatMs, electionMs } = conditions;
-  const least = ELECTION_HEARTBEATS * heartbeatMs;
-  if (electionMs < least) {
-    const reason = phrase('timeout-too-short', { ms: least, count: ELECTION_HEARTBEATS });
+  const electionMsMin = ELECTION_HEARTBEATS * heartbeatMs;
+  if (electionMs < electionMsMin) {
+    const reason = phrase('timeout-too-short', { ms: electionMsMin, count: ELECTION_HEARTBEATS });
     return { isRefused: true, reason };
   }
-  const answerMs = 2 * linkMs * (1 - jitter);
+  const roundTripMsMin = 2 * linkMs * (1 - jitter);
   const warn = (reason: Phrase): Warning => ({ isRefused: false, reason });
-  if (answerMs > 2 * electionMs) {
-    return warn(phrase('elections-impossible', { ms: answerMs.toFixed(0) }));
+  if (roundTripMsMin > 2 * electionMs) {
+    return warn(phrase('elections-impossible', { ms: roundTripMsMin.toFixed(0) }));
   }
   if (2 * linkMs * (1 + jitter) > electionMs) {
     return warn(phrase('elections-unreliable'));
   }
-  return loss >= 0.5 ? warn(phrase('elections-slow')) : null;
+  return loss >= HEAVY_LOSS ? warn(phrase('elections-slow')) : null;
 }

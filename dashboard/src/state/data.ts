@@ -1,29 +1,32 @@
-/** What the user has chosen in the data browser. It stays while another view is open. */
+/**
+ * What the user has chosen in the data browser: the tab, the search, the open folders and the open key. These are
+ * signals outside the components, so that they stay while another view is open.
+ */
 import { computed, effect, signal } from '@preact/signals';
 import type { Bytes } from '../data/bytes.js';
-import type { Unfolding } from '../data/rows.js';
+import type { Expansion } from '../data/rows.js';
 import { LiveSource } from '../sources/live-source.js';
 import { source } from './store.js';
 
 export type Tab = 'keys' | 'leases' | 'members' | 'users' | 'alarms' | 'replicas' | 'files';
 
-const FOLDED: Unfolding = { isOpen: new Map(), starts: new Map() };
+const COLLAPSED: Expansion = { isOpen: new Map(), starts: new Map() };
 
 export const tab = signal<Tab>('keys');
-export const searched = signal('');
-export const unfolding = signal(FOLDED);
-/** Null: none. */
+export const searchInput = signal('');
+export const expansion = signal(COLLAPSED);
+/** The key whose details are shown, or null. */
 export const openKey = signal<Bytes | null>(null);
-/** The beginning of the key that the user is about to create; null: none. */
+/** The prefix of the key that the user is creating, or null while that form is closed. */
 export const newKey = signal<Bytes | null>(null);
-/** Increases with each change that this page makes, so that the views show it at once. */
+/** Increases with each change that this dashboard makes, so that the views show it at once. */
 export const changesMade = signal(0);
 
-/** Null in the playground. */
+/** The running cluster, or null if another source is open. */
 export const live = computed(() => (source.value instanceof LiveSource ? source.value : null));
 
-/** Null: the data can't be changed from this page. */
-export const writer = computed(() => (live.value?.cannotChange === null ? live.value.store : null));
+/** The client that writes keys, or null if this dashboard may not change them. */
+export const writer = computed(() => (live.value?.dataReadOnly === null ? live.value.store : null));
 
 /** The editor has a value that is not saved. */
 export const hasDraft = signal(false);
@@ -34,14 +37,14 @@ export function showKey(key: Bytes | null): void {
   openKey.value = key;
 }
 
-/** Another source, or another user, has other keys. */
+/** Identifies the source and the user. When it changes, other keys are visible, so the choices are reset. */
 export const viewer = computed(
   () => `${source.value?.kind ?? ''} ${live.value?.api.login.value?.name ?? ''}`,
 );
 
 effect(() => {
-  if (viewer.value === ' ') return;
-  unfolding.value = FOLDED;
-  searched.value = '';
+  if (viewer.value.trim() === '') return;
+  expansion.value = COLLAPSED;
+  searchInput.value = '';
   showKey(null);
 });

@@ -1,20 +1,25 @@
-/** The demo, in which lessons play automatically, and lessons that the user opens from a file. */
+/**
+ * The ways to start a lesson besides a click in the list: the demo, which plays the lessons one after another, a file
+ * that the user has written, and a link.
+ */
 import { effect } from '@preact/signals';
 import { COURSE } from '../../../simulator/scenarios/index.js';
-import { addLesson, lessons, loadLessons, type LessonSource } from './lessons.js';
-import { packedText, unpackedText } from './link.js';
-import { hasStepEnded, isDemo, lesson, openLesson, pageUrl, say, showStep } from './store.js';
+import { errorMessage } from '../sources/messages.js';
 import { t } from '../views/translations.js';
+import { openLesson, dashboardUrl, showStep } from './commands.js';
+import { addLesson, lessons, loadLessons, type LessonSource } from './lessons.js';
+import { encodeText, decodeText } from './link.js';
+import { hasStepEnded, isDemo, lesson, showToast } from './store.js';
 
-/** Long enough to read what the step has shown. */
+/** The pause after each step of the demo, in which the user can read its result. */
 const PAUSE_MS = 4_000;
-const FIRST = 'leader-off';
+const FIRST_LESSON = 'leader-off';
 
 const begin = ({ name, text, rule }: LessonSource): void => openLesson(name, text, rule !== null);
 
 export async function startDemo(): Promise<void> {
   await loadLessons();
-  const first = lessons.value.find(({ name }) => name === FIRST);
+  const first = lessons.value.find(({ name }) => name === FIRST_LESSON);
   if (first === undefined) return;
   isDemo.value = true;
   begin(first);
@@ -25,15 +30,15 @@ export function watchDemo(): void {
   let timer: ReturnType<typeof setTimeout> | undefined;
   effect(() => {
     clearTimeout(timer);
-    if (isDemo.value && hasStepEnded.value) timer = setTimeout(goOn, PAUSE_MS);
+    if (isDemo.value && hasStepEnded.value) timer = setTimeout(advanceDemo, PAUSE_MS);
   });
 }
 
-function goOn(): void {
-  const open = lesson.value;
-  if (open === null || !isDemo.value) return;
-  if (open.at + 1 < open.steps.length) {
-    showStep(open.at + 1);
+function advanceDemo(): void {
+  const current = lesson.value;
+  if (current === null || !isDemo.value) return;
+  if (current.at + 1 < current.steps.length) {
+    showStep(current.at + 1);
     return;
   }
   const withAllRules = COURSE.flatMap(({ names }) =>
@@ -41,33 +46,33 @@ function goOn(): void {
       lessons.value.filter((each) => each.name === name && each.rule === null),
     ),
   );
-  const at = withAllRules.findIndex(({ name }) => name === open.name);
+  const at = withAllRules.findIndex(({ name }) => name === current.name);
   const next = withAllRules[(at + 1) % withAllRules.length];
   if (next !== undefined) begin(next);
 }
 
-/** Opens a lesson that the user wrote. `file`: its text. */
+/** Opens a lesson that the user has written. `file` is the content of the file. */
 export function openLessonFile(name: string, file: string): void {
   try {
     begin(addLesson(name, file));
   } catch (error) {
-    say(error instanceof Error ? error.message : String(error));
+    showToast(errorMessage(error));
   }
 }
 
-/** The value of `#lesson=`: the name of a built-in lesson, or the text of a whole lesson. */
+/** Opens the value of `#lesson=` in a URL: the name of a built-in lesson, or the encoded text of another one. */
 export async function openLessonLink(link: string): Promise<void> {
   await loadLessons();
-  const known = lessons.value.find(({ name }) => name === link);
-  if (known !== undefined) {
-    begin(known);
+  const builtIn = lessons.value.find(({ name }) => name === link);
+  if (builtIn !== undefined) {
+    begin(builtIn);
     return;
   }
-  const file = await unpackedText(link).catch(() => null);
-  if (file === null) say(t('this link contains no lesson'));
+  const file = await decodeText(link).catch(() => null);
+  if (file === null) showToast(t('this link contains no lesson'));
   else openLessonFile('lesson', file);
 }
 
 export async function lessonUrl({ name, file }: LessonSource): Promise<string> {
-  return `${pageUrl()}#lesson=${file === undefined ? name : await packedText(file)}`;
+  return `${dashboardUrl()}#lesson=${file === undefined ? name : await encodeText(file)}`;
 }

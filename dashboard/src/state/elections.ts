@@ -1,6 +1,7 @@
 /**
- * Elections between two frames. A running cluster sends ten frames a second, and an election may take less than one
- * frame. So the dashboard applies the events that the nodes reported since the frame.
+ * Reconstructs an election between two frames, so that the user can step through it. A frame is one status of the
+ * cluster. A running cluster sends ten a second, and an election may take less than one. So this applies the role
+ * changes and votes that the nodes have reported since the frame.
  */
 import type {
   ClusterStatus,
@@ -13,7 +14,7 @@ export const isElectionLine = ({ role, vote }: FeedLine): boolean =>
   role !== undefined || vote !== undefined;
 
 /**
- * The status of a frame at `atMs`, which is not before the frame. `later`: the next statuses. Returns `status` itself if
+ * Returns the status at `atMs`, from the frame before that time and the `later` ones. Returns `status` itself if
  * nothing has happened.
  */
 export function statusAt(
@@ -53,21 +54,21 @@ function memberAt(
   const { status, seenMsAgo, state } = member;
   if (status === undefined || state !== 'up') return member;
   const since = events.filter(({ atMs }) => atMs > frameMs - seenMsAgo);
-  const next = since.reduce(after, status);
+  const next = since.reduce(applyEvent, status);
   return next === status ? member : { ...member, status: next };
 }
 
 /** The status of a node after an event of this node, or after another node voted for it. */
-function after(status: NodeStatus, { node, role, vote }: FeedLine): NodeStatus {
+function applyEvent(status: NodeStatus, { node, role, vote }: FeedLine): NodeStatus {
   if (node === status.node && role !== undefined) {
     const isPreVote = role.role === 'pre-candidate';
-    const isAsking = isPreVote || role.role === 'candidate';
+    const isCampaigning = isPreVote || role.role === 'candidate';
     const votedFor = role.term > status.term ? 0 : status.votedFor;
     return {
       ...status,
       ...role,
       votedFor: role.role === 'candidate' ? node : votedFor,
-      election: isAsking ? { preVote: isPreVote, granted: [node] } : undefined,
+      election: isCampaigning ? { preVote: isPreVote, granted: [node] } : undefined,
     };
   }
   if (vote?.granted !== true) return status;
@@ -75,12 +76,12 @@ function after(status: NodeStatus, { node, role, vote }: FeedLine): NodeStatus {
     return vote.preVote ? status : { ...status, term: vote.term, votedFor: vote.candidate };
   }
   const { election } = status;
-  const isForIt = vote.candidate === status.node && election?.preVote === vote.preVote;
-  if (!isForIt || election.granted.includes(node)) return status;
+  const isForThisNode = vote.candidate === status.node && election?.preVote === vote.preVote;
+  if (!isForThisNode || election.granted.includes(node)) return status;
   return { ...status, election: { ...election, granted: [...election.granted, node] } };
 }
 
-/** The answers that candidates of the newest term got in the last `windowMs`: the newest one of each voter. */
+/** Returns the newest answer of each voter to a candidate of the newest term, within the last `windowMs`. */
 export function answersAt(
   lines: readonly FeedLine[],
   atMs: number,

@@ -1,17 +1,19 @@
-/** The lessons: those that the build collected, and those that the user has opened as a file. */
+/**
+ * Keeps the list of lessons for the Lessons view and the demo. A lesson is a scenario (simulator/scenarios) with its
+ * texts. The build collects the built-in ones into one file, and the user can add others.
+ */
 import { signal } from '@preact/signals';
-import { splitLesson, parseScenario, parseTexts } from '../../../simulator/scenarios/index.js';
-import { textOf } from './files.js';
-import type { Language } from '../views/translations.js';
+import {
+  parseScenario,
+  parseTexts,
+  splitLesson,
+  type Language,
+  type StepTexts,
+} from '../../../simulator/scenarios/index.js';
+import { loadAsset } from './files.js';
 
 /** The path of the lessons' file; the build sets it. */
 declare const LESSONS_FILE: string;
-
-export interface StepTexts {
-  readonly title: string;
-  readonly happens: string;
-  readonly proves: string;
-}
 
 export interface LessonTexts {
   readonly title: string;
@@ -22,7 +24,7 @@ export interface LessonTexts {
 export interface LessonSource {
   readonly name: string;
   readonly text: string;
-  /** The wrong rule that the lesson demonstrates; null: none. */
+  /** The deliberately wrong rule that the lesson demonstrates, or null. */
   readonly rule: { readonly name: string; readonly thenOn: boolean } | null;
   readonly texts: Readonly<Record<Language, LessonTexts>>;
   /** The text of the user's file; absent for a built-in lesson. */
@@ -39,7 +41,7 @@ export function loadLessons(): Promise<void> {
 }
 
 async function load(): Promise<void> {
-  const text = await textOf(LESSONS_FILE);
+  const text = await loadAsset(LESSONS_FILE);
   if (text === null) loading = null;
   else lessons.value = [...(JSON.parse(text) as LessonSource[]), ...lessons.value];
 }
@@ -49,9 +51,15 @@ export function addLesson(name: string, file: string): LessonSource {
   const { scenario, texts } = splitLesson(file);
   const { title, about, steps } =
     texts === null ? { title: name, about: '', steps: new Map() } : parseTexts(name, texts);
-  const own = { title, about, steps: Object.fromEntries(steps) as LessonTexts['steps'] };
+  const userTexts = { title, about, steps: Object.fromEntries(steps) as LessonTexts['steps'] };
   const { rule } = parseScenario(name, scenario);
-  const added = { name, text: scenario, file, rule, texts: { en: own, es: own, fr: own } };
+  const added = {
+    name,
+    text: scenario,
+    file,
+    rule,
+    texts: { en: userTexts, es: userTexts, fr: userTexts },
+  };
   lessons.value = [...lessons.value.filter((each) => each.name !== name), added];
   return added;
 }

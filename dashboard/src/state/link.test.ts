@@ -1,5 +1,5 @@
 import { decodeScript, encodeScript, type Script } from '../../../simulator/playground/index.js';
-import { packed, unpacked } from './link.js';
+import { compressLink, decompressLink } from './link.js';
 
 function scriptOf(text: string): Script {
   const files = [{ path: 'log/1.jsonl', text }];
@@ -9,16 +9,16 @@ function scriptOf(text: string): Script {
 
 test('a short script stays as it is, a long one is compressed, and both can be read back', async () => {
   const short = encodeScript(scriptOf('x'));
-  expect(await packed(short)).toBe(short);
-  expect(await unpacked(short)).toBe(short);
+  expect(await compressLink(short)).toBe(short);
+  expect(await decompressLink(short)).toBe(short);
 
   const script = scriptOf('{"index":1,"put":{"key":"ä","value":"1"}}\n'.repeat(2_000));
-  const link = await packed(encodeScript(script));
+  const link = await compressLink(encodeScript(script));
   expect(link).toMatch(/^2\.[\w-]+$/);
   expect(link.length).toBeLessThan(encodeScript(script).length / 10);
-  expect(decodeScript(await unpacked(link))).toEqual(script);
+  expect(decodeScript(await decompressLink(link))).toEqual(script);
 });
 
 test.each(['2.', '2.AAAA', '2.%%%'])('%s is not a script', async (link) => {
-  await expect(unpacked(link).then(decodeScript)).rejects.toThrow();
+  await expect(decompressLink(link).then(decodeScript)).rejects.toThrow();
 });

@@ -1,4 +1,7 @@
-/** The columns of the log view. Entries that no user wrote are folded: they would hide what happened to the data. */
+/**
+ * Chooses which log entries the table of logs and the ring show. Each column is one index on all nodes. Entries that no
+ * user wrote ("housekeeping") are folded into thin columns, so that they do not hide what happened to the data.
+ */
 import type { LogCell, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 
 export interface Column {
@@ -22,8 +25,8 @@ const HOUSEKEEPING = new Set([
 const isHousekeeping = ({ kind, operation = '' }: LogCell): boolean =>
   kind === 'empty' || kind === 'snapshot' || HOUSEKEEPING.has(operation);
 
-/** Ascending: the newest entries, with at most `shown` that are not folded, and `folded` that are. */
-export function columnsOf(
+/** Returns the newest columns in ascending order: at most `shown` normal ones, and `folded` folded ones. */
+export function selectColumns(
   members: readonly MemberStatus[],
   shown: number,
   folded: number,
@@ -34,14 +37,14 @@ export function columnsOf(
       cells.set(cell.index, (cells.get(cell.index) ?? true) && isHousekeeping(cell));
     }
   }
-  const newestFirst = [...cells.keys()].sort((one, other) => other - one);
+  const newestFirst = [...cells.keys()].sort((a, b) => b - a);
   const columns: Column[] = [];
-  const left = { shown, folded };
+  const remaining = { shown, folded };
   for (const index of newestFirst) {
     const isFolded = cells.get(index) === true;
     const kind = isFolded ? 'folded' : 'shown';
-    if (left[kind] === 0) break;
-    left[kind] -= 1;
+    if (remaining[kind] === 0) break;
+    remaining[kind] -= 1;
     columns.push({ index, isFolded });
   }
   return columns.reverse();
@@ -52,16 +55,16 @@ export const cellsIn = (
   members: readonly MemberStatus[],
   columns: readonly Column[],
 ): readonly LogCell[] =>
-  members.flatMap((member) => columns.flatMap(({ index }) => placeOf(member, index).cell ?? []));
+  members.flatMap((member) => columns.flatMap(({ index }) => findCell(member, index).cell ?? []));
 
 /** The cell of a node at an index, and what is known about it there. */
-export interface Place {
+export interface CellState {
   readonly cell: LogCell | undefined;
-  /** `gone`: the entry is in the snapshot, or was not loaded. */
+  /** An `open` entry is not known to be committed. One that is `gone` is in the snapshot, or was not loaded. */
   readonly state: 'committed' | 'open' | 'missing' | 'gone';
 }
 
-export function placeOf({ status }: MemberStatus, index: number): Place {
+export function findCell({ status }: MemberStatus, index: number): CellState {
   if (status === undefined || index > status.lastIndex)
     return { cell: undefined, state: 'missing' };
   const cell = status.log.find((each) => each.index === index);

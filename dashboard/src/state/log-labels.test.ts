@@ -1,11 +1,11 @@
-import { labeller } from './log-labels.js';
+import { createLabeller } from './log-labels.js';
 
-function labels(most: number, ...texts: string[]): string[] {
+function labels(lengthMax: number, ...texts: string[]): string[] {
   const cells = texts.map((text, index) => {
     const [operation, key, , value] = text.split(' ');
     return { index, term: 1, kind: 'command', text, operation, key, value };
   });
-  return cells.map(labeller(cells, most));
+  return cells.map(createLabeller(cells, lengthMax));
 }
 
 test('short keys keep their values', () => {

@@ -1,41 +1,49 @@
-/** Short labels for log entries. Real keys are long and much alike, so a label has the part that tells them apart. */
+/**
+ * Makes labels of a few characters for the log entries in the table of logs and in the ring. Real keys are long and
+ * much alike, so a label shows the part in which its key differs from the other visible keys.
+ */
 import type { LogCell } from '../../../proto/generated/relevo/v1/status.js';
 
 const SYMBOLS: Readonly<Record<string, string>> = { empty: '∗', snapshot: '▣', membership: '⚇' };
+const NAME_LENGTH_MIN = 3;
 const SEPARATOR = /[/_.:-]/;
 
-/** `cells`: all that are shown together. Returns a function that labels one of them with at most `most` characters. */
-export function labeller(cells: readonly LogCell[], most: number): (cell: LogCell) => string {
+/** Returns a function that labels one of the visible `cells` with at most `lengthMax` characters. */
+export function createLabeller(
+  cells: readonly LogCell[],
+  lengthMax: number,
+): (cell: LogCell) => string {
   const keys = [...new Set(cells.flatMap((cell) => cell.key ?? []))];
   return ({ kind, operation = '', key, value }) => {
-    if (key === undefined) return SYMBOLS[kind] ?? cut(operation, most);
+    if (key === undefined) return SYMBOLS[kind] ?? truncate(operation, lengthMax);
     const sign = operation === 'delete' ? '−' : '';
-    if (value !== undefined && key.length <= most / 2) return cut(`${key}=${value}`, most);
-    return sign + tellingPart(key, keys, most - sign.length);
+    if (value !== undefined && key.length <= lengthMax / 2)
+      return truncate(`${key}=${value}`, lengthMax);
+    return sign + distinctPart(key, keys, lengthMax - sign.length);
   };
 }
 
-const cut = (text: string, most: number): string =>
-  text.length <= most ? text : `${text.slice(0, most - 1)}…`;
+const truncate = (text: string, lengthMax: number): string =>
+  text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 
-/** The part that ends with the word in which the key first differs from the key that is most like it. */
-function tellingPart(key: string, keys: readonly string[], most: number): string {
-  if (key.length <= most) return key;
-  const others = keys.filter((other) => other !== key);
+/** Returns the part of the key that ends with the word in which it first differs from the most similar key. */
+function distinctPart(key: string, keys: readonly string[], lengthMax: number): string {
+  if (key.length <= lengthMax) return key;
+  const others = keys.filter((b) => b !== key);
   const difference =
-    others.length === 0 ? key.length : Math.max(...others.map((other) => sharedLength(key, other)));
+    others.length === 0 ? key.length : Math.max(...others.map((b) => commonPrefixLength(key, b)));
   const toSeparator = key.slice(difference).search(SEPARATOR);
   const end = toSeparator < 0 ? key.length : difference + Math.max(1, toSeparator);
-  if (end - difference >= most) return cut(key.slice(difference), most);
-  if (end < most) return cut(key, most);
-  const part = key.slice(end - most + 1, end);
+  if (end - difference >= lengthMax) return truncate(key.slice(difference), lengthMax);
+  if (end < lengthMax) return truncate(key, lengthMax);
+  const part = key.slice(end - lengthMax + 1, end);
   // After a slash, the name is complete.
-  const slash = part.lastIndexOf('/', difference - (end - most + 1) - 1);
-  return slash >= 0 && slash < part.length - 3 ? part.slice(slash + 1) : `…${part}`;
+  const slash = part.lastIndexOf('/', difference - (end - lengthMax + 1) - 1);
+  return slash >= 0 && slash < part.length - NAME_LENGTH_MIN ? part.slice(slash + 1) : `…${part}`;
 }
 
-function sharedLength(one: string, other: string): number {
+function commonPrefixLength(a: string, b: string): number {
   let length = 0;
-  while (length < one.length && one[length] === other[length]) length += 1;
+  while (length < a.length && a[length] === b[length]) length += 1;
   return length;
 }

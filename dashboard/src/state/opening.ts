@@ -1,27 +1,24 @@
-/** What the dashboard shows first. The part of the URL after `#` decides it. */
+/**
+ * Decides what the dashboard shows when it is loaded. It reads the part of the URL after `#`, which browsers never send
+ * to a server. That part may contain a shared playground, a lesson, or the dashboard's token.
+ */
+import { findLive, openLive, openPlayground } from './commands.js';
 import { openLessonLink, startDemo } from './demo.js';
-import { isAlone } from './files.js';
-import { unpacked } from './link.js';
-import {
-  findLive,
-  isPlaying,
-  openLive,
-  openPlayground,
-  STANDARD_START,
-  tellPace,
-  TOKEN_KEY,
-} from './store.js';
+import { isStandalone } from './files.js';
+import { decompressLink } from './link.js';
+import { syncSpeed } from './playback.js';
+import { isPlaying, STANDARD_START, TOKEN_KEY } from './store.js';
 
 /**
- * `#s=`: a playground at a certain moment. `#lesson=`: a lesson. Otherwise the running cluster, or the playground if
- * there is none. The single-file dashboard begins with the demo.
+ * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
+ * the playground if there is none. The single-file dashboard begins with the demo.
  */
-export async function open(): Promise<void> {
-  const asked = new URLSearchParams(location.hash.slice(1));
-  const [script, lesson] = [asked.get('s'), asked.get('lesson')];
-  takeToken(asked.get('token'));
+export async function openFromUrl(): Promise<void> {
+  const parameters = new URLSearchParams(location.hash.slice(1));
+  const [script, lesson] = [parameters.get('s'), parameters.get('lesson')];
+  takeToken(parameters.get('token'));
   if (script === null && lesson === null) {
-    if (isAlone) await startDemo();
+    if (isStandalone) await startDemo();
     else if (!(await openLive())) openPlayground({ start: STANDARD_START });
     return;
   }
@@ -30,14 +27,14 @@ export async function open(): Promise<void> {
     await openLessonLink(lesson);
     return;
   }
-  openPlayground({ link: await unpacked(script ?? '').catch(String) });
+  openPlayground({ link: await decompressLink(script ?? '').catch(String) });
   isPlaying.value = false;
-  tellPace();
+  syncSpeed();
 }
 
 /** Keeps the token for this tab, and removes it from the URL, which the user may share. */
-function takeToken(given: string | null): void {
-  if (given === null) return;
-  sessionStorage.setItem(TOKEN_KEY, given);
+function takeToken(token: string | null): void {
+  if (token === null) return;
+  sessionStorage.setItem(TOKEN_KEY, token);
   history.replaceState(null, '', location.pathname);
 }

@@ -1,9 +1,15 @@
-/** Slow motion while messages travel, so that one sees them without waiting long for the timers. */
+/**
+ * Slows the playground and its playback down while messages travel. Messages take milliseconds and timers take seconds,
+ * so no constant speed would let the user follow both.
+ */
 
-/** Up to real time, a message is visible for at least this long, ms, divided by the speed. */
-const TRAVEL_MS = 120;
+/** At normal speed, a message stays visible for at least this long. */
+const VISIBLE_MS_MIN = 120;
 
-/** A factor for the speed. `travelMs`: how long the fastest message takes that is on its way; Infinity if there is none. */
-export function paceAt(speed: number, travelMs: number): number {
-  return speed > 1 ? 1 : Math.min(1, travelMs / TRAVEL_MS);
+/**
+ * Returns a factor for the speed, from 0 to 1. `travelMs` is the travel time of the fastest message in flight, or
+ * Infinity if there is none. A speed above real time is never reduced.
+ */
+export function slowMotionFactor(speed: number, travelMs: number): number {
+  return speed > 1 ? 1 : Math.min(1, travelMs / VISIBLE_MS_MIN);
 }

@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { leadershipOf } from './timeline.js';
-import { unheard } from './silence.js';
+import { markUnknown } from './silence.js';
+import { findLeadership } from './timeline.js';
 
 test('no node is shown as alive while the proxy is silent', () => {
   const member = {
@@ -19,8 +19,8 @@ test('no node is shown as alive while the proxy is silent', () => {
     proxies: [{ name: 'proxy', up: true, leader: 1, queued: 0, reads: 1, writes: 1 }],
     health: { serves: true, voters: 3, votersCounted: 3, failuresTolerated: 1 },
   } as unknown as ClusterStatus;
-  const shown = unheard(status);
-  expect(leadershipOf({ status: shown }).leader).toBe(0);
+  const shown = markUnknown(status);
+  expect(findLeadership({ status: shown }).leader).toBe(0);
   expect(shown).toMatchObject({ examined: 0, health: undefined, faults: [] });
   expect(shown.links[0]).toMatchObject({ open: false, sent: [] });
   expect(shown.proxies[0]).toMatchObject({ up: false, leader: 0 });

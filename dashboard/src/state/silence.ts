@@ -1,7 +1,10 @@
-/** Marks everything in the last known status as unknown, because the proxy no longer answers. */
+/**
+ * What the dashboard shows while its proxy does not answer. The last status may say that all is well, and an operator
+ * must not take that for the present. So every node is shown as silent, and every link as closed.
+ */
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
 
-export function unheard(status: ClusterStatus): ClusterStatus {
+export function markUnknown(status: ClusterStatus): ClusterStatus {
   return {
     ...status,
     members: status.members.map((member) => ({ ...member, state: 'silent', problem: '' })),

@@ -36,7 +36,7 @@ test('a reign begins when the term or the leader changes', () => {
     frameAt(20, memberOf(1, 'leader', 1), memberOf(2, 'follower', 1)),
     frameAt(30, memberOf(1, 'leader', 1), memberOf(2, 'candidate', 2)),
   );
-  expect(timeline.reigns).toEqual([
+  expect(timeline.periods).toEqual([
     { fromMs: 0, term: 0, leader: 0 },
     { fromMs: 10, term: 1, leader: 1 },
     { fromMs: 30, term: 2, leader: 0 },
@@ -46,7 +46,7 @@ test('a reign begins when the term or the leader changes', () => {
 test('a new history keeps the frames before it, and discards the later ones', () => {
   const timeline = timelineOf(frameAt(0), frameAt(10), frameAt(20), frameAt(30));
   const line = (atMs: number) => ({ atMs, node: 0, kind: 'action', text: String(atMs) });
-  timeline.say([line(5), line(20), line(25)]);
+  timeline.addLines([line(5), line(20), line(25)]);
   timeline.cut(20);
   timeline.add(frameAt(20));
   expect(times(timeline)).toEqual([0, 10, 20]);

@@ -1,14 +1,17 @@
-/** The history that the dashboard has seen. Old frames are thinned out; lines are kept. */
+/**
+ * Keeps the history that the time slider moves through: frames (statuses of the cluster) and feed lines (events). To
+ * bound the memory, old frames are thinned out, and the oldest lines are dropped.
+ */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Frame } from '../sources/source.js';
 import { isElectionLine } from './elections.js';
 
 const FRAMES_MAX = 3_000;
 /** The number of newest frames that are never thinned out. */
-const NEWEST = 1_500;
+const RECENT_FRAMES = 1_500;
 const LINES_MAX = 5_000;
 
-/** A period with one term and one leader; leader 0: there was none. */
+/** A period with one term and one leader. `leader` is 0 if there was none. */
 export interface LeadershipPeriod {
   readonly fromMs: number;
   readonly term: number;
@@ -25,27 +28,27 @@ export interface Mark {
 export class Timeline {
   frames: Frame[] = [];
   lines: FeedLine[] = [];
-  reigns: LeadershipPeriod[] = [];
+  periods: LeadershipPeriod[] = [];
 
   clear(): void {
     this.frames = [];
     this.lines = [];
-    this.reigns = [];
+    this.periods = [];
   }
 
   add(frame: Frame): void {
     // If several frames have the same time, keep only the last one.
     if (this.frames.at(-1)?.status.atMs === frame.status.atMs) this.frames.pop();
     this.frames.push(frame);
-    const { term, leader } = leadershipOf(frame);
-    const newest = this.reigns.at(-1);
+    const { term, leader } = findLeadership(frame);
+    const newest = this.periods.at(-1);
     if (newest?.term !== term || newest.leader !== leader) {
-      this.reigns.push({ fromMs: frame.status.atMs, term, leader });
+      this.periods.push({ fromMs: frame.status.atMs, term, leader });
     }
     if (this.frames.length > FRAMES_MAX) this.#thin();
   }
 
-  say(lines: readonly FeedLine[]): void {
+  addLines(lines: readonly FeedLine[]): void {
     this.lines.push(...lines);
     if (this.lines.length > LINES_MAX) this.lines.splice(0, this.lines.length - LINES_MAX);
   }
@@ -62,13 +65,13 @@ export class Timeline {
     return low;
   }
 
-  /** All times that one can step to, ascending: of the frames, and of the events of elections between them. */
+  /** Returns the times of all frames and of the election events between them, in ascending order. */
   moments(): readonly number[] {
     const frames = this.frames.map(({ status }) => status.atMs);
     const [first = 0, last = 0] = [frames[0], frames.at(-1)];
     const events = this.lines.filter((line) => isElectionLine(line)).map(({ atMs }) => atMs);
     const within = events.filter((atMs) => atMs > first && atMs < last);
-    return [...new Set([...frames, ...within])].sort((one, other) => one - other);
+    return [...new Set([...frames, ...within])].sort((a, b) => a - b);
   }
 
   marks(): readonly Mark[] {
@@ -83,30 +86,30 @@ export class Timeline {
   cut(atMs: number): void {
     this.frames = this.frames.filter(({ status }) => status.atMs < atMs);
     this.lines = this.lines.filter((line) => line.atMs <= atMs);
-    this.reigns = this.reigns.filter(({ fromMs }) => fromMs < atMs);
+    this.periods = this.periods.filter(({ fromMs }) => fromMs < atMs);
   }
 
   /** Removes every second one of the older frames. */
   #thin(): void {
-    const old = this.frames.slice(0, -NEWEST).filter((_frame, at) => at % 2 === 0);
-    this.frames = [...old, ...this.frames.slice(-NEWEST)];
+    const old = this.frames.slice(0, -RECENT_FRAMES).filter((_frame, at) => at % 2 === 0);
+    this.frames = [...old, ...this.frames.slice(-RECENT_FRAMES)];
   }
 }
 
 /** The highest term of all running nodes, and the leader of that term. */
-export function leadershipOf({ status }: Frame): {
+export function findLeadership({ status }: Frame): {
   readonly term: number;
   readonly leader: number;
 } {
   let term = 0;
   let leader = 0;
-  for (const { state, status: own, node } of status.members) {
-    if (own === undefined || state !== 'up') continue;
-    if (own.term > term) {
-      term = own.term;
+  for (const { state, status: report, node } of status.members) {
+    if (report === undefined || state !== 'up') continue;
+    if (report.term > term) {
+      term = report.term;
       leader = 0;
     }
-    if (own.term === term && own.role === 'leader') leader = node;
+    if (report.term === term && report.role === 'leader') leader = node;
   }
   return { term, leader };
 }

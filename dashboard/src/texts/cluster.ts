@@ -1,4 +1,7 @@
-/** The texts of the views Cluster and Metrics: the English one, with Spanish and French. */
+/**
+ * The texts of the views Cluster and Metrics. Each key is the English text that a component passes to `t`
+ * (translations.ts), and its value is the text in Spanish and French. `{name}` is a parameter.
+ */
 export const CLUSTER_TEXTS = {
   Health: ['Estado', 'Santé'],
   'a majority is {count}': ['la mayoría es {count}', 'la majorité est de {count}'],
@@ -32,9 +35,9 @@ export const CLUSTER_TEXTS = {
     '{old} cedió el puesto, {next} ganó el mandato {term}',
     '{old} a passé la main, {next} a gagné le mandat {term}',
   ],
-  '{old} could not go on, {next} won term {term}': [
-    '{old} no pudo seguir, {next} ganó el mandato {term}',
-    '{old} n’a pas pu continuer, {next} a gagné le mandat {term}',
+  '{old} reported a problem, {next} won term {term}': [
+    '{old} informó de un problema, {next} ganó el mandato {term}',
+    '{old} a signalé un problème, {next} a gagné le mandat {term}',
   ],
   'detection {detection}, election {election}, no write waited': [
     'detección {detection}, elección {election}, ninguna escritura esperó',
@@ -101,10 +104,11 @@ export const CLUSTER_TEXTS = {
     'no se hizo, porque el proxy no responde',
     'pas fait, car le proxy ne répond pas',
   ],
-  'The cluster has sent no update for {time}. The page shows an old state, which may be wrong.': [
-    'El clúster no envía novedades desde hace {time}. La página muestra un estado antiguo, que puede ser erróneo.',
-    'Le cluster n’a rien envoyé depuis {time}. La page montre un ancien état, peut-être faux.',
-  ],
+  'The cluster has sent no update for {time}. The dashboard shows an old state, which may be wrong.':
+    [
+      'El clúster no envía novedades desde hace {time}. La página muestra un estado antiguo, que puede ser erróneo.',
+      'Le cluster n’a rien envoyé depuis {time}. La page montre un ancien état, peut-être faux.',
+    ],
   'checked {count} times': ['comprobadas {count} veces', 'vérifiées {count} fois'],
   'a property is broken': ['una propiedad no se cumple', 'une propriété est violée'],
   'all properties hold': ['se cumplen todas las propiedades', 'toutes les propriétés tiennent'],

@@ -1,4 +1,7 @@
-/** The texts of the data browser: the English one, with Spanish and French. */
+/**
+ * The texts of the data browser. Each key is the English text that a component passes to `t` (translations.ts), and its
+ * value is the text in Spanish and French. `{name}` is a parameter.
+ */
 export const DATA_TEXTS = {
   '1 key': ['1 clave', '1 clé'],
   '{count} keys': ['{count} claves', '{count} clés'],

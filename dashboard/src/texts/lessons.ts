@@ -1,4 +1,7 @@
-/** The texts of the lessons, the menus and the help: the English one, with Spanish and French. */
+/**
+ * The texts of the Lessons view, the menus and the help. Each key is the English text that a component passes to `t`
+ * (translations.ts), and its value is the text in Spanish and French. `{name}` is a parameter.
+ */
 export const LESSON_TEXTS = {
   Cluster: ['Clúster', 'Cluster'],
   Data: ['Datos', 'Données'],

@@ -1,26 +1,23 @@
-/** Actions on the keys and on the selected node. */
+/**
+ * The panel of the Cluster view in which the user acts: it has the form for requests, and the buttons that stop nodes,
+ * inject faults and change the members. Actions that real processes cannot do appear only in the playground.
+ */
 import type { MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { Action } from '../../../simulator/playground/index.js';
+import { applyAction } from '../state/commands.js';
 import {
-  describeFailure,
-  type Action,
-  type CallStatus,
-} from '../../../simulator/playground/index.js';
-import { useRef, useState } from 'preact/hooks';
-import type { ActionAnswer } from '../sources/source.js';
-import {
-  applyAction,
-  calls,
   frame,
   isPresenting,
   kind,
-  nameOf,
-  say,
+  nodeName,
+  showToast,
   selected,
   source,
 } from '../state/store.js';
 import { Conditions } from './conditions.js';
-import { standingOf } from './labels.js';
-import { t, translate, type Text } from './translations.js';
+import { displayRole } from './labels.js';
+import { Calls, KeyForm } from './requests.js';
+import { t, type Text } from './translations.js';
 
 export function Actions() {
   const readOnly = source.value?.readOnly ?? null;
@@ -52,93 +49,14 @@ function Hint() {
   );
 }
 
-function KeyForm({ via }: { via: 'proxy' | number }) {
-  const [key, setKey] = useState('x');
-  const [value, setValue] = useState('1');
-  const [answer, setAnswer] = useState('');
-  const newest = useRef(0);
-  // Without a session: opening one would be the first entry, and an isolated leader cannot commit it.
-  const once = via !== 'proxy';
-  const run = async (what: Action): Promise<void> => {
-    newest.current += 1;
-    const asked = newest.current;
-    setAnswer(t('waiting …'));
-    const text = answerText(what, await applyAction(what));
-    if (asked === newest.current) setAnswer(text);
-  };
-  return (
-    <form
-      class="key-form"
-      onSubmit={(event) => {
-        event.preventDefault();
-        void run({ type: 'set', key, value, via, once });
-      }}
-    >
-      <label>
-        <span class="unseen">{t('key')}</span>
-        <input
-          value={key}
-          onInput={(event) => setKey(event.currentTarget.value)}
-          placeholder={t('key')}
-          id="key"
-        />
-      </label>
-      <label>
-        <span class="unseen">{t('value')}</span>
-        <input
-          value={value}
-          onInput={(event) => setValue(event.currentTarget.value)}
-          placeholder={t('value')}
-          id="value"
-        />
-      </label>
-      <button type="submit" class="accent" disabled={key === ''}>
-        {t('set')}
-      </button>
-      {(['get', 'delete'] as const).map((type) => (
-        <button
-          key={type}
-          type="button"
-          disabled={key === ''}
-          onClick={() => void run({ type, key, via, ...(type === 'delete' && { once }) })}
-        >
-          {t(type)}
-        </button>
-      ))}
-      <output>{answer}</output>
-    </form>
-  );
-}
-
-type Result = Pick<CallStatus, 'value' | 'revision' | 'succeeded'>;
-
-/** In the playground, the answer has no revision: the result appears in the list of requests. */
-function answerText(
-  { type }: Action,
-  { ok, reason = 'not done', revision, servedBy = '', ...rest }: ActionAnswer,
-): string {
-  if (!ok) return reason;
-  if (revision === undefined) return '';
-  return t('{result} by {node}', {
-    result: resultText(type, { value: null, succeeded: null, ...rest, revision }),
-    node: servedBy,
-  });
-}
-
-function resultText(type: Action['type'], { value, revision, succeeded }: Result): string {
-  if (type === 'get') return value ?? t('no such key');
-  if (succeeded !== false) return t('revision {revision}', { revision: String(revision) });
-  return type === 'delete' ? t('no such key') : t('not written: the key has another value');
-}
-
 type Button = readonly [label: Text, action: Action, title?: Text];
 
 function NodeActions({ member }: { member: MemberStatus }) {
   const { node } = member;
   const isPlayground = kind.value === 'playground';
-  const standing = standingOf(member);
-  const isDown = standing === 'down';
-  const isPaused = standing === 'paused';
+  const role = displayRole(member);
+  const isDown = role === 'down';
+  const isPaused = role === 'paused';
   const buttons: readonly Button[] = isDown
     ? [
         ['start', { type: 'start', node }, 's'],
@@ -207,21 +125,21 @@ function ClusterActions({ member }: { member: MemberStatus | undefined }) {
 function Buttons({ buttons }: { buttons: readonly Button[] }) {
   return (
     <span class="buttons">
-      {buttons.map(([label, what, title]) => (
+      {buttons.map(([label, action, title]) => (
         <button
           key={label}
           type="button"
           title={title && t(title)}
-          onClick={() => void confirmed(what)}
+          onClick={() => void confirmAndApply(action)}
         >
-          {t(label, { name: nameOf(selected.value) })}
+          {t(label, { name: nodeName(selected.value) })}
         </button>
       ))}
     </span>
   );
 }
 
-const ENDS: ReadonlySet<Action['type']> = new Set([
+const DISABLING_ACTIONS: ReadonlySet<Action['type']> = new Set([
   'kill',
   'stop',
   'lose-power',
@@ -231,51 +149,30 @@ const ENDS: ReadonlySet<Action['type']> = new Set([
 ]);
 
 /** Asks the user first if the action makes a running cluster lose its quorum. */
-export async function confirmed(what: Action): Promise<void> {
+export async function confirmAndApply(action: Action): Promise<void> {
   const changesLive = kind.value === 'live' && source.value?.readOnly === null;
-  if (changesLive && ENDS.has(what.type) && 'node' in what && losesQuorum(what.node)) {
+  if (
+    changesLive &&
+    DISABLING_ACTIONS.has(action.type) &&
+    'node' in action &&
+    losesQuorum(action.node)
+  ) {
     const question = t('Without {name} there is no majority, so writes stop. Continue?', {
-      name: nameOf(what.node),
+      name: nodeName(action.node),
     });
     if (!window.confirm(question)) {
-      say(t('cancelled'));
+      showToast(t('cancelled'));
       return;
     }
   }
-  await applyAction(what);
+  await applyAction(action);
 }
 
 function losesQuorum(node: number): boolean {
   const members = frame.value?.status.members ?? [];
   const voters = members.find(({ status }) => status !== undefined)?.status?.voters ?? [];
-  const left = members.filter(
+  const remaining = members.filter(
     (each) => each.state === 'up' && each.node !== node && voters.includes(each.node),
   );
-  return left.length <= voters.length / 2;
-}
-
-/** The latest requests in the playground, newest first. */
-function Calls() {
-  const all = calls.value.slice(-6).reverse();
-  if (kind.value !== 'playground' || all.length === 0) return null;
-  return (
-    <ul class="calls" aria-label={t('requests')}>
-      {all.map((call) => (
-        <li key={call.call} class={call.outcome}>
-          <code>{`${t(call.action.type === 'cas' ? 'set' : call.action.type)} ${call.action.key}${'value' in call.action ? ` ${call.action.value}` : ''}`}</code>
-          <span>{outcomeText(call)}</span>
-        </li>
-      ))}
-    </ul>
-  );
-}
-
-function outcomeText(call: CallStatus): string {
-  if (call.outcome === 'pending') return t('waiting …');
-  const failure = describeFailure(call);
-  if (failure !== null) return translate(failure);
-  return t('{result} by {node}', {
-    result: resultText(call.action.type, call),
-    node: nameOf(call.servedBy),
-  });
+  return remaining.length <= voters.length / 2;
 }

@@ -1,33 +1,36 @@
-/** Shows active faults with a button that ends them, errors of the source, and the last message. */
+/**
+ * The warnings that appear above every view, so that the user cannot miss them: errors of the source, violated safety
+ * properties, an unhealthy cluster, injected faults, and a proxy that does not answer.
+ */
+import { phrase, type Phrase } from '../../../core/events/phrase.js';
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { describeCuts, named } from '../../../simulator/playground/index.js';
+import { applyAction } from '../state/commands.js';
 import {
-  applyAction,
   cursor,
   frame,
-  isLost,
+  isDisconnected,
   isPresenting,
   kind,
   names,
-  said,
+  toast,
   silentMs,
   source,
-  trouble,
+  sourceError,
   view,
 } from '../state/store.js';
-import { msText } from './labels.js';
-import { healthOf } from './overview.js';
+import { formatMs } from './formats.js';
+import { summariseHealth } from './overview.js';
 import { t, translate } from './translations.js';
-import { phrase, type Phrase } from '../../../core/events/phrase.js';
 
 export function Banner() {
-  const faults = faultsOf(frame.value?.status);
+  const faults = listFaults(frame.value?.status);
   const broken = frame.value?.status.broken;
   return (
     <div class="banners">
-      {trouble.value !== null && (
+      {sourceError.value !== null && (
         <p class="banner bad" role="alert">
-          {trouble.value}
+          {sourceError.value}
         </p>
       )}
       {broken && (
@@ -35,8 +38,8 @@ export function Banner() {
           {translate(phrase('violated', { Violation: broken }))}
         </p>
       )}
-      <Sickness />
-      <Differences />
+      <HealthWarning />
+      <DivergenceAlarm />
       {faults.length > 0 && (
         <p class="banner warning" role="status">
           <b>{t('faults are active')}</b>
@@ -48,15 +51,15 @@ export function Banner() {
           )}
         </p>
       )}
-      <p class="said" aria-live="polite">
-        {said.value === null ? '' : named(said.value, names.value)}
+      <p class="toast" aria-live="polite">
+        {toast.value === null ? '' : named(toast.value, names.value)}
       </p>
     </div>
   );
 }
 
 /** The alarm of a running cluster whose nodes have different data. */
-function Differences() {
+function DivergenceAlarm() {
   const status = frame.value?.status;
   if (status?.health?.statesDiffer !== true) return null;
   const problems = status.members.filter(({ problem }) => problem !== '');
@@ -68,7 +71,7 @@ function Differences() {
   );
 }
 
-function faultsOf(status: ClusterStatus | undefined): readonly Phrase[] {
+function listFaults(status: ClusterStatus | undefined): readonly Phrase[] {
   if (status === undefined) return [];
   const nodes = status.members.map(({ node }) => node);
   const cuts = status.links.filter(({ cut }) => cut);
@@ -76,15 +79,15 @@ function faultsOf(status: ClusterStatus | undefined): readonly Phrase[] {
 }
 
 /** A warning over the whole cluster view: the data may be out of date. */
-export function Lost() {
-  if (!isLost.value || cursor.value !== null) return null;
+export function DisconnectedWarning() {
+  if (!isDisconnected.value || cursor.value !== null) return null;
   return (
     <p class="lost" role="alert">
       <b>{t('The proxy does not answer.')}</b>
       <span>
         {t(
-          'The cluster has sent no update for {time}. The page shows an old state, which may be wrong.',
-          { time: msText(Math.round((silentMs.value ?? 0) / 1_000) * 1_000) },
+          'The cluster has sent no update for {time}. The dashboard shows an old state, which may be wrong.',
+          { time: formatMs(Math.round((silentMs.value ?? 0) / 1_000) * 1_000) },
         )}
       </span>
     </p>
@@ -92,10 +95,10 @@ export function Lost() {
 }
 
 /** What is wrong with a running cluster, for the views that do not show it anyway. */
-function Sickness() {
+function HealthWarning() {
   const status = frame.value?.status;
-  if (kind.value !== 'live' || status === undefined || isLost.value) return null;
-  const { tone, summary, meaning } = healthOf(status);
+  if (kind.value !== 'live' || status === undefined || isDisconnected.value) return null;
+  const { tone, summary, meaning } = summariseHealth(status);
   if (tone === 'good' || (view.value === 'cluster' && !isPresenting.value)) return null;
   return (
     <p class={`banner ${tone}`} role="status">
@@ -105,9 +108,13 @@ function Sickness() {
 }
 
 /** Whether all checked properties hold. A banner names the broken one. */
-export function Lamp() {
+export function SafetyLight() {
   const status = frame.value?.status;
-  if ((isLost.value && cursor.value === null) || status === undefined || status.examined === 0)
+  if (
+    (isDisconnected.value && cursor.value === null) ||
+    status === undefined ||
+    status.examined === 0
+  )
     return null;
   const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
   return (

@@ -1,11 +1,16 @@
-/** The mutants: bugs of other systems that the checkers must find, each with its counter-example step by step. */
+/**
+ * Lists the mutants in the Lessons view, and shows the counter-example of one step by step. A mutant is a deliberately
+ * wrong rule of the protocol, which the tests must find. The traces exist only in English, so this part is not
+ * translated.
+ */
 import { useEffect } from 'preact/hooks';
-import { bugs, loadBugs, opened, openTrace, traceAt } from '../state/catalogue.js';
-import { openPlayground, STANDARD_START, view } from '../state/store.js';
+import { bugs, loadBugs, currentTrace, openTrace, traceStep } from '../state/catalogue.js';
+import { openPlayground } from '../state/commands.js';
+import { STANDARD_START, view } from '../state/store.js';
 
 /** How many steps to show before and after the selected one. */
-const BEFORE = 5;
-const AFTER = 3;
+const STEPS_BEFORE = 5;
+const STEPS_AFTER = 3;
 
 export function Catalogue() {
   useEffect(() => void loadBugs(), []);
@@ -24,15 +29,15 @@ export function Catalogue() {
 }
 
 export function OpenTrace() {
-  const open = opened.value;
-  if (open === null) return null;
-  const { bug, head, steps } = open;
+  const trace = currentTrace.value;
+  if (trace === null) return null;
+  const { bug, head, steps } = trace;
   const last = steps.length - 1;
-  const at = Math.min(traceAt.value, last);
-  const go = (to: number): void => {
-    traceAt.value = Math.max(0, Math.min(last, to));
+  const at = Math.min(traceStep.value, last);
+  const goToStep = (to: number): void => {
+    traceStep.value = Math.max(0, Math.min(last, to));
   };
-  const from = Math.max(0, at - BEFORE);
+  const from = Math.max(0, at - STEPS_BEFORE);
   return (
     <section class="trace" aria-label={`counter-example of ${bug.name}`}>
       <div>
@@ -40,16 +45,21 @@ export function OpenTrace() {
         <p class="quiet">{`${bug.name} · ${bug.rule} · ${bug.foundBy} · ${bug.source}`}</p>
       </div>
       <p class="row">
-        <button type="button" onClick={() => (opened.value = null)}>
+        <button type="button" onClick={() => (currentTrace.value = null)}>
           all bugs
         </button>
-        <button type="button" disabled={at === 0} onClick={() => go(at - 1)}>
+        <button type="button" disabled={at === 0} onClick={() => goToStep(at - 1)}>
           previous step
         </button>
-        <button type="button" class="accent" disabled={at === last} onClick={() => go(at + 1)}>
+        <button
+          type="button"
+          class="accent"
+          disabled={at === last}
+          onClick={() => goToStep(at + 1)}
+        >
           next step
         </button>
-        <button type="button" disabled={at === last} onClick={() => go(last)}>
+        <button type="button" disabled={at === last} onClick={() => goToStep(last)}>
           last step
         </button>
         <input
@@ -58,16 +68,16 @@ export function OpenTrace() {
           min={0}
           max={last}
           value={at}
-          onInput={({ currentTarget }) => go(Number(currentTarget.value))}
+          onInput={({ currentTarget }) => goToStep(Number(currentTarget.value))}
         />
-        <output>{`${String(at + 1)} of ${String(steps.length)}`}</output>
-        <button type="button" onClick={() => tryIt(bug.name)}>
+        <output>{`${at + 1} of ${steps.length}`}</output>
+        <button type="button" onClick={() => tryInPlayground(bug.name)}>
           try this bug in the playground
         </button>
       </p>
       {from === 0 && head.length > 0 && <pre class="quiet">{head.join('\n')}</pre>}
       <ol start={from + 1}>
-        {steps.slice(from, at + AFTER + 1).map((lines, index) => (
+        {steps.slice(from, at + STEPS_AFTER + 1).map((lines, index) => (
           <li key={from + index} {...(from + index === at && { 'aria-current': 'step' })}>
             <pre class={from + index > at ? 'quiet' : ''}>{lines.join('\n')}</pre>
           </li>
@@ -78,7 +88,7 @@ export function OpenTrace() {
 }
 
 /** Starts a playground with the same wrong rule. The user has to find out how to break the cluster. */
-function tryIt(name: string): void {
+function tryInPlayground(name: string): void {
   openPlayground({ start: { ...STANDARD_START, rulesOff: [name] } });
   view.value = 'cluster';
 }

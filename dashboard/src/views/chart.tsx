@@ -1,25 +1,30 @@
-/** One series over time, with both axes. */
+/**
+ * A line chart of one series over time, for the Metrics view. It wraps the library uPlot, which draws on a canvas, in a
+ * Preact component.
+ */
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
+import { formatTime } from './formats.js';
 import { useWidth } from './hooks.js';
-import { clockText } from './labels.js';
-import { numberText } from './translations.js';
+import { formatNumber } from './translations.js';
 
 const HEIGHT = 150;
+/** The vertical axis ends a little above the highest value. */
+const HEADROOM = 1.1;
 const FONT = '11px system-ui, sans-serif';
 /** Steps of the time axis, ms. */
 const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60].map((seconds) => 1_000 * seconds);
-const WHOLE_STEPS = Array.from({ length: 10 }, (_, power) =>
+const INTEGER_STEPS = Array.from({ length: 10 }, (_, power) =>
   [1, 2, 5].map((step) => step * 10 ** power),
 ).flat();
 
 interface Props {
-  /** Ms of the source, ascending. */
+  /** The time of each value in ascending order, in ms on the source's clock. */
   readonly times: readonly number[];
   readonly values: readonly number[];
   readonly unit: string;
   readonly label: string;
-  /** Reports the index under the pointer; null: none. */
+  /** Is called with the index of the value under the pointer, or with null when the pointer leaves. */
   readonly onPoint: (index: number | null) => void;
 }
 
@@ -28,20 +33,22 @@ export function Chart({ times, values, unit, label, onPoint }: Props) {
   const plot = useRef<uPlot | null>(null);
   useEffect(() => {
     if (box.current === null || width === 0) return;
-    const made = new uPlot(
-      optionsFor(box.current, width, unit, onPoint),
+    const chart = new uPlot(
+      createOptions(box.current, width, unit, onPoint),
       [[...times], [...values]],
       box.current,
     );
-    plot.current = made;
-    return () => made.destroy();
+    plot.current = chart;
+    return () => chart.destroy();
   }, [width, unit]);
   useEffect(() => plot.current?.setData([[...times], [...values]]), [times, values]);
   return <div class="chart" ref={box} role="img" aria-label={label} />;
 }
 
-/** A canvas does not know the style sheet. So it takes its colours from properties of the box, each time that it is drawn. */
-function optionsFor(
+/**
+ * CSS does not apply inside a canvas. So the colours are read from the box at each drawing, which follows dark mode.
+ */
+function createOptions(
   box: HTMLElement,
   width: number,
   unit: string,
@@ -59,7 +66,7 @@ function optionsFor(
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
     scales: {
       x: { time: false },
-      y: { range: (_plot, _least, most) => [0, Math.max(1, 1.1 * most)] },
+      y: { range: (_plot, _least, highest) => [0, Math.max(1, HEADROOM * highest)] },
     },
     series: [
       {},
@@ -76,7 +83,7 @@ function optionsFor(
         size: 26,
         space: 80,
         incrs: TIME_STEPS,
-        values: (_plot, ticks) => ticks.map((ms) => clockText(ms, 0)),
+        values: (_plot, ticks) => ticks.map((ms) => formatTime(ms, 0)),
       },
       {
         ...axis,
@@ -84,8 +91,8 @@ function optionsFor(
         label: unit,
         labelFont: FONT,
         labelSize: 14,
-        ...(unit !== 'ms' && { incrs: WHOLE_STEPS }),
-        values: (_plot, ticks) => ticks.map(numberText),
+        ...(unit !== 'ms' && { incrs: INTEGER_STEPS }),
+        values: (_plot, ticks) => ticks.map(formatNumber),
       },
     ],
   };

@@ -1,4 +1,7 @@
-/** A modal dialog that is open while it is drawn. The browser keeps the focus in it, and returns it afterwards. */
+/**
+ * A modal dialog, for the help and for confirmations. It is open as long as it is rendered. It uses the native element,
+ * so the browser keeps the focus inside it, and restores the focus afterwards.
+ */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 

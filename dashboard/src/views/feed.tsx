@@ -1,14 +1,18 @@
-/** Explains the events in plain language, newest first. A click on an event shows its moment. */
+/**
+ * The feed of the Cluster view: the events of the cluster as sentences, newest first, such as a vote and its reason. A
+ * click on an event shows the cluster at that moment.
+ */
 import { computed, signal } from '@preact/signals';
-import { named } from '../../../simulator/playground/index.js';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import { named } from '../../../simulator/playground/index.js';
 import { isElectionLine } from '../state/elections.js';
-import { look, names, nameOf, shownLines } from '../state/store.js';
-import { clockText, eventText } from './labels.js';
+import { seek } from '../state/playback.js';
+import { nodeName, names, visibleLines } from '../state/store.js';
+import { formatTime, formatEvent } from './formats.js';
 import { t } from './translations.js';
 
-const LINES_SHOWN = 80;
+const LINES_MAX = 80;
 /** The minimum time between two announcements to screen readers, ms. */
 const SPEAK_EVERY_MS = 2_000;
 
@@ -29,11 +33,11 @@ const FILTERS = {
 const filter = signal<keyof typeof FILTERS>('important');
 
 /** Includes removed nodes, because old events still name them. */
-let known: ReadonlyMap<number, string> = new Map();
-const everyName = computed(() => (known = new Map([...known, ...names.value])));
+let knownNames: ReadonlyMap<number, string> = new Map();
+const allNames = computed(() => (knownNames = new Map([...knownNames, ...names.value])));
 
 export function Feed() {
-  const newest = shownLines.value.filter(FILTERS[filter.value]).slice(-LINES_SHOWN).reverse();
+  const newest = visibleLines.value.filter(FILTERS[filter.value]).slice(-LINES_MAX).reverse();
   return (
     <section class="feed" aria-label={t('Events')}>
       <div class="row">
@@ -53,17 +57,17 @@ export function Feed() {
       </div>
       <ol tabIndex={0} class="card" aria-label={t('events, newest first')}>
         {newest.map((line, at) => (
-          <li key={`${String(line.atMs)}-${String(newest.length - at)}`} class={line.kind}>
-            <button type="button" title={t('show this moment')} onClick={() => look(line.atMs)}>
-              {clockText(line.atMs)}
+          <li key={`${line.atMs}-${newest.length - at}`} class={line.kind}>
+            <button type="button" title={t('show this moment')} onClick={() => seek(line.atMs)}>
+              {formatTime(line.atMs)}
             </button>
-            <p onClick={() => look(line.atMs)}>
+            <p onClick={() => seek(line.atMs)}>
               <Event line={line} />
             </p>
           </li>
         ))}
       </ol>
-      <Spoken />
+      <Announcer />
     </section>
   );
 }
@@ -72,8 +76,8 @@ function Event({ line }: { line: FeedLine }) {
   const { node } = line;
   return (
     <>
-      {node !== 0 && <b>{everyName.value.get(node) ?? nameOf(node)} </b>}
-      {named(eventText(line), everyName.value)}
+      {node !== 0 && <b>{allNames.value.get(node) ?? nodeName(node)} </b>}
+      {named(formatEvent(line), allNames.value)}
     </>
   );
 }
@@ -82,11 +86,11 @@ const LINES_PRESENTED = 3;
 
 /** The last events, for a lecture hall: the newest one is large. */
 export function NewestEvents() {
-  const newest = shownLines.value.filter(FILTERS.important).slice(-LINES_PRESENTED).reverse();
+  const newest = visibleLines.value.filter(FILTERS.important).slice(-LINES_PRESENTED).reverse();
   return (
     <section class="newest-events" aria-label={t('What happens')}>
       {newest.map((line, at) => (
-        <p key={`${String(line.atMs)}-${String(newest.length - at)}`} class={line.kind}>
+        <p key={`${line.atMs}-${newest.length - at}`} class={line.kind}>
           <Event line={line} />
         </p>
       ))}
@@ -95,10 +99,10 @@ export function NewestEvents() {
 }
 
 /** Announces the newest important event to screen readers. */
-function Spoken() {
+function Announcer() {
   const [text, setText] = useState('');
   const spokenAt = useRef(0);
-  const newest = shownLines.value.findLast(
+  const newest = visibleLines.value.findLast(
     ({ kind }) => kind === 'role' || kind === 'fault' || kind === 'broken',
   );
   useEffect(() => {
@@ -107,7 +111,7 @@ function Spoken() {
     const timer = setTimeout(() => {
       spokenAt.current = performance.now();
       setText(
-        `${newest.node === 0 ? '' : nameOf(newest.node)} ${named(eventText(newest), names.value)}`,
+        `${newest.node === 0 ? '' : nodeName(newest.node)} ${named(formatEvent(newest), names.value)}`,
       );
     }, wait);
     return () => clearTimeout(timer);

@@ -1,19 +1,25 @@
-/** Files that the user saves, opens, or drops on the page: recordings, and lessons as text. */
+/**
+ * Lets the user save a recording, and open a recording or a lesson, with a button or by dropping the file on the
+ * dashboard. The files are read in the browser, and never uploaded.
+ */
+import { errorMessage } from '../sources/messages.js';
+import { showRecording, exportRecording } from '../state/commands.js';
 import { openLessonFile } from '../state/demo.js';
-import { frames, kind, openRecorded, recording, say } from '../state/store.js';
-import { troubleText } from './labels.js';
+import { frames, kind, showToast } from '../state/store.js';
+import { saveFile } from './sharing.js';
 import { t } from './translations.js';
 
 async function openFile(file: File): Promise<void> {
   try {
     const text = await file.text();
-    if (text.startsWith('{"relevo"') || file.name.endsWith('.jsonl')) openRecorded(text);
+    if (text.startsWith('{"relevo"') || file.name.endsWith('.jsonl')) showRecording(text);
     else openLessonFile(file.name.replace(/\.[a-z]+$/, ''), text);
   } catch (error) {
-    say(troubleText(error));
+    showToast(errorMessage(error));
   }
 }
 
+/** Opens dropped files. Without these listeners the browser would leave the dashboard to show the file. */
 export function acceptFiles(): void {
   addEventListener('dragover', (event) => {
     event.preventDefault();
@@ -32,7 +38,7 @@ export function FileButtons() {
         <button
           type="button"
           class="save"
-          onClick={save}
+          onClick={() => saveFile('relevo-recording.jsonl', exportRecording(), 'application/jsonl')}
           title={t('save this recording as a file')}
         >
           {t('save')}
@@ -54,13 +60,4 @@ export function FileButtons() {
       </label>
     </>
   );
-}
-
-function save(): void {
-  const url = URL.createObjectURL(new Blob([recording()], { type: 'application/jsonl' }));
-  const link = document.createElement('a');
-  link.href = url;
-  link.download = 'relevo-recording.jsonl';
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(url), 10_000);
 }

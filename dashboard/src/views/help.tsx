@@ -1,9 +1,9 @@
-/** The keyboard shortcuts, and a legend. */
+/** The help dialog, which the key `?` opens. It lists the shortcuts of keyboard.ts, and explains the symbols. */
 import { isHelpOpen, isOverEtcd } from '../state/store.js';
 import { Dialog } from './dialog.js';
 import { t, type Text } from './translations.js';
 
-const KEYS: readonly (readonly [string, Text])[] = [
+const SHORTCUTS: readonly (readonly [string, Text])[] = [
   ['space', 'play or pause'],
   [
     '← →',
@@ -26,7 +26,7 @@ const KEYS: readonly (readonly [string, Text])[] = [
 ];
 
 /** These keys change or copy a cluster, which is not possible with etcd. */
-const ACTING: ReadonlySet<string> = new Set(['s', 'k', 't', 'x', 'd', 'a', 'w', 'f']);
+const ACTION_KEYS: ReadonlySet<string> = new Set(['s', 'k', 't', 'x', 'd', 'a', 'w', 'f']);
 
 export function Help() {
   if (!isHelpOpen.value) return null;
@@ -34,14 +34,16 @@ export function Help() {
   return (
     <Dialog title={t('Keyboard')} onClose={close}>
       <dl class="shortcuts">
-        {KEYS.filter(([key]) => !(isOverEtcd.value && ACTING.has(key))).map(([key, what]) => (
-          <div key={key}>
-            <dt>
-              <kbd>{key === 'space' ? t(key) : key}</kbd>
-            </dt>
-            <dd>{t(what)}</dd>
-          </div>
-        ))}
+        {SHORTCUTS.filter(([key]) => !(isOverEtcd.value && ACTION_KEYS.has(key))).map(
+          ([key, description]) => (
+            <div key={key}>
+              <dt>
+                <kbd>{key === 'space' ? t(key) : key}</kbd>
+              </dt>
+              <dd>{t(description)}</dd>
+            </div>
+          ),
+        )}
       </dl>
       <h2>{t('Symbols')}</h2>
       <p>{t('Log entries: dashed means missing, and thin means that no user wrote it.')}</p>

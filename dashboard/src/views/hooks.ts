@@ -1,60 +1,66 @@
-/** Hooks that several views use. */
+/**
+ * Two Preact hooks that the views share: `usePolled` keeps data from the cluster up to date, and `useWidth` measures an
+ * element for layouts that CSS cannot compute.
+ */
 import type { RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Refusal } from '../sources/proxy-api.js';
 
-/** After a slow answer the next request waits this many times as long, so that an open page is no load for the cluster. */
-const REST_FACTOR = 4;
+/** After a slow answer, the next request waits this many times as long, so that a dashboard adds little load. */
+const BACKOFF_FACTOR = 4;
+const REFRESH_MS = 1_000;
+/** Refused requests are retried less often, because each adds a line to the audit log. */
+const REFUSAL_RETRY_MS = 5_000;
 
-export interface Polled<Value> {
+export interface PollResult<Value> {
   /** The last answer, also after an error. */
   readonly value: Value | undefined;
   readonly error: Error | null;
 }
 
 /**
- * Loads a value now and when `inputs` change, and refreshes it while the page is visible. `everyMs` Infinity: only after an
- * error. `load` may return `known` if nothing has changed.
+ * Loads a value now and when `inputs` change, and refreshes it every `everyMs` while the tab is visible. With Infinity
+ * it only retries after an error. `load` gets the last value, and may return it if nothing has changed.
  */
 export function usePolled<Value>(
   load: (known: Value | undefined, isRefresh: boolean) => Promise<Value>,
   inputs: readonly unknown[],
-  everyMs = 1_000,
-): Polled<Value> {
-  const [polled, setPolled] = useState<Polled<Value>>({ value: undefined, error: null });
+  everyMs = REFRESH_MS,
+): PollResult<Value> {
+  const [polled, setPolled] = useState<PollResult<Value>>({ value: undefined, error: null });
   const known = useRef<Value | undefined>(undefined);
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
-    let isOver = false;
+    let isCancelled = false;
     const poll = async (isRefresh: boolean): Promise<void> => {
-      const began = performance.now();
+      const startedAt = performance.now();
       const next = await (isRefresh && document.hidden
         ? Promise.resolve(null)
         : load(known.current, isRefresh).then(
             (value) => ({ value, error: null }),
             (error: unknown) => ({ value: known.current, error: error as Error }),
           ));
-      if (isOver) return;
+      if (isCancelled) return;
       if (next !== null) {
         known.current = next.value;
         setPolled(next);
       }
-      // Each refusal is a line in the audit log.
-      const pauseMs =
-        next?.error === null ? everyMs : next?.error instanceof Refusal ? 5_000 : 1_000;
-      const restMs = next?.error === null ? REST_FACTOR * (performance.now() - began) : 0;
-      if (pauseMs < Infinity) timer = setTimeout(() => void poll(true), Math.max(pauseMs, restMs));
+      const retryMs = next?.error instanceof Refusal ? REFUSAL_RETRY_MS : REFRESH_MS;
+      const pauseMs = next?.error === null ? everyMs : retryMs;
+      const backoffMs = next?.error === null ? BACKOFF_FACTOR * (performance.now() - startedAt) : 0;
+      if (pauseMs < Infinity)
+        timer = setTimeout(() => void poll(true), Math.max(pauseMs, backoffMs));
     };
     void poll(false);
     return () => {
-      isOver = true;
+      isCancelled = true;
       clearTimeout(timer);
     };
   }, inputs);
   return polled;
 }
 
-/** The width of an element's content, px; 0: it is not drawn yet. */
+/** Returns a ref for an element, and the width of its content in px. The width is 0 until it is drawn. */
 export function useWidth<Kind extends Element>(): readonly [RefObject<Kind | null>, number] {
   const element = useRef<Kind>(null);
   const [width, setWidth] = useState(0);

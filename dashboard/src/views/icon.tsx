@@ -1,4 +1,7 @@
-/** The symbols of buttons. Fonts differ too much for them. */
+/**
+ * The icons of the dashboard's buttons. They are SVG paths on a grid of 16 by 16, because symbols from a font look too
+ * different between systems. The button must have a label of its own for screen readers.
+ */
 const PATHS = {
   right: 'M6 3.5 10.5 8 6 12.5',
   down: 'M3.5 6 8 10.5 12.5 6',

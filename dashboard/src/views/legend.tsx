@@ -1,30 +1,33 @@
-/** What the symbols and colours of the picture and of the logs mean. */
+/**
+ * The legend below the ring, which explains its symbols and colours. In front of etcd it is shorter, because etcd
+ * reports no timers, messages or log entries.
+ */
 import { isOverEtcd } from '../state/store.js';
-import { iconOf } from './labels.js';
+import { roleIcon } from './labels.js';
 import { t } from './translations.js';
 
 export function Legend() {
-  const keyed = (mark: string, text: string) => (
+  const renderItem = (className: string, text: string) => (
     <li>
-      <i class={mark} /> {text}
+      <i class={className} /> {text}
     </li>
   );
   return (
     <ul class="legend" aria-label={t('legend')}>
-      {(['leader', 'follower', 'candidate', 'down'] as const).map((standing) => (
-        <li key={standing}>
-          <b>{iconOf(standing)}</b> {t(standing)}
+      {(['leader', 'follower', 'candidate', 'down'] as const).map((role) => (
+        <li key={role}>
+          <b>{roleIcon(role)}</b> {t(role)}
         </li>
       ))}
-      {keyed('terms', t('a colour for each term'))}
+      {renderItem('terms', t('a colour for each term'))}
       {!isOverEtcd.value && (
         <>
-          {keyed('arc', t('timer'))}
-          {keyed('dot flight-heartbeat', t('heartbeat'))}
-          {keyed('dot flight-entries', t('entries'))}
-          {keyed('dot flight-vote', t('vote'))}
-          {keyed('cell committed', t('committed'))}
-          {keyed('cell', t('not committed'))}
+          {renderItem('arc', t('timer'))}
+          {renderItem('dot flight-heartbeat', t('heartbeat'))}
+          {renderItem('dot flight-entries', t('entries'))}
+          {renderItem('dot flight-vote', t('vote'))}
+          {renderItem('cell committed', t('committed'))}
+          {renderItem('cell', t('not committed'))}
         </>
       )}
     </ul>

@@ -1,7 +1,11 @@
-/** A table of all links, from the row's node to the column's node. A click on a cell cuts or restores the link. */
+/**
+ * The table of links in the Cluster view, from the row's node to the column's node. A click on a cell cuts or restores
+ * one direction, so the user can make partitions that are not symmetric.
+ */
 import { computed } from '@preact/signals';
 import type { LinkStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { applyAction, frame, frames, source } from '../state/store.js';
+import { applyAction } from '../state/commands.js';
+import { frame, frames, source } from '../state/store.js';
 import { t } from './translations.js';
 
 /** A link counts as used if it had traffic in this many frames. Heartbeats are less frequent than frames. */
@@ -14,17 +18,17 @@ const STATES = {
   closed: ['–', 'not connected'],
 } as const;
 
-const nameOfLink = ({ from, to }: { readonly from: number; readonly to: number }): string =>
-  `${String(from)}-${String(to)}`;
+const linkKey = ({ from, to }: { readonly from: number; readonly to: number }): string =>
+  `${from}-${to}`;
 
 /** Running clusters report how many messages were sent; the playground reports the messages in flight. */
 const used = computed<ReadonlySet<string>>(() => {
-  const shownMs = frame.value?.status.atMs ?? 0;
-  const end = frames.value.findLastIndex(({ status }) => status.atMs <= shownMs) + 1;
+  const frameMs = frame.value?.status.atMs ?? 0;
+  const end = frames.value.findLastIndex(({ status }) => status.atMs <= frameMs) + 1;
   const recent = frames.value.slice(Math.max(0, end - RECENT_FRAMES), end);
   return new Set(
     recent.flatMap(({ status: { links, flights } }) =>
-      [...links.filter(({ sent }) => sent.length > 0), ...flights].map(nameOfLink),
+      [...links.filter(({ sent }) => sent.length > 0), ...flights].map(linkKey),
     ),
   );
 });
@@ -32,7 +36,7 @@ const used = computed<ReadonlySet<string>>(() => {
 export function Links() {
   const { members = [], links = [] } = frame.value?.status ?? {};
   if (members.length < 2) return null;
-  const byName = new Map(links.map((link) => [nameOfLink(link), link]));
+  const byKey = new Map(links.map((link) => [linkKey(link), link]));
   return (
     <table class="matrix">
       <caption>{t('Links')}</caption>
@@ -55,7 +59,7 @@ export function Links() {
                 <Direction
                   from={from}
                   to={to}
-                  link={byName.get(nameOfLink({ from: from.node, to: to.node }))}
+                  link={byKey.get(linkKey({ from: from.node, to: to.node }))}
                 />
               </td>
             ))}
@@ -76,19 +80,19 @@ function Direction({
   link: LinkStatus | undefined;
 }) {
   if (link === undefined) return null;
-  const state = stateOf(link);
+  const state = linkState(link);
   const [sign, description] = STATES[state];
-  const isFixed = source.value?.readOnly !== null;
+  const isReadOnly = source.value?.readOnly !== null;
   const change = link.cut ? 'mend' : 'cut';
   const hint = link.cut ? t('(click: restore it)') : t('(click: cut it)');
   const label =
     t('from {from} to {to}: {state}', { from: from.name, to: to.name, state: t(description) }) +
-    (isFixed ? '' : ` ${hint}`);
+    (isReadOnly ? '' : ` ${hint}`);
   return (
     <button
       type="button"
       class={state}
-      disabled={isFixed}
+      disabled={isReadOnly}
       aria-label={label}
       title={label}
       onClick={() => void applyAction({ type: change, from: link.from, to: link.to })}
@@ -105,8 +109,8 @@ export function isOpen({ from, to, open }: LinkStatus): boolean {
   return open && frame.value?.status.members.some(isDown) === false;
 }
 
-function stateOf(link: LinkStatus): keyof typeof STATES {
+function linkState(link: LinkStatus): keyof typeof STATES {
   if (link.cut) return 'cut';
   if (!isOpen(link)) return 'closed';
-  return used.value.has(nameOfLink(link)) ? 'used' : 'open';
+  return used.value.has(linkKey(link)) ? 'used' : 'open';
 }

@@ -1,13 +1,14 @@
 /**
- * The logs of all nodes, one column for each index. Filled: committed; outlined: not committed; dashed: missing. Entries
- * that no user wrote are thin.
+ * The table of logs in the Cluster view. It has a row for each node and a column for each index, so that the user sees
+ * where logs differ. A committed entry is filled, an uncommitted one outlined, and a missing one dashed. Entries that
+ * no user wrote are thin.
  */
 import type { LogCell, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { cellsIn, columnsOf, placeOf, type Column } from '../state/log-columns.js';
-import { labeller } from '../state/log-labels.js';
+import { cellsIn, selectColumns, findCell, type Column } from '../state/log-columns.js';
+import { createLabeller } from '../state/log-labels.js';
 import { frame, isPresenting } from '../state/store.js';
 import { useWidth } from './hooks.js';
-import { standingOf, termClass } from './labels.js';
+import { displayRole, termClass } from './labels.js';
 import { t } from './translations.js';
 
 const COLUMNS_MAX = 24;
@@ -15,36 +16,38 @@ const CHARACTERS = 10;
 /** Widths in px, as in the style sheet: a character, a thin cell, and what a cell and a row need besides. */
 const SIZES = { character: 7.3, folded: 10, cell: 15, row: 150 } as const;
 /** A lecture hall needs larger letters. */
-const SIZES_PRESENTED = { character: 9.7, folded: 10, cell: 17, row: 165 } as const;
+const PRESENTATION_SIZES = { character: 9.7, folded: 10, cell: 17, row: 165 } as const;
 
 /** The newest columns that fit into this width, and their labels. */
-function fitting(members: readonly MemberStatus[], width: number) {
-  const sizes = isPresenting.value ? SIZES_PRESENTED : SIZES;
-  const all = columnsOf(members, COLUMNS_MAX, COLUMNS_MAX);
-  const labelOf = labeller(cellsIn(members, all), CHARACTERS);
+function fitColumns(members: readonly MemberStatus[], width: number) {
+  const sizes = isPresenting.value ? PRESENTATION_SIZES : SIZES;
+  const all = selectColumns(members, COLUMNS_MAX, COLUMNS_MAX);
+  const toLabel = createLabeller(cellsIn(members, all), CHARACTERS);
   const columns: Column[] = [];
-  let left = width - sizes.row;
+  let freeWidth = width - sizes.row;
   for (const column of all.toReversed()) {
-    const labels = [String(column.index), ...cellsIn(members, [column]).map(labelOf)];
+    const labels = [String(column.index), ...cellsIn(members, [column]).map(toLabel)];
     const characters = Math.max(3, ...labels.map(({ length }) => length));
-    left -= column.isFolded ? sizes.folded : sizes.cell + characters * sizes.character;
-    if (left < 0) break;
+    freeWidth -= column.isFolded ? sizes.folded : sizes.cell + characters * sizes.character;
+    if (freeWidth < 0) break;
     columns.unshift(column);
   }
-  return { columns, labelOf };
+  return { columns, toLabel };
 }
 
 export function Logs() {
   const [box, width] = useWidth<HTMLDivElement>();
   const members = frame.value?.status.members ?? [];
-  const { columns, labelOf } = fitting(members, width);
-  const split = firstDifference(members, columns);
+  const { columns, toLabel } = fitColumns(members, width);
+  const divergesAt = firstDifference(members, columns);
   const leader = members.find(({ state, status }) => state === 'up' && status?.role === 'leader');
   return (
     <div class="newest" ref={box}>
       <table class="logs">
         <caption>
-          {split === null ? t('Logs') : t('Logs: different from entry {index}', { index: split })}
+          {divergesAt === null
+            ? t('Logs')
+            : t('Logs: different from entry {index}', { index: divergesAt })}
         </caption>
         <thead>
           <tr>
@@ -52,7 +55,7 @@ export function Logs() {
               <span class="unseen">{t('node')}</span>
             </th>
             {columns.map(({ index, isFolded }) => (
-              <th key={index} scope="col" class={index === split ? 'split' : ''}>
+              <th key={index} scope="col" class={index === divergesAt ? 'split' : ''}>
                 {isFolded ? <span class="unseen">{index}</span> : index}
               </th>
             ))}
@@ -68,15 +71,15 @@ export function Logs() {
           {members.map((member) => {
             const peer = leader?.status?.peers.find(({ node }) => node === member.node);
             return (
-              <tr key={member.node} class={standingOf(member)}>
+              <tr key={member.node} class={displayRole(member)}>
                 <th scope="row">{member.name}</th>
                 {columns.map((column) => (
                   <Cell
                     key={column.index}
                     member={member}
                     column={column}
-                    split={split}
-                    labelOf={labelOf}
+                    divergesAt={divergesAt}
+                    toLabel={toLabel}
                   />
                 ))}
                 <td class="peer">{peer?.matchIndex ?? '–'}</td>
@@ -93,15 +96,15 @@ export function Logs() {
 function Cell({
   member,
   column: { index, isFolded },
-  split,
-  labelOf,
+  divergesAt,
+  toLabel,
 }: {
   member: MemberStatus;
   column: Column;
-  split: number | null;
-  labelOf: (cell: LogCell) => string;
+  divergesAt: number | null;
+  toLabel: (cell: LogCell) => string;
 }) {
-  const { cell, state } = placeOf(member, index);
+  const { cell, state } = findCell(member, index);
   const folded = isFolded ? 'folded' : '';
   if (state === 'missing') return <td class={`missing ${folded}`} aria-label={t('missing')} />;
   if (cell === undefined) {
@@ -111,32 +114,32 @@ function Cell({
       </td>
     );
   }
-  const differs = split !== null && index >= split ? 'differs' : '';
+  const differs = divergesAt !== null && index >= divergesAt ? 'differs' : '';
   const durable = index > (member.status?.durableIndex ?? 0) ? 'unsynced' : '';
-  const title = titleOf(cell, state === 'committed');
+  const title = describeEntry(cell, state === 'committed');
   return (
     <td
       class={`entry ${state} ${termClass(cell.term)} ${differs} ${durable} ${folded}`}
       title={title}
       {...(isFolded && { 'aria-label': title })}
     >
-      {!isFolded && <span>{labelOf(cell)}</span>}
+      {!isFolded && <span>{toLabel(cell)}</span>}
     </td>
   );
 }
 
-function titleOf({ index, term, text }: LogCell, isCommitted: boolean): string {
+function describeEntry({ index, term, text }: LogCell, isCommitted: boolean): string {
   const state = isCommitted ? t('committed') : t('not known to be committed');
   return t('entry {index} of term {term}: {text} ({state})', { index, term, text, state });
 }
 
-/** The lowest index at which two logs have entries of different terms; null: none in the visible part. */
+/** Returns the lowest visible index at which two logs have entries of different terms, or null. */
 function firstDifference(
   members: readonly MemberStatus[],
   columns: readonly Column[],
 ): number | null {
   for (const { index } of columns) {
-    const terms = members.flatMap((member) => placeOf(member, index).cell?.term ?? []);
+    const terms = members.flatMap((member) => findCell(member, index).cell?.term ?? []);
     if (new Set(terms).size > 1) return index;
   }
   return null;

@@ -1,4 +1,7 @@
-/** A list that draws only the rows in view. Rows may have any height. */
+/**
+ * A virtual list: it draws only the rows in view, so the data browser stays fast with many keys or a long value. Rows
+ * may have any height. It wraps the library TanStack Virtual.
+ */
 import {
   elementScroll,
   observeElementOffset,
@@ -8,14 +11,17 @@ import {
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 
+/** These rows are drawn beyond each edge, so that fast scrolling shows no gap. */
+const EXTRA_ROWS = 6;
+
 interface Props {
   readonly count: number;
   /** The usual height of a row, px. */
   readonly rowHeight: number;
   readonly label: string;
   readonly class?: string;
-  /** Identifies a row when others come and go. Default: its index. */
-  readonly keyOf?: (index: number) => string;
+  /** Identifies a row while others are added and removed. The default is its index. */
+  readonly getKey?: (index: number) => string;
   readonly children: (index: number) => ComponentChildren;
 }
 
@@ -24,25 +30,26 @@ export function LongList({
   rowHeight,
   label,
   class: name = '',
-  keyOf = String,
+  getKey = String,
   children,
 }: Props) {
   const scroller = useRef<HTMLDivElement>(null);
-  const [, setDrawn] = useState({});
+  const [, redraw] = useState({});
   const options = {
     count,
-    getItemKey: keyOf,
+    getItemKey: getKey,
     getScrollElement: () => scroller.current,
     estimateSize: () => rowHeight,
-    overscan: 6,
+    overscan: EXTRA_ROWS,
     observeElementRect,
     observeElementOffset,
     scrollToFn: elementScroll,
     useAnimationFrameWithResizeObserver: true,
-    onChange: () => setDrawn({}),
+    onChange: () => redraw({}),
   };
   const [list] = useState(() => new Virtualizer<HTMLDivElement, HTMLLIElement>(options));
   list.setOptions(options);
+  // The library has no adapter for Preact. Its adapter for React makes the same two calls.
   useLayoutEffect(() => list._didMount(), [list]);
   useLayoutEffect(() => list._willUpdate());
   const rows = list.getVirtualItems();
@@ -50,8 +57,8 @@ export function LongList({
     <div ref={scroller} class={`long-list ${name}`} tabIndex={0} role="region" aria-label={label}>
       <ul
         style={{
-          height: `${String(list.getTotalSize())}px`,
-          paddingTop: `${String(rows[0]?.start ?? 0)}px`,
+          height: `${list.getTotalSize()}px`,
+          paddingTop: `${rows[0]?.start ?? 0}px`,
         }}
       >
         {rows.map(({ key, index }) => (

@@ -1,12 +1,15 @@
-/** The cluster at a glance: its health, its leader, its size, the last failover, and the timeout that decides the next one. */
+/**
+ * The row of tiles at the top of the Cluster view. It answers an operator's first questions: the health, the leader,
+ * the size, the last failover, and the timeout that decides how long the next one takes.
+ */
 import type { ComponentChildren } from 'preact';
 import type {
   ClusterStatus,
   Failover,
   MemberStatus,
 } from '../../../proto/generated/relevo/v1/status.js';
-import { frame, nameOf } from '../state/store.js';
-import { bytesText, clockText, keysText, msText } from './labels.js';
+import { frame, nodeName } from '../state/store.js';
+import { formatBytes, formatTime, formatKeyCount, formatMs } from './formats.js';
 import { t, type Text } from './translations.js';
 
 /** From this part of the quota on, the size is a warning. */
@@ -26,7 +29,7 @@ export const hasAdaptiveTimeouts = (): boolean =>
 export function Overview() {
   const status = frame.value?.status;
   if (status === undefined) return null;
-  const { tone, summary, meaning } = healthOf(status);
+  const { tone, summary, meaning } = summariseHealth(status);
   return (
     <dl class="overview">
       <Tile title={t('Health')} tone={tone} value={summary}>
@@ -39,7 +42,7 @@ export function Overview() {
   );
 }
 
-/** For a lesson about timeouts, in a lecture hall. */
+/** Only the tiles about failover, for a lesson about timeouts. */
 export function FailoverOverview() {
   const status = frame.value?.status;
   return <dl class="overview">{status && <FailoverTiles status={status} />}</dl>;
@@ -63,17 +66,22 @@ function Tile({ title, value, tone = '', isWide, children }: TileProps) {
   );
 }
 
-const leaderOf = ({ members }: ClusterStatus): MemberStatus | undefined =>
+const findLeader = ({ members }: ClusterStatus): MemberStatus | undefined =>
   members
     .filter(({ state, status }) => state === 'up' && status?.role === 'leader')
-    .sort((one, other) => (other.status?.term ?? 0) - (one.status?.term ?? 0))[0];
+    .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
 
 /** For a running cluster, this is the health that `relevo cluster` reports. */
-export function healthOf(status: ClusterStatus): { tone: Tone; summary: string; meaning: string } {
+export function summariseHealth(status: ClusterStatus): {
+  tone: Tone;
+  summary: string;
+  meaning: string;
+} {
   const { health, members, conditions } = status;
   if (conditions !== undefined) {
     const up = members.filter(({ state }) => state === 'up').length;
-    const tone = up === members.length ? 'good' : 2 * up > members.length ? 'warning' : 'bad';
+    const degraded = 2 * up > members.length ? 'warning' : 'bad';
+    const tone = up === members.length ? 'good' : degraded;
     const meaning = t('a majority is {count}', { count: Math.floor(members.length / 2) + 1 });
     return { tone, summary: t('{up} of {all} running', { up, all: members.length }), meaning };
   }
@@ -91,7 +99,7 @@ export function healthOf(status: ClusterStatus): { tone: Tone; summary: string; 
 }
 
 function LeaderTile({ status }: { status: ClusterStatus }) {
-  const leader = leaderOf(status);
+  const leader = findLeader(status);
   if (leader === undefined) return <Tile title={t('Leader')} tone="warning" value={t('none')} />;
   return (
     <Tile title={t('Leader')} value={leader.name}>
@@ -101,25 +109,22 @@ function LeaderTile({ status }: { status: ClusterStatus }) {
 }
 
 function SizeTile({ status }: { status: ClusterStatus }) {
-  const member = leaderOf(status) ?? status.members.find(({ state }) => state === 'up');
+  const member = findLeader(status) ?? status.members.find(({ state }) => state === 'up');
   const { dataBytes, quotaBytes = 0 } = member ?? {};
   const count = member?.status?.store?.keys;
-  const keys = count === undefined ? '' : keysText(count);
+  const keys = count === undefined ? '' : formatKeyCount(count);
   if (dataBytes === undefined) return <Tile title={t('Size')} value={keys || '–'} />;
   const share = quotaBytes === 0 ? 0 : dataBytes / quotaBytes;
+  const belowQuota = share >= NEARLY_FULL ? 'warning' : '';
   const quota =
     quotaBytes === 0
       ? t('quota unknown')
       : t('{percent} % of {quota}', {
           percent: Math.round(100 * share),
-          quota: bytesText(quotaBytes),
+          quota: formatBytes(quotaBytes),
         });
   return (
-    <Tile
-      title={t('Size')}
-      value={bytesText(dataBytes)}
-      tone={share >= 1 ? 'bad' : share >= NEARLY_FULL ? 'warning' : ''}
-    >
+    <Tile title={t('Size')} value={formatBytes(dataBytes)} tone={share >= 1 ? 'bad' : belowQuota}>
       {quotaBytes > 0 && (
         <progress max={quotaBytes} value={dataBytes} aria-label={t('used part of the quota')} />
       )}
@@ -145,20 +150,20 @@ function FailoverTiles({ status }: { status: ClusterStatus }) {
 function LastFailover({ failover, atMs }: { failover: Failover; atMs: number }) {
   const { from, to, term, cause, detectionMs, electionMs, resumptionMs, agoMs } = failover;
   const phases = {
-    detection: msText(detectionMs),
-    election: msText(electionMs),
-    resumption: msText(resumptionMs ?? 0),
+    detection: formatMs(detectionMs),
+    election: formatMs(electionMs),
+    resumption: formatMs(resumptionMs ?? 0),
   };
   return (
     <Tile
       title={t('Last failover')}
-      value={msText(detectionMs + electionMs + (resumptionMs ?? 0))}
+      value={formatMs(detectionMs + electionMs + (resumptionMs ?? 0))}
       isWide
     >
-      {clockText(atMs - agoMs, 0)}:{' '}
-      {t(CAUSES[cause] ?? '{old} could not go on, {next} won term {term}', {
-        old: nameOf(from),
-        next: nameOf(to),
+      {formatTime(atMs - agoMs, 0)}:{' '}
+      {t(CAUSES[cause] ?? '{old} reported a problem, {next} won term {term}', {
+        old: nodeName(from),
+        next: nodeName(to),
         term,
       })}
       <br />
@@ -169,24 +174,22 @@ function LastFailover({ failover, atMs }: { failover: Failover; atMs: number }) 
   );
 }
 
-/** An election needs a majority that suspects the leader. So the most patient follower is shown. */
+/** An election needs a majority that suspects the leader. So this shows the follower with the longest timeout. */
 function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
   const timeouts = members.flatMap(({ name, state, status }) =>
     state === 'up' && status?.timeout
       ? [{ ...status.timeout, name, leads: status.role === 'leader' }]
       : [],
   );
-  const [slowest] = timeouts.toSorted(
-    (one, other) => Number(one.leads) - Number(other.leads) || other.ms - one.ms,
-  );
+  const [slowest] = timeouts.toSorted((a, b) => Number(a.leads) - Number(b.leads) || b.ms - a.ms);
   if (slowest === undefined) return null;
   const { name, ms, fixedMsMin, heartbeatMs, roundTripUs, longestDelayMs } = slowest;
   if (fixedMsMin !== 0) {
-    const least = Math.min(...timeouts.map((each) => each.fixedMsMin || Infinity));
+    const shortestMs = Math.min(...timeouts.map((each) => each.fixedMsMin || Infinity));
     return (
       <Tile
         title={t('Timeout')}
-        value={least === ms ? msText(ms) : `${msText(least)} – ${msText(ms)}`}
+        value={shortestMs === ms ? formatMs(ms) : `${formatMs(shortestMs)} – ${formatMs(ms)}`}
         isWide
       >
         {t('fixed by ELECTION_TIMEOUT')}
@@ -196,12 +199,12 @@ function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
   // One pause of the leader counts at each follower.
   const wrong = Math.max(...timeouts.map(({ wrongSuspicions }) => wrongSuspicions));
   const reasons = {
-    heartbeat: msText(heartbeatMs),
+    heartbeat: formatMs(heartbeatMs),
     trip: `${(roundTripUs / 1_000).toFixed(1)} ms`,
-    delay: msText(longestDelayMs),
+    delay: formatMs(longestDelayMs),
   };
   return (
-    <Tile title={t('Timeout')} value={msText(ms)} isWide>
+    <Tile title={t('Timeout')} value={formatMs(ms)} isWide>
       {t('at {name}, adapts to the network; wrong suspicions: {wrong}', { name, wrong })}
       <br />
       {t('heartbeat {heartbeat}, round trip {trip}, longest delay {delay}', reasons)}

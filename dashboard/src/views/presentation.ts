@@ -1,8 +1,11 @@
-/** The size for a lecture hall: the page has the width of a small window, and is magnified to fill the screen. */
+/**
+ * Magnifies the dashboard in presentation mode, for a lecture hall. It is laid out as in a small window, and the style
+ * sheet scales it up to fill the screen.
+ */
 import { effect, signal } from '@preact/signals';
 import { isPresenting } from '../state/store.js';
 
-/** Text of 15 px is then 26 px high on a screen of 1920 px: the last row of a lecture hall can read it. */
+/** The size of that window, in px. Text of 15 px is then 26 px high on a screen of 1920 px. */
 const WIDTH = 1_100;
 const HEIGHT = 620;
 

@@ -1,28 +1,31 @@
-/** The time slider: shows terms and leaders in colours, and marks faults and actions. */
+/**
+ * The time slider at the bottom of the dashboard, with its playback buttons. Its track has a colour for each term, and
+ * marks for faults and actions, so that the user finds a failover and can watch it again.
+ */
 import { computed } from '@preact/signals';
+import { forkHere, goLive, seek, setSpeed, shiftCursor, togglePlay } from '../state/playback.js';
 import {
   cursor,
-  forkHere,
   frames,
-  goLive,
-  isLost,
+  isDisconnected,
   isPlaying,
   isPresenting,
   kind,
-  look,
   marks,
-  nameOf,
-  reigns,
-  setSpeed,
-  shiftCursor,
+  nodeName,
+  periods,
   speed,
   SPEEDS,
-  togglePlay,
 } from '../state/store.js';
 import { FileButtons } from './files.js';
+import { formatTime } from './formats.js';
 import { Icon } from './icon.js';
-import { clockText, termClass } from './labels.js';
+import { termClass } from './labels.js';
 import { t } from './translations.js';
+
+// These widths are in percent of the slider.
+const PERIOD_WIDTH_MIN = 0.05;
+const MARK_WIDTH = 0.2;
 
 const range = computed(() => {
   const all = frames.value;
@@ -31,43 +34,51 @@ const range = computed(() => {
   return { from, to };
 });
 
-export function Scrubber() {
+export function TimeSlider() {
   const { from, to } = range.value;
   const at = cursor.value ?? to;
-  const isLive = cursor.value === null && !isLost.value;
+  const isLive = cursor.value === null && !isDisconnected.value;
+  const liveLabel = isDisconnected.value ? t('no answer') : `● ${t('live')}`;
   const percent = (ms: number): number =>
     ((Math.max(from, Math.min(to, ms)) - from) / (to - from)) * 100;
   return (
     <footer class="time" aria-label={t('time')}>
-      <Transport />
+      <PlaybackButtons />
       <div class="track">
         <svg viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
-          {reigns.value.map(({ fromMs, term, leader }, index) => {
+          {periods.value.map(({ fromMs, term, leader }, index) => {
             const start = percent(fromMs);
-            const end = percent(reigns.value[index + 1]?.fromMs ?? to);
+            const end = percent(periods.value[index + 1]?.fromMs ?? to);
             return (
               <rect
                 key={index}
                 class={leader === 0 ? 'no-leader' : termClass(term)}
                 x={start}
-                width={Math.max(0.05, end - start)}
+                width={Math.max(PERIOD_WIDTH_MIN, end - start)}
                 y={0}
                 height={10}
               >
-                <title>{`${t('term {term}', { term })}: ${leader === 0 ? t('no leader') : nameOf(leader)}`}</title>
+                <title>{`${t('term {term}', { term })}: ${leader === 0 ? t('no leader') : nodeName(leader)}`}</title>
               </rect>
             );
           })}
         </svg>
         <svg class="marks" viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
-          {marks.value.map(({ atMs, kind: what }, index) => (
-            <rect key={index} class={what} x={percent(atMs) - 0.1} width={0.2} y={0} height={10} />
+          {marks.value.map(({ atMs, kind: markKind }, index) => (
+            <rect
+              key={index}
+              class={markKind}
+              x={percent(atMs) - MARK_WIDTH / 2}
+              width={MARK_WIDTH}
+              y={0}
+              height={10}
+            />
           ))}
         </svg>
         <input
           type="range"
           aria-label={t('shown moment')}
-          aria-valuetext={clockText(at)}
+          aria-valuetext={formatTime(at)}
           min={from}
           max={to}
           step={1}
@@ -75,11 +86,11 @@ export function Scrubber() {
           onInput={(event) => {
             const ms = Number(event.currentTarget.value);
             if (ms >= to - 1) goLive();
-            else look(ms);
+            else seek(ms);
           }}
         />
       </div>
-      <output class="moment">{clockText(at)}</output>
+      <output class="moment">{formatTime(at)}</output>
       <button
         type="button"
         class={`live ${isLive ? 'on' : ''}`}
@@ -87,7 +98,7 @@ export function Scrubber() {
         aria-pressed={isLive}
         title="l"
       >
-        {kind.value === 'live' ? (isLost.value ? t('no answer') : `● ${t('live')}`) : t('newest')}
+        {kind.value === 'live' ? liveLabel : t('newest')}
       </button>
       {kind.value === 'playground' && !isLive && (
         <button
@@ -104,8 +115,8 @@ export function Scrubber() {
   );
 }
 
-function Transport() {
-  const runs = isPlaying.value;
+function PlaybackButtons() {
+  const isRunning = isPlaying.value;
   return (
     <div class="transport">
       <button type="button" onClick={() => shiftCursor(-1)} aria-label={t('step back')} title="←">
@@ -114,10 +125,10 @@ function Transport() {
       <button
         type="button"
         onClick={togglePlay}
-        aria-label={runs ? t('pause playback') : t('play')}
+        aria-label={isRunning ? t('pause playback') : t('play')}
         title={t('space')}
       >
-        <Icon name={runs ? 'pause' : 'play'} />
+        <Icon name={isRunning ? 'pause' : 'play'} />
       </button>
       <button type="button" onClick={() => shiftCursor(1)} aria-label={t('step forward')} title="→">
         <Icon name="forward" />
@@ -133,7 +144,7 @@ function Transport() {
           aria-valuetext={t('{speed} times real time', { speed: speed.value })}
           onInput={(event) => setSpeed(SPEEDS[Number(event.currentTarget.value)] ?? 1)}
         />
-        <output>{`${String(speed.value)}×`}</output>
+        <output>{`${speed.value}×`}</output>
       </label>
     </div>
   );

@@ -1,18 +1,22 @@
-/** The state of each node as a table. Screen readers use it instead of the ring. */
+/**
+ * The table of nodes in the Cluster view: the role, term, vote, indexes and timers of each. It has the exact numbers
+ * behind the ring, and screen readers use it instead of that picture.
+ */
 import type { ComponentChild } from 'preact';
 import type {
   MemberStatus,
   NodeStatus,
   TimerStatus,
 } from '../../../proto/generated/relevo/v1/status.js';
-import { frame, isLost, isOverEtcd, kind, nameOf, selected } from '../state/store.js';
+import { frame, isDisconnected, isOverEtcd, kind, nodeName, selected } from '../state/store.js';
+import { formatMs } from './formats.js';
+import { roleIcon, displayRole, termClass } from './labels.js';
 import { isSteady, leftMs } from './timers.js';
-import { iconOf, msText, standingOf, termClass } from './labels.js';
 import { t, type Text } from './translations.js';
 
 interface Column {
   readonly name: Text;
-  /** `detail`: left out on a narrow screen. */
+  /** The CSS class. A column of the class `detail` is left out on a narrow screen. */
   readonly class?: string;
   /** Members of etcd report it too. */
   readonly inEtcd?: true;
@@ -28,9 +32,9 @@ const COLUMNS: readonly Column[] = [
   {
     name: 'voted for',
     class: 'detail',
-    cell: ({ votedFor }) => (votedFor === 0 ? '–' : nameOf(votedFor)),
+    cell: ({ votedFor }) => (votedFor === 0 ? '–' : nodeName(votedFor)),
   },
-  { name: 'votes', class: 'detail', cell: (_status, member) => votesText(member) },
+  { name: 'votes', class: 'detail', cell: (_status, member) => formatVotes(member) },
   { name: 'log', cell: ({ lastIndex }) => lastIndex },
   { name: 'durable', class: 'detail', cell: ({ durableIndex }) => durableIndex },
   { name: 'committed', inEtcd: true, cell: ({ commitIndex }) => commitIndex },
@@ -48,8 +52,8 @@ const columns = (): readonly Column[] =>
   COLUMNS.filter(({ inEtcd }) => inEtcd ?? !isOverEtcd.value);
 
 export function StateTable() {
-  const now = frame.value;
-  if (now === null) return null;
+  const current = frame.value;
+  if (current === null) return null;
   return (
     <div class="card nodes">
       <table class="states">
@@ -66,17 +70,17 @@ export function StateTable() {
           </tr>
         </thead>
         <tbody>
-          {now.status.members.map((member) => (
-            <Row key={member.node} member={member} atMs={now.status.atMs} />
+          {current.status.members.map((member) => (
+            <Row key={member.node} member={member} atMs={current.status.atMs} />
           ))}
         </tbody>
       </table>
-      {now.status.members.map(
+      {current.status.members.map(
         ({ node, name, state, problem }) =>
           kind.value === 'live' &&
           state !== 'down' &&
           problem !== '' &&
-          !isLost.value && (
+          !isDisconnected.value && (
             <p key={node} class="problem">
               <b>{name}:</b> {problem}
             </p>
@@ -88,18 +92,18 @@ export function StateTable() {
 
 function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const { status, node, name } = member;
-  const standing = standingOf(member);
+  const role = displayRole(member);
   const isSelected = selected.value === node;
   return (
     <tr
-      class={`${standing} ${isSelected ? 'selected' : ''}`}
+      class={`${role} ${isSelected ? 'selected' : ''}`}
       onClick={() => (selected.value = isSelected ? 0 : node)}
     >
       <th scope="row">
         <b>{name}</b> <small>{member.address}</small>
       </th>
       <td class="role-cell">
-        <span aria-hidden="true">{iconOf(standing)}</span> {t(standing)}
+        <span aria-hidden="true">{roleIcon(role)}</span> {t(role)}
         {kind.value === 'live' && member.state === 'up' && member.problem !== '' && (
           <b class="ill" title={member.problem}>
             {' '}
@@ -122,13 +126,14 @@ function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
   );
 }
 
-function votesText({ status }: MemberStatus): string {
+function formatVotes({ status }: MemberStatus): string {
   if (status?.election === undefined) return '–';
   const needed = Math.floor(status.voters.length / 2) + 1;
-  const what = status.election.preVote ? 'pre' : '';
-  return `${what} ${String(status.election.granted.length)}/${String(needed)}`.trim();
+  const prefix = status.election.preVote ? 'pre' : '';
+  return `${prefix} ${status.election.granted.length}/${needed}`.trim();
 }
 
+const TIMER_STEP_MS = 20;
 const TIMER_NAMES: readonly Text[] = [
   'election',
   'suspicion',
@@ -140,18 +145,18 @@ const TIMER_NAMES: readonly Text[] = [
 
 /** Rounds the remaining time, so that people can read it. */
 function Timers({ member, atMs }: { member: MemberStatus; atMs: number }) {
-  const textOf = (timer: TimerStatus): string => {
+  const formatTimer = (timer: TimerStatus): string => {
     const name = t(TIMER_NAMES.find((each) => each === timer.name) ?? 'timer');
-    const values = { name, time: msText(timer.spanMs) };
+    const values = { name, time: formatMs(timer.spanMs) };
     if (isSteady(timer))
       return t(timer.name === 'heartbeat' ? '{name} every {time}' : '{name} after {time}', values);
     const left = leftMs(timer, member, atMs);
-    return `${name} ${left === null ? '?' : msText(Math.ceil(left / 20) * 20)}`;
+    return `${name} ${left === null ? '?' : formatMs(Math.ceil(left / TIMER_STEP_MS) * TIMER_STEP_MS)}`;
   };
   return (
     <>
       {member.status?.timers.map((timer) => (
-        <span key={timer.name}>{textOf(timer)} </span>
+        <span key={timer.name}>{formatTimer(timer)} </span>
       ))}
     </>
   );

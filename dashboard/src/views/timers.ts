@@ -1,18 +1,21 @@
-/** The remaining time of a node's timers at the displayed moment. */
+/**
+ * Computes the remaining time of a node's timers, for the ring and the table of nodes. A status is always a little old,
+ * so the timers are counted down from it to the time that is being drawn.
+ */
 import type { MemberStatus, TimerStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { drawnMs } from '../state/clock.js';
 import { kind } from '../state/store.js';
 
 /** A running node reports at least every second. Nothing is known about the timers of an older report. */
-const KNOWN_MS = 1_600;
+const REPORT_AGE_MS_MAX = 1_600;
 
-/** `atMs`: the time of the frame. The node's status may be a little older. Null: unknown. */
+/** Returns the remaining ms, or null if the node's report is too old. `atMs` is the time of the frame. */
 export function leftMs(
   timer: TimerStatus,
   { seenMsAgo }: MemberStatus,
   atMs: number,
 ): number | null {
-  if (seenMsAgo > KNOWN_MS) return null;
+  if (seenMsAgo > REPORT_AGE_MS_MAX) return null;
   return Math.max(0, timer.leftMs - seenMsAgo - (drawnMs.value - atMs));
 }
 

@@ -1,5 +1,5 @@
-import { language, translate } from './translations.js';
 import { phrase } from '../../../core/events/phrase.js';
+import { language, translate } from './translations.js';
 
 test('nested phrases are translated, and nodes and data stay as they are', () => {
   language.value = 'fr';

@@ -3,14 +3,17 @@
  * a component that calls them is drawn again when the user chooses another language.
  */
 import { signal } from '@preact/signals';
-import { EVENT_TEXTS } from '../texts/events.js';
+import {
+  formatPhrase,
+  toEnglish,
+  type Phrase,
+  type Placeholder,
+} from '../../../core/events/phrase.js';
+import { LANGUAGES, type Language } from '../../../simulator/scenarios/language/texts.js';
 import { CLUSTER_TEXTS } from '../texts/cluster.js';
 import { DATA_TEXTS } from '../texts/data.js';
+import { EVENT_TEXTS } from '../texts/events.js';
 import { LESSON_TEXTS } from '../texts/lessons.js';
-import { formatPhrase, toEnglish, type Phrase } from '../../../core/events/phrase.js';
-
-export const LANGUAGES = ['en', 'es', 'fr'] as const;
-export type Language = (typeof LANGUAGES)[number];
 
 export const language = signal<Language>('en');
 
@@ -25,12 +28,16 @@ const TEXTS = { ...CLUSTER_TEXTS, ...DATA_TEXTS, ...LESSON_TEXTS };
 /** An English text that has its translations. So the compiler finds a text without them. */
 export type Text = keyof typeof TEXTS;
 
-/** `{name}` in the text is replaced by `values.name`. */
-export function t(text: Text, values: Readonly<Record<string, string | number>> = {}): string {
+/** The values for the placeholders of a text. The compiler can check their names only if it knows the text. */
+type Values<T> = Readonly<Record<Text extends T ? string : Placeholder<T>, string | number>>;
+
+/** Returns a text in the user's language, with each `{name}` replaced by `values.name`. */
+export function t<T extends Text>(text: T, values?: Values<T>): string;
+export function t(text: Text, values: Values<Text> = {}): string {
   const [es, fr] = TEXTS[text];
-  return { en: text, es, fr }[language.value].replace(/\{(\w+)\}/g, (whole, name: string) => {
-    const value = values[name] ?? whole;
-    return typeof value === 'number' ? numberText(value) : value;
+  return { en: text, es, fr }[language.value].replace(/\{(\w+)\}/g, (placeholder, name: string) => {
+    const value = values[name] ?? placeholder;
+    return typeof value === 'number' ? formatNumber(value) : value;
   });
 }
 
@@ -40,4 +47,4 @@ export function translate(event: Phrase): string {
   return formatPhrase(event, (code) => EVENT_TEXTS[code][language.value === 'es' ? 0 : 1]);
 }
 
-export const numberText = (value: number): string => value.toLocaleString(language.value);
+export const formatNumber = (value: number): string => value.toLocaleString(language.value);

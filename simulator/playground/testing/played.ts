@@ -1,6 +1,6 @@
 /** Helpers for the playground's tests. */
-import { Playground, type Action, type ResolveRules, type Start } from '../index.js';
 import { toEnglish } from '../../../core/events/phrase.js';
+import { Playground, type Action, type ResolveRules, type Start } from '../index.js';
 
 /** Creates a playground with three nodes and a leader. */
 export function elected(start: Partial<Start> = {}, resolve?: ResolveRules): Playground {
@@ -50,7 +50,7 @@ export function followersOf(playground: Playground): number[] {
 
 export function memberOf(playground: Playground, node: number) {
   const member = playground.status().members.find((one) => one.node === node);
-  if (member === undefined) throw new Error(`there is no member ${String(node)}`);
+  if (member === undefined) throw new Error(`there is no member ${node}`);
   return member;
 }
 

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { splitLesson, parseScenario, parseTexts } from '../index.js';
+import { parseScenario, parseTexts, splitLesson } from '../index.js';
 
 const FILE = `# The leader fails
 Another node takes over.

@@ -6,8 +6,8 @@ import { parseCondition, parseOutcome } from './conditions.js';
 import type { Line, Names } from './line.js';
 import {
   DISK_STATES,
-  type Command,
   type CallSpec,
+  type Command,
   type NodeAction,
   type Outcome,
 } from './syntax.js';

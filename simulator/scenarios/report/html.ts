@@ -3,16 +3,16 @@
  * and loads nothing, so it can be mailed or archived alone.
  */
 import type { ScenarioRunRecord, StepRecord } from '../runner/record.js';
+import { LABELS, type Labels } from './labels.js';
 import {
-  hasPassed,
   escapeHtml,
+  formatDuration,
   formatEvents,
   formatRunTitle,
   formatVerdict,
-  formatDuration,
+  hasPassed,
   type Report,
 } from './report.js';
-import { LABELS, type Labels } from './labels.js';
 import { STYLE } from './style.js';
 import { drawTimeline } from './timeline.js';
 

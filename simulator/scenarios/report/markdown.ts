@@ -3,15 +3,15 @@
  * the timeline: for each step a table of its statements, and the events of the nodes.
  */
 import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../runner/record.js';
+import { LABELS, type Labels } from './labels.js';
 import {
-  hasPassed,
+  formatDuration,
   formatEvents,
   formatRunTitle,
   formatVerdict,
-  formatDuration,
+  hasPassed,
   type Report,
 } from './report.js';
-import { LABELS, type Labels } from './labels.js';
 
 export function renderMarkdown(report: Report): string {
   const { texts, language, stage, environment, runs, scenario } = report;

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import { rulesOf } from '../../mutants/rules.js';
 import { parseLesson, readScenario } from '../../../tools/scenarios/files.js';
-import { PlaygroundStage, listRuns, type ScenarioRunRecord } from '../index.js';
-import { hasPassed, type Report } from './report.js';
+import { rulesOf } from '../../mutants/rules.js';
+import { listRuns, PlaygroundStage, type ScenarioRunRecord } from '../index.js';
 import { renderHtml } from './html.js';
 import { renderMarkdown } from './markdown.js';
+import { hasPassed, type Report } from './report.js';
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 

@@ -3,8 +3,8 @@
  * its role and term over time. Symbols mark the faults and the requests.
  */
 import type { Moment, MomentKind, ScenarioRunRecord, Span } from '../runner/record.js';
-import { escapeHtml, formatDuration } from './report.js';
 import type { Labels } from './labels.js';
+import { escapeHtml, formatDuration } from './report.js';
 
 // Sizes are in pixels.
 const WIDTH = 960;

@@ -2,19 +2,19 @@
  * Checks whether a condition of a scenario is true now, for the interpreter. This file handles the conditions that need
  * more data from the stage, such as logs and snapshots. It passes all others to ./view-checks.ts.
  */
+import type { Condition, NodeName } from '../language/syntax.js';
+import { insertNames, nodeName, type NameResolver } from './name-resolver.js';
+import { checkOutcome } from './outcome-checks.js';
 import {
-  readLog,
-  readCall,
   nodeEvents,
+  readCall,
+  readLog,
   readSnapshots,
   readVersion,
   type StageTask,
 } from './stage-requests.js';
-import { insertNames, nodeName, type NameResolver } from './name-resolver.js';
-import { checkOutcome } from './outcome-checks.js';
 import type { LogView, View } from './stage.js';
-import type { Condition, NodeName } from '../language/syntax.js';
-import { verdict, checkView, type Verdict } from './view-checks.js';
+import { checkView, verdict, type Verdict } from './view-checks.js';
 
 export function* checkCondition(
   condition: Condition,

@@ -2,15 +2,15 @@
  * Executes the statements of a scenario, one at a time, for ./runner.ts. It turns each statement into requests to
  * the stage (stage.ts), polls until the result is known or a timeout expires, and returns a verdict.
  */
-import { applyAction, readView, readCall, passTime, type StageTask } from './stage-requests.js';
-import { NameResolver, findLeader } from './name-resolver.js';
-import { TimelineRecorder } from './timeline-recorder.js';
-import { toStageActions, type FaultCommand } from './stage-actions.js';
+import type { CallSpec, Command, Condition, Scenario, Statement } from '../language/syntax.js';
 import { checkCondition } from './condition-checks.js';
-import { describeOutcome, checkOutcome } from './outcome-checks.js';
+import { findLeader, NameResolver } from './name-resolver.js';
+import { checkOutcome, describeOutcome } from './outcome-checks.js';
 import type { ScenarioRunOptions } from './run-options.js';
+import { toStageActions, type FaultCommand } from './stage-actions.js';
+import { applyAction, passTime, readCall, readView, type StageTask } from './stage-requests.js';
 import type { StageAction, View } from './stage.js';
-import type { Command, CallSpec, Condition, Scenario, Statement } from '../language/syntax.js';
+import { TimelineRecorder } from './timeline-recorder.js';
 import { verdict, type Verdict } from './view-checks.js';
 
 /** The polling interval while a condition or an answer is awaited. */

@@ -2,9 +2,9 @@
  * Compares the result of a client's call with the outcome that a scenario expects, as in `get x expect value 1`. It
  * also describes both, for the record of the run.
  */
+import type { Outcome } from '../language/syntax.js';
 import { nodeName } from './name-resolver.js';
 import type { CallView, View } from './stage.js';
-import type { Outcome } from '../language/syntax.js';
 import { verdict, type Verdict } from './view-checks.js';
 
 export function checkOutcome(expected: Outcome, call: CallView, view: View): Verdict {

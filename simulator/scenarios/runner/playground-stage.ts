@@ -2,32 +2,32 @@
  * The stage (stage.ts) that runs scenarios in the playground, in simulated time. It answers each request at once, so a
  * whole scenario takes only a moment. The dashboard's lessons and the tests use it.
  */
+import { toEnglish } from '../../../core/events/phrase.js';
+import type { FeedLine, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 import {
   Playground,
   type CallStatus,
   type ResolveRules,
   type Start,
 } from '../../playground/index.js';
-import type { FeedLine, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { Scenario } from '../language/syntax.js';
+import { findLeader } from './name-resolver.js';
+import type { ScenarioRunRecord } from './record.js';
+import type { ScenarioRunOptions } from './run-options.js';
+import { runScenario } from './runner.js';
 import type {
   Answer,
-  StageRequest,
   CallView,
   LogView,
-  ProcessState,
   NodeView,
+  ProcessState,
   StageAction,
+  StageRequest,
   StageResult,
   StateFile,
   View,
   WorldSpec,
 } from './stage.js';
-import type { Scenario } from '../language/syntax.js';
-import type { ScenarioRunOptions } from './run-options.js';
-import type { ScenarioRunRecord } from './record.js';
-import { findLeader } from './name-resolver.js';
-import { toEnglish } from '../../../core/events/phrase.js';
-import { runScenario } from './runner.js';
 
 /** This is more entries than the log of any scenario has. */
 const LOG_CELLS = 1_000;

@@ -1,6 +1,6 @@
 /** The options with which the command line, the dashboard and the tests run a scenario. */
-import type { StatementRecord, StepRecord } from './record.js';
 import type { Step } from '../language/syntax.js';
+import type { StatementRecord, StepRecord } from './record.js';
 
 /** Receives the progress of a run while it happens, for example to print it. */
 export interface RunObserver {

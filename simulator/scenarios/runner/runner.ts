@@ -2,6 +2,17 @@
  * Runs a scenario step by step, and returns a record of the results. The run is a generator that yields requests to a
  * stage (stage.ts). It uses no clock and no promises, so the same code drives the simulator and real processes.
  */
+import type { Scenario, Statement, Step } from '../language/syntax.js';
+import { Interpreter } from './interpreter.js';
+import { insertNames, nodeName } from './name-resolver.js';
+import type {
+  EventRecord,
+  ScenarioRunRecord,
+  StatementRecord,
+  StatementVerdict,
+  StepRecord,
+} from './record.js';
+import type { ScenarioRunOptions } from './run-options.js';
 import {
   announceStep,
   begin,
@@ -9,18 +20,7 @@ import {
   readSnapshots,
   type StageTask,
 } from './stage-requests.js';
-import { insertNames, nodeName } from './name-resolver.js';
-import { Interpreter } from './interpreter.js';
-import type { ScenarioRunOptions } from './run-options.js';
-import type {
-  ScenarioRunRecord,
-  EventRecord,
-  StatementRecord,
-  StatementVerdict,
-  StepRecord,
-} from './record.js';
 import type { View, WorldSpec } from './stage.js';
-import type { Scenario, Statement, Step } from '../language/syntax.js';
 
 /** The record of a step keeps only this many of its newest events. */
 const STEP_EVENTS_MAX = 40;

@@ -2,10 +2,10 @@
  * Converts a statement about nodes, links or disks to actions of a stage (stage.ts), for the interpreter. A statement
  * names nodes and may cover both directions of a link. An action has node ids, and does one thing.
  */
+import type { Command, NodeAction } from '../language/syntax.js';
 import type { NameResolver } from './name-resolver.js';
 import type { MomentKind } from './record.js';
 import type { StageAction, View } from './stage.js';
-import type { Command, NodeAction } from '../language/syntax.js';
 
 /** A statement that changes nodes, links or disks. */
 export type FaultCommand = Exclude<

@@ -6,11 +6,11 @@
 import type {
   Answer,
   AnswerTo,
-  StageRequest,
   CallView,
   LogView,
   NodeEvent,
   StageAction,
+  StageRequest,
   StageResult,
   StateFile,
   View,

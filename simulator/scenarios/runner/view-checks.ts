@@ -2,9 +2,9 @@
  * Checks the conditions of a scenario that need only one view of the cluster, such as `leader is ada` or `converged`.
  * Each verdict also describes the actual state, so that a report explains a failure.
  */
+import type { Condition, NodeName } from '../language/syntax.js';
 import { findLeader, nodeName, type NameResolver } from './name-resolver.js';
 import type { NodeView, View } from './stage.js';
-import type { Condition, NodeName } from '../language/syntax.js';
 
 export interface Verdict {
   readonly holds: boolean;

@@ -4,28 +4,28 @@
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { cpus, tmpdir, release } from 'node:os';
+import { cpus, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeAtomically } from '../../../runtime/lifecycle/atomic-file.js';
 import { rulesOf } from '../../../simulator/mutants/rules.js';
-import type { Lesson } from '../files.js';
-import { runOnProcesses } from '../processes/run-on-processes.js';
-import { Narrator, type Print } from './narrator.js';
-import type { ScenarioOptions, StageName } from './options.js';
 import {
+  formatDuration,
+  formatRunTitle,
   hasPassed,
+  LABELS,
+  listRuns,
+  PlaygroundStage,
   renderHtml,
   renderMarkdown,
-  LABELS,
-  PlaygroundStage,
-  listRuns,
-  formatRunTitle,
-  formatDuration,
   whySimulatorOnly,
   type Report,
   type RunObserver,
   type ScenarioRunRecord,
 } from '../../../simulator/scenarios/index.js';
+import type { Lesson } from '../files.js';
+import { runOnProcesses } from '../processes/run-on-processes.js';
+import { Narrator, type Print } from './narrator.js';
+import type { ScenarioOptions, StageName } from './options.js';
 
 /** Resolves with whether the scenario has passed. With `--brief`, the details are printed only after a failure. */
 export async function runLesson(

@@ -3,8 +3,8 @@
  * background and has a number, so that the scenario can continue and check its outcome later.
  */
 import { RelevoError, type RelevoClient } from '../../../services/client/index.js';
-import type { Cluster } from '../../cluster/index.js';
 import type { CallView, StageAction, StageVia } from '../../../simulator/scenarios/index.js';
+import type { Cluster } from '../../cluster/index.js';
 
 export type CallAction = Extract<StageAction, { readonly type: 'set' | 'get' | 'delete' }>;
 

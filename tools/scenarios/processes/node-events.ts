@@ -2,8 +2,8 @@
  * Collects the events of real nodes from their log files, and turns them into sentences. A scenario prints them after
  * each step, and searches them for its condition `reported`.
  */
-import { LogReader, type ClusterNode, type LogLine } from '../../cluster/index.js';
 import type { NodeEvent } from '../../../simulator/scenarios/index.js';
+import { LogReader, type ClusterNode, type LogLine } from '../../cluster/index.js';
 
 export class NodeEvents {
   readonly #logs: readonly { readonly id: number; readonly log: LogReader }[];

@@ -6,17 +6,17 @@ import { rmSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { StatusClient, newestStateFile } from '../../../services/client/cli/index.js';
-import { Cluster, ClusterError } from '../../cluster/index.js';
+import { newestStateFile, StatusClient } from '../../../services/client/cli/index.js';
 import type {
   Answer,
-  StageRequest,
   StageAction,
+  StageRequest,
   StageResult,
   StateFile,
   View,
   WorldSpec,
 } from '../../../simulator/scenarios/index.js';
+import { Cluster, ClusterError } from '../../cluster/index.js';
 import { ProcessCalls, type CallAction } from './calls.js';
 import { FaultControl, type FaultAction } from './fault-control.js';
 import { FileArchiver } from './file-archiver.js';

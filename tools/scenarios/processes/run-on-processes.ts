@@ -5,8 +5,8 @@
 import {
   runScenario,
   type RunObserver,
-  type ScenarioRunRecord,
   type Scenario,
+  type ScenarioRunRecord,
 } from '../../../simulator/scenarios/index.js';
 import { ProcessStage, type ProcessStageOptions } from './process-stage.js';
 

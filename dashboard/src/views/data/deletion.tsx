@@ -1,37 +1,40 @@
-/** Asks before keys are deleted. Nothing is deleted if one of them was written after the question. */
+/**
+ * The dialogs in which the user confirms the deletion of a key, or of all keys with a prefix. Nothing is deleted if one
+ * of the keys was written after the dialog has shown it.
+ */
 import { useState } from 'preact/hooks';
-import { shortKeyText, type Bytes } from '../../data/bytes.js';
+import { formatShortKey, type Bytes } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
 import type { Pair } from '../../data/key-store.js';
 import { changesMade } from '../../state/data.js';
-import { say } from '../../state/store.js';
+import { showToast } from '../../state/store.js';
 import { Dialog } from '../dialog.js';
+import { formatKeyCount } from '../formats.js';
 import { usePolled } from '../hooks.js';
-import { keysText } from '../labels.js';
 import { t } from '../translations.js';
-import { Trouble } from './login.js';
+import { ErrorNotice } from './login.js';
 
 interface Props {
   readonly etcd: Etcd;
-  readonly onEnd: () => void;
+  readonly onClose: () => void;
 }
 
-export function DeleteKey({ etcd, seen, onEnd }: Props & { seen: Pair }) {
-  const { run, error, isRunning } = useDeletion(() => etcd.delete(seen), 1, onEnd);
+export function DeleteKey({ etcd, original, onClose }: Props & { original: Pair }) {
+  const { run, error, isRunning } = useDeletion(() => etcd.delete(original), 1, onClose);
   return (
-    <Question
-      name={seen.key}
+    <Confirmation
+      name={original.key}
       count={1}
       error={error}
       onDelete={isRunning ? null : run}
-      onEnd={onEnd}
+      onClose={onClose}
     />
   );
 }
 
-export function DeleteFolder({ etcd, prefix, onEnd }: Props & { prefix: Bytes }) {
+export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes }) {
   const changes = changesMade.value;
-  // The number stays until the user has tried, so that it can't change under the pointer.
+  // The count is not refreshed until the user has tried to delete, so that it cannot change just before the click.
   const counting = usePolled(
     async () => ({ ...(await etcd.count(prefix)), changes }),
     [changes],
@@ -41,21 +44,22 @@ export function DeleteFolder({ etcd, prefix, onEnd }: Props & { prefix: Bytes })
   const { run, error, isRunning } = useDeletion(
     () => etcd.deletePrefix(prefix, revision),
     count ?? 0,
-    onEnd,
+    onClose,
   );
   const isReady = counting.value?.changes === changes && !isRunning;
   return (
-    <Question
+    <Confirmation
       name={prefix}
       count={count}
       error={error ?? counting.error}
       onDelete={isReady ? run : null}
-      onEnd={onEnd}
+      onClose={onClose}
     />
   );
 }
 
-function useDeletion(remove: () => Promise<boolean>, count: number, onEnd: () => void) {
+/** Runs a deletion and keeps its state. `remove` resolves with false if a key was written meanwhile. */
+function useDeletion(remove: () => Promise<boolean>, count: number, onClose: () => void) {
   const [error, setError] = useState<unknown>(null);
   const [isRunning, setIsRunning] = useState(false);
   const run = (): void => {
@@ -64,8 +68,8 @@ function useDeletion(remove: () => Promise<boolean>, count: number, onEnd: () =>
       .then((isDone) => {
         if (!isDone)
           throw new Error(t('Nothing was deleted, because somebody has written here meanwhile.'));
-        say(t('{keys} deleted', { keys: keysText(count) }));
-        onEnd();
+        showToast(t('{keys} deleted', { keys: formatKeyCount(count) }));
+        onClose();
       })
       .catch(setError)
       .then(() => {
@@ -76,25 +80,25 @@ function useDeletion(remove: () => Promise<boolean>, count: number, onEnd: () =>
   return { run, error, isRunning };
 }
 
-interface QuestionProps {
+interface ConfirmationProps {
   readonly name: Bytes;
-  /** Null: not known yet. */
+  /** The number of keys, or null while they are being counted. */
   readonly count: number | null;
   readonly error: unknown;
   readonly onDelete: (() => void) | null;
-  readonly onEnd: () => void;
+  readonly onClose: () => void;
 }
 
-function Question({ name, count, error, onDelete, onEnd }: QuestionProps) {
-  const keys = count === null ? '…' : keysText(count);
+function Confirmation({ name, count, error, onDelete, onClose }: ConfirmationProps) {
+  const keys = count === null ? '…' : formatKeyCount(count);
   return (
-    <Dialog title={t('Delete {keys}?', { keys })} onClose={onEnd}>
+    <Dialog title={t('Delete {keys}?', { keys })} onClose={onClose}>
       <p class="key-name">
-        <bdi>{shortKeyText(name)}</bdi>
+        <bdi>{formatShortKey(name)}</bdi>
       </p>
-      <Trouble error={error} />
+      <ErrorNotice error={error} />
       <p class="buttons">
-        <button type="button" onClick={onEnd}>
+        <button type="button" onClick={onClose}>
           {t('cancel')}
         </button>
         <button

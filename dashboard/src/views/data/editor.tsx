@@ -1,25 +1,29 @@
-/** Creates or changes a key. The write happens only if nobody else has changed the key since the user saw it. */
+/**
+ * The data browser's form that creates or changes a key. The write is a compare-and-swap, so it never overwrites a
+ * change that the user has not seen.
+ */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import {
   fromArray,
   fromText,
-  hexOf,
+  toHex,
+  formatKey,
   parseHex,
   parseKey,
-  keyText,
-  shortKeyText,
-  textOf,
+  formatShortKey,
+  toText,
+  TITLE_KEY_BYTES,
   type Bytes,
 } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
 import type { Pair } from '../../data/key-store.js';
-import { formatsOf, formattedJson, isJson } from '../../data/value-format.js';
+import { detectFormats, indentJson, isJson } from '../../data/value-format.js';
 import { changesMade, hasDraft, showKey } from '../../state/data.js';
-import { say } from '../../state/store.js';
-import { bytesText } from '../labels.js';
+import { showToast } from '../../state/store.js';
+import { formatBytes } from '../formats.js';
 import { t } from '../translations.js';
-import { Trouble } from './login.js';
-import { formatText } from './value.js';
+import { ErrorNotice } from './login.js';
+import { formatName } from './value.js';
 
 /** More than etcd accepts by default. */
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
@@ -28,59 +32,60 @@ const FIELD_BYTES_MAX = 128 * 1024;
 
 interface Props {
   readonly etcd: Etcd;
-  /** For a new key: its beginning. */
+  /** The key, or the proposed prefix of a new key. */
   readonly name: Bytes;
-  /** With its value; null: the key is new. */
-  readonly seen: Pair | null;
-  /** The key as it is now; null: it does not exist. */
+  /** The key and its value when the editing began, or null for a new key. */
+  readonly original: Pair | null;
+  /** The key as it is now, or null if it does not exist. */
   readonly current?: Pair | null;
-  readonly onEnd: () => void;
+  readonly onClose: () => void;
 }
 
 interface Draft {
-  /** `file`: too large for the field. `text` is then the bytes. */
+  /** The format is `file` if the value is too large for the text field. `text` then holds the bytes. */
   readonly format: 'text' | 'hex' | 'file';
   readonly text: string;
 }
 
 /** Asks before a click outside the editor, or leaving the page, discards a value that is not saved. */
 export function guardDraft(): void {
-  const ask = (event: MouseEvent): void => {
+  const confirmDiscard = (event: MouseEvent): void => {
     const target = event.target instanceof Element ? event.target : null;
     const leaves = target?.closest('header button, .tabs button, .tree-row.key button') ?? null;
     if (hasDraft.value && leaves !== null && !confirm(t('Discard your changes?')))
       event.stopPropagation();
   };
-  addEventListener('click', ask, { capture: true });
+  addEventListener('click', confirmDiscard, { capture: true });
   addEventListener('beforeunload', (event) => {
     if (hasDraft.value) event.preventDefault();
   });
 }
 
-export function Editor({ etcd, name, seen, current = null, onEnd }: Props) {
-  const [typedKey, setTypedKey] = useState(() => keyText(name));
-  const [draft, setDraft] = useState(() => draftOf(seen?.value ?? ''));
+export function Editor({ etcd, name, original, current = null, onClose }: Props) {
+  const [typedKey, setTypedKey] = useState(() => formatKey(name));
+  const [draft, setDraft] = useState(() => toDraft(original?.value ?? ''));
   const [error, setError] = useState<unknown>(null);
   const [isSaving, setIsSaving] = useState(false);
-  const key = seen === null ? parseKey(typedKey) : name;
-  const value = useMemo(() => bytesOf(draft), [draft]);
+  const key = original === null ? parseKey(typedKey) : name;
+  const value = useMemo(() => toBytes(draft), [draft]);
   useEffect(() => {
-    hasDraft.value = value !== (seen?.value ?? '');
+    hasDraft.value = value !== (original?.value ?? '');
     return () => void (hasDraft.value = false);
   }, [value]);
-  const isOutdated = seen !== null && current?.modRevision !== seen.modRevision && !isSaving;
-  const save = async (over: Pair | null): Promise<void> => {
+  const isOutdated =
+    original !== null && current?.modRevision !== original.modRevision && !isSaving;
+  const save = async (expected: Pair | null): Promise<void> => {
     if (value === null) return;
     setIsSaving(true);
     setError(null);
     try {
-      if (await etcd.put(key, value, over)) {
-        say(t('saved'));
-        onEnd();
+      if (await etcd.put(key, value, expected)) {
+        showToast(t('saved'));
+        onClose();
         showKey(key);
       } else
         setError(
-          seen === null
+          original === null
             ? t('Not saved: this key exists already.')
             : t('Not saved: the key was changed meanwhile.'),
         );
@@ -96,10 +101,10 @@ export function Editor({ etcd, name, seen, current = null, onEnd }: Props) {
       class="editor"
       onSubmit={(event) => {
         event.preventDefault();
-        if (canSave) void save(seen);
+        if (canSave) void save(original);
       }}
     >
-      {seen === null ? (
+      {original === null ? (
         <label class="field">
           {t('New key')}
           <input
@@ -112,7 +117,7 @@ export function Editor({ etcd, name, seen, current = null, onEnd }: Props) {
         </label>
       ) : (
         <h2 class="key-name">
-          <bdi>{shortKeyText(name, 1_000)}</bdi>
+          <bdi>{formatShortKey(name, TITLE_KEY_BYTES)}</bdi>
         </h2>
       )}
       <DraftField draft={draft} value={value} onChange={setDraft} onError={setError} />
@@ -126,12 +131,12 @@ export function Editor({ etcd, name, seen, current = null, onEnd }: Props) {
           </button>
         </p>
       )}
-      <Trouble error={error} />
+      <ErrorNotice error={error} />
       <p class="buttons">
         <button type="submit" class="accent" disabled={!canSave || isOutdated}>
           {t('save')}
         </button>
-        <button type="button" onClick={onEnd}>
+        <button type="button" onClick={onClose}>
           {t('cancel')}
         </button>
       </p>
@@ -141,17 +146,20 @@ export function Editor({ etcd, name, seen, current = null, onEnd }: Props) {
 
 /** A text field would turn each carriage return into a line feed. */
 const isEditableText = (value: Bytes): boolean =>
-  formatsOf(value)[0] !== 'hex' && !value.includes('\r');
+  detectFormats(value)[0] !== 'hex' && !value.includes('\r');
 
-function draftOf(value: Bytes, format = isEditableText(value) ? 'text' : 'hex'): Draft {
+function toDraft(value: Bytes, format = isEditableText(value) ? 'text' : 'hex'): Draft {
   if (value.length > FIELD_BYTES_MAX) return { format: 'file', text: value };
   return format === 'text'
-    ? { format, text: textOf(value) ?? '' }
-    : { format: 'hex', text: hexOf(value) };
+    ? { format, text: toText(value) ?? '' }
+    : { format: 'hex', text: toHex(value) };
 }
 
-const bytesOf = ({ format, text }: Draft): Bytes | null =>
-  format === 'file' ? text : format === 'hex' ? parseHex(text) : fromText(text);
+/** Returns null if the draft is not valid hexadecimal. */
+function toBytes({ format, text }: Draft): Bytes | null {
+  if (format === 'file') return text;
+  return format === 'hex' ? parseHex(text) : fromText(text);
+}
 
 interface FieldProps {
   readonly draft: Draft;
@@ -161,12 +169,12 @@ interface FieldProps {
 }
 
 function DraftField({ draft, value, onChange, onError }: FieldProps) {
-  const meansJson = draft.format === 'text' && /^\s*[[{]/.test(draft.text);
-  const isValidJson = useMemo(() => meansJson && isJson(draft.text), [draft]);
+  const looksLikeJson = draft.format === 'text' && /^\s*[[{]/.test(draft.text);
+  const isValidJson = useMemo(() => looksLikeJson && isJson(draft.text), [draft]);
   const load = async (file: File | undefined): Promise<void> => {
     if (file === undefined) return;
     if (file.size > FILE_BYTES_MAX) onError(t('The file is too large for a value.'));
-    else onChange(draftOf(fromArray(new Uint8Array(await file.arrayBuffer()))));
+    else onChange(toDraft(fromArray(new Uint8Array(await file.arrayBuffer()))));
   };
   return (
     <>
@@ -183,21 +191,21 @@ function DraftField({ draft, value, onChange, onError }: FieldProps) {
                   draft.format === 'file' ||
                   (format === 'text' && !isEditableText(value)))
               }
-              onClick={() => value === null || onChange(draftOf(value, format))}
+              onClick={() => value === null || onChange(toDraft(value, format))}
             >
-              {formatText(format)}
+              {formatName(format)}
             </button>
           ))}
         </span>
         <span class="note grows" role="status">
-          {value === null ? t('expected pairs of hexadecimal digits') : bytesText(value.length)}
-          {meansJson && ` · ${isValidJson ? t('valid JSON') : t('not valid JSON')}`}
+          {value === null ? t('expected pairs of hexadecimal digits') : formatBytes(value.length)}
+          {looksLikeJson && ` · ${isValidJson ? t('valid JSON') : t('not valid JSON')}`}
         </span>
         {isValidJson && (
           <button
             type="button"
             class="text"
-            onClick={() => onChange({ ...draft, text: formattedJson(draft.text) })}
+            onClick={() => onChange({ ...draft, text: indentJson(draft.text) })}
           >
             {t('indent')}
           </button>

@@ -1,4 +1,7 @@
-/** The data browser, and what each node has of the data. */
+/**
+ * The Data view, also called the data browser. It offers only the tabs that the source supports: leases, members, users
+ * and alarms need a running cluster, and replicas and files need access to Relevo's own nodes.
+ */
 import { live, tab, viewer, type Tab } from '../../state/data.js';
 import { cursor, isOverEtcd, seesCluster, source } from '../../state/store.js';
 import { t } from '../translations.js';
@@ -11,7 +14,7 @@ export function DataView() {
   if (store === null)
     return <p class="empty">{t('A recording does not contain keys and files.')}</p>;
   const etcd = live.value?.store;
-  const ofNodes = seesCluster.value && !isOverEtcd.value;
+  const seesNodes = seesCluster.value && !isOverEtcd.value;
   const tabs = (
     [
       ['keys', t('Keys'), <Keys store={store} />],
@@ -19,11 +22,11 @@ export function DataView() {
       ['members', t('Members'), etcd && <Members etcd={etcd} />],
       ['users', t('Users'), etcd && <Users etcd={etcd} />],
       ['alarms', t('Alarms'), etcd && <Alarms etcd={etcd} />],
-      ['replicas', t('Replicas'), ofNodes ? <Replicas /> : undefined],
-      ['files', t('Files'), ofNodes ? <Files /> : undefined],
+      ['replicas', t('Replicas'), seesNodes ? <Replicas /> : undefined],
+      ['files', t('Files'), seesNodes ? <Files /> : undefined],
     ] as const satisfies readonly (readonly [Tab, string, unknown])[]
   ).filter(([, , content]) => content !== undefined);
-  const [shown, , content] = tabs.find(([name]) => name === tab.value) ?? tabs[0] ?? [];
+  const [activeTab, , content] = tabs.find(([name]) => name === tab.value) ?? tabs[0] ?? [];
   return (
     <div class="data">
       <nav class="tabs" aria-label={t('kinds of data')}>
@@ -31,7 +34,7 @@ export function DataView() {
           <button
             key={name}
             type="button"
-            aria-current={name === shown ? 'page' : undefined}
+            aria-current={name === activeTab ? 'page' : undefined}
             onClick={() => (tab.value = name)}
           >
             {label}

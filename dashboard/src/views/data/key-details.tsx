@@ -1,9 +1,12 @@
-/** One key: its value, its lease and its history. They follow its changes. */
+/**
+ * The right half of the data browser: the value, the lease and the history of the selected key. It polls the key, so
+ * changes by other clients appear by themselves.
+ */
 import { useEffect, useState } from 'preact/hooks';
-import { shortKeyText, type Bytes } from '../../data/bytes.js';
+import { formatShortKey, TITLE_KEY_BYTES, type Bytes } from '../../data/bytes.js';
 import { hexId, type Etcd } from '../../data/etcd.js';
 import { readHistory, type History, type Version } from '../../data/history.js';
-import { newest, only, type KeyStore, type Pair } from '../../data/key-store.js';
+import { readLatest, singleKey, type KeyStore, type Pair } from '../../data/key-store.js';
 import { changesMade, live, showKey, writer } from '../../state/data.js';
 import { usePolled } from '../hooks.js';
 import { Icon } from '../icon.js';
@@ -11,7 +14,7 @@ import { t } from '../translations.js';
 import { DeleteKey } from './deletion.js';
 import { Editor } from './editor.js';
 import { LeaseTime } from './lists.js';
-import { Trouble } from './login.js';
+import { ErrorNotice } from './login.js';
 import { Value } from './value.js';
 
 const VERSIONS_AT_ONCE = 10;
@@ -24,9 +27,9 @@ interface Props {
 /** The key at the revision at which its last change was noticed. */
 interface Current {
   readonly revision: number;
-  /** With its value; null: the key does not exist. */
+  /** The key with its value, or null if it does not exist. */
   readonly pair: Pair | null;
-  /** Since when the page has followed the key, if it was deleted meanwhile. */
+  /** If the key was deleted while it was open, this is a revision before that deletion. */
   readonly deletedAfter: number | null;
 }
 
@@ -36,11 +39,13 @@ export function KeyDetails({ store, name }: Props) {
     [store, changesMade.value],
   );
   const [chosen, setChosen] = useState<Version | null>(null);
-  const [change, setChange] = useState<{ kind: 'edit' | 'delete'; seen: Pair } | null>(null);
+  const [change, setChange] = useState<{ kind: 'edit' | 'delete'; original: Pair } | null>(null);
   const [etcd, pair = null] = [writer.value, current?.pair];
   const end = (): void => setChange(null);
   if (etcd !== null && change?.kind === 'edit') {
-    return <Editor etcd={etcd} name={name} seen={change.seen} current={pair} onEnd={end} />;
+    return (
+      <Editor etcd={etcd} name={name} original={change.original} current={pair} onClose={end} />
+    );
   }
   const old = chosen?.modRevision === pair?.modRevision ? null : chosen;
   return (
@@ -55,35 +60,37 @@ export function KeyDetails({ store, name }: Props) {
           <Icon name="left" />
         </button>
         <h2 class="key-name">
-          <bdi>{shortKeyText(name, 1_000)}</bdi>
+          <bdi>{formatShortKey(name, TITLE_KEY_BYTES)}</bdi>
         </h2>
         {etcd !== null && pair !== null && old === null && (
           <span class="buttons">
-            <button type="button" onClick={() => setChange({ kind: 'edit', seen: pair })}>
+            <button type="button" onClick={() => setChange({ kind: 'edit', original: pair })}>
               {t('edit')}
             </button>
-            <button type="button" onClick={() => setChange({ kind: 'delete', seen: pair })}>
+            <button type="button" onClick={() => setChange({ kind: 'delete', original: pair })}>
               {t('delete')}
             </button>
           </span>
         )}
       </div>
-      <Trouble error={error} />
-      {old !== null ? (
+      <ErrorNotice error={error} />
+      {old !== null && (
         <OldValue
           key={old.modRevision}
           store={store}
           name={name}
           version={old}
-          onEnd={() => setChosen(null)}
+          onClose={() => setChosen(null)}
         />
-      ) : pair === null ? (
+      )}
+      {old === null && pair === null && (
         <p class="empty">
           {current === undefined ? t('loading …') : t('This key does not exist.')}
         </p>
-      ) : (
+      )}
+      {old === null && pair !== null && (
         <>
-          <Facts pair={pair} etcd={live.value?.store} />
+          <Metadata pair={pair} etcd={live.value?.store} />
           <Value name={name} value={pair.value} />
         </>
       )}
@@ -91,7 +98,7 @@ export function KeyDetails({ store, name }: Props) {
         <Versions store={store} name={name} current={current} chosen={old} onChoose={setChosen} />
       )}
       {etcd !== null && change?.kind === 'delete' && (
-        <DeleteKey etcd={etcd} seen={change.seen} onEnd={end} />
+        <DeleteKey etcd={etcd} original={change.original} onClose={end} />
       )}
     </>
   );
@@ -103,15 +110,15 @@ async function readCurrent(
   key: Bytes,
   known: Current | undefined,
 ): Promise<Current> {
-  const query = { ...only(key), limit: 1 };
+  const query = { ...singleKey(key), limit: 1 };
   if (known !== undefined) {
-    const [head] = (await newest(store, query)).pairs;
+    const [head] = (await readLatest(store, query)).pairs;
     if (head?.modRevision === known.pair?.modRevision) return known;
   }
   const {
     revision,
     pairs: [pair = null],
-  } = await newest(store, { ...query, withValues: true });
+  } = await readLatest(store, { ...query, withValues: true });
   const wasDeleted = known?.pair && known.pair.createRevision !== pair?.createRevision;
   return {
     revision,
@@ -120,7 +127,7 @@ async function readCurrent(
   };
 }
 
-function Facts({ pair, etcd }: { pair: Pair; etcd: Etcd | undefined }) {
+function Metadata({ pair, etcd }: { pair: Pair; etcd: Etcd | undefined }) {
   const facts = [
     [t('version'), pair.version],
     [t('changed at revision'), pair.modRevision],
@@ -150,20 +157,25 @@ function OldValue({
   store,
   name,
   version,
-  onEnd,
-}: Props & { version: Version; onEnd: () => void }) {
-  const query = { ...only(name), limit: 1, revision: version.seenAt, withValues: true } as const;
+  onClose,
+}: Props & { version: Version; onClose: () => void }) {
+  const query = {
+    ...singleKey(name),
+    limit: 1,
+    revision: version.seenAt,
+    withValues: true,
+  } as const;
   const { value: found, error } = usePolled(() => store.range(query), [store], Infinity);
   const value = found?.pairs[0]?.value;
   return (
     <>
       <p class="notice">
         {t('This is the value of revision {revision}.', { revision: String(version.modRevision) })}
-        <button type="button" class="text" onClick={onEnd}>
+        <button type="button" class="text" onClick={onClose}>
           {t('show the current value')}
         </button>
       </p>
-      <Trouble error={error} />
+      <ErrorNotice error={error} />
       {value === undefined ? (
         <p class="empty">{found === null ? t('Older changes are compacted.') : t('loading …')}</p>
       ) : (
@@ -180,45 +192,54 @@ interface VersionsProps extends Props {
 }
 
 function Versions({ store, name, current, chosen, onChoose }: VersionsProps) {
-  const [most, setMost] = useState(VERSIONS_AT_ONCE);
-  const [looksBack, setLooksBack] = useState(false);
-  const deletions = useDeletions(store, name, looksBack ? 1 : current.deletedAfter, current);
+  const [versionsMax, setVersionsMax] = useState(VERSIONS_AT_ONCE);
+  const [searchesDeletions, setSearchesDeletions] = useState(false);
+  const deletions = useDeletions(
+    store,
+    name,
+    searchesDeletions ? 1 : current.deletedAfter,
+    current,
+  );
   const { value: history, error } = usePolled<History>(
-    () => readHistory(store, name, { revision: current.revision, most, deletions }),
-    [current, most, deletions],
+    () => readHistory(store, name, { revision: current.revision, versionsMax, deletions }),
+    [current, versionsMax, deletions],
     Infinity,
   );
-  const shown = chosen?.modRevision ?? current.pair?.modRevision;
+  const selectedRevision = chosen?.modRevision ?? current.pair?.modRevision;
   return (
     <section class="history" aria-label={t('History')}>
       <h3>{t('History')}</h3>
-      <Trouble error={error} />
+      <ErrorNotice error={error} />
       <ol>
         {history?.versions.map((version) => (
           <li key={version.modRevision}>
             <button
               type="button"
               disabled={version.pair === null}
-              aria-pressed={version.modRevision === shown}
+              aria-pressed={version.modRevision === selectedRevision}
               onClick={() => onChoose(version)}
             >
               {t('revision {revision}', { revision: String(version.modRevision) })}{' '}
-              <small>{changeText(version)}</small>
+              <small>{describeChange(version)}</small>
             </button>
           </li>
         ))}
       </ol>
       {history?.end === 'more' && (
-        <button type="button" class="text" onClick={() => setMost(most + VERSIONS_AT_ONCE)}>
+        <button
+          type="button"
+          class="text"
+          onClick={() => setVersionsMax(versionsMax + VERSIONS_AT_ONCE)}
+        >
           {t('show older changes')}
         </button>
       )}
       {history?.end === 'compacted' && <p class="note">{t('Older changes are compacted.')}</p>}
       {history?.end === 'absent' &&
-        (looksBack ? (
+        (searchesDeletions ? (
           <p class="note">{t('No older changes were found.')}</p>
         ) : (
-          <button type="button" class="text" onClick={() => setLooksBack(true)}>
+          <button type="button" class="text" onClick={() => setSearchesDeletions(true)}>
             {t('look for earlier deletions')}
           </button>
         ))}
@@ -226,12 +247,15 @@ function Versions({ store, name, current, chosen, onChoose }: VersionsProps) {
   );
 }
 
-function changeText({ pair }: Version): string {
+function describeChange({ pair }: Version): string {
   if (pair === null) return t('deleted');
   return pair.version === 1 ? t('created') : t('changed');
 }
 
-/** `from` null: none are needed. The cluster reads its history of all keys for this, so it is not the default. */
+/**
+ * Watches the key's deletions from the revision `from`, unless that is null. The cluster reads the history of all keys
+ * for this, so it is done only on demand.
+ */
 function useDeletions(
   store: KeyStore,
   key: Bytes,

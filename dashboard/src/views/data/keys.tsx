@@ -1,6 +1,9 @@
-/** The tree of keys or the results of a search, beside the open key. */
+/**
+ * The tab Keys of the data browser. Its left half is a tree, in which a folder is a key prefix that ends with a slash.
+ * If no key begins with the user's input, it shows the keys that contain it. Its right half is the selected key.
+ */
 import { useEffect, useState } from 'preact/hooks';
-import { parseKey, shortKeyText, type Bytes } from '../../data/bytes.js';
+import { parseKey, formatShortKey, type Bytes } from '../../data/bytes.js';
 import type { KeyStore, Pair } from '../../data/key-store.js';
 import { readRows, type Row, type Rows } from '../../data/rows.js';
 import { NEW_SEARCH, searchKeys } from '../../data/tree.js';
@@ -9,72 +12,80 @@ import {
   live,
   newKey,
   openKey,
-  searched,
+  searchInput,
   showKey,
-  unfolding,
+  expansion,
   writer,
 } from '../../state/data.js';
+import { formatKeyCount } from '../formats.js';
 import { usePolled } from '../hooks.js';
 import { Icon } from '../icon.js';
-import { keysText } from '../labels.js';
 import { LongList } from '../long-list.js';
-import { numberText, t } from '../translations.js';
+import { formatNumber, t } from '../translations.js';
 import { DeleteFolder } from './deletion.js';
 import { Editor } from './editor.js';
 import { KeyDetails } from './key-details.js';
-import { Guarded, Trouble } from './login.js';
+import { LoginGate, ErrorNotice } from './login.js';
 
 const ROW_HEIGHT = 32;
 /** A search begins when the user has stopped typing for this time. */
-const TYPING_MS = 200;
+const DEBOUNCE_MS = 200;
 /** Deeper rows would have no room for their names. */
 const INDENTS_MAX = 8;
 
 export function Keys({ store }: { store: KeyStore }) {
-  const words = useSettled(searched.value);
+  const searchText = useDebounced(searchInput.value);
   const changes = changesMade.value;
-  const [anywhere, setAnywhere] = useState<string | null>(null);
-  const { value: tree, error } = usePolled<Rows & { words: string; changes: number }>(
+  const [substring, setSubstring] = useState<string | null>(null);
+  const { value: tree, error } = usePolled<Rows & { searchText: string; changes: number }>(
     async (known, isRefresh) => {
       const reuse = { known, isRefresh: isRefresh || known?.changes !== changes };
       return {
-        ...(await readRows(store, parseKey(words), unfolding.value, reuse)),
-        words,
+        ...(await readRows(store, parseKey(searchText), expansion.value, reuse)),
+        searchText,
         changes,
       };
     },
-    [store, words, changes, unfolding.value],
+    [store, searchText, changes, expansion.value],
   );
   const isSearch =
-    tree !== undefined && tree.words !== '' && (tree.count === 0 || anywhere === tree.words);
+    tree !== undefined &&
+    tree.searchText !== '' &&
+    (tree.count === 0 || substring === tree.searchText);
   const isOpen = openKey.value !== null || newKey.value !== null;
   return (
-    <Guarded error={error}>
+    <LoginGate error={error}>
       <div class={`browser ${isOpen ? 'has-details' : ''}`}>
         <section class="card key-list" aria-label={t('Keys')}>
           <Toolbar />
           {tree === undefined && error === null && <p class="empty">{t('loading …')}</p>}
           {isSearch ? (
-            <Search key={tree.words} store={store} words={tree.words} />
+            <Search key={tree.searchText} store={store} searchText={tree.searchText} />
           ) : (
-            tree && <Tree tree={tree} words={tree.words} onSearch={() => setAnywhere(tree.words)} />
+            tree && (
+              <Tree
+                tree={tree}
+                searchText={tree.searchText}
+                onSearch={() => setSubstring(tree.searchText)}
+              />
+            )
           )}
         </section>
         <section class="card details" aria-label={t('the open key')}>
           <Details store={store} />
         </section>
       </div>
-    </Guarded>
+    </LoginGate>
   );
 }
 
-function useSettled(text: string): string {
-  const [settled, setSettled] = useState(text);
+function useDebounced(text: string): string {
+  const [debounced, setDebounced] = useState(text);
   useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), TYPING_MS);
+    const timer = setTimeout(() => setDebounced(text), DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [text]);
-  return settled;
+  return debounced;
 }
 
 function Toolbar() {
@@ -87,8 +98,8 @@ function Toolbar() {
         placeholder={t('prefix, or part of a key')}
         spellcheck={false}
         autocapitalize="off"
-        value={searched.value}
-        onInput={(event) => (searched.value = event.currentTarget.value)}
+        value={searchInput.value}
+        onInput={(event) => (searchInput.value = event.currentTarget.value)}
       />
       {writer.value !== null && (
         <button
@@ -107,53 +118,65 @@ function Details({ store }: { store: KeyStore }) {
   const [key, etcd] = [openKey.value, writer.value];
   if (newKey.value !== null && etcd !== null) {
     return (
-      <Editor etcd={etcd} name={newKey.value} seen={null} onEnd={() => (newKey.value = null)} />
+      <Editor
+        etcd={etcd}
+        name={newKey.value}
+        original={null}
+        onClose={() => (newKey.value = null)}
+      />
     );
   }
   if (key !== null) return <KeyDetails key={key} store={store} name={key} />;
-  const whyNot =
+  const readOnlyReason =
     live.value === null
       ? t('To write a key in the playground, use the Cluster view.')
-      : live.value.cannotChange;
+      : live.value.dataReadOnly;
   return (
     <div class="empty">
       <p>{t('Choose a key to see its value and its history.')}</p>
-      {whyNot !== null && <p class="note">{whyNot}</p>}
+      {readOnlyReason !== null && <p class="note">{readOnlyReason}</p>}
     </div>
   );
 }
 
 function Tree({
   tree: { rows, count },
-  words,
+  searchText,
   onSearch,
 }: {
   tree: Rows;
-  words: string;
+  searchText: string;
   onSearch: () => void;
 }) {
-  const [doomed, setDoomed] = useState<Bytes | null>(null);
+  const [prefixToDelete, setPrefixToDelete] = useState<Bytes | null>(null);
   const etcd = writer.value;
-  const keyOf = (at: number): string => {
+  const getKey = (at: number): string => {
     const row = rows[at];
     return row?.kind === 'pages' ? `pages ${row.parent}` : `${row?.kind ?? ''} ${row?.key ?? ''}`;
   };
   return (
     <>
       <p class="summary" role="status">
-        {words === '' ? keysText(count) : t('{keys} with this prefix', { keys: keysText(count) })}
-        {words !== '' && (
+        {searchText === ''
+          ? formatKeyCount(count)
+          : t('{keys} with this prefix', { keys: formatKeyCount(count) })}
+        {searchText !== '' && (
           <button type="button" class="text" onClick={onSearch}>
             {t('search within keys')}
           </button>
         )}
       </p>
       {count === 0 && <p class="empty">{t('There are no keys yet.')}</p>}
-      <LongList count={rows.length} rowHeight={ROW_HEIGHT} label={t('tree of keys')} keyOf={keyOf}>
-        {(at) => rows[at] && <TreeRow row={rows[at]} onDelete={etcd && setDoomed} />}
+      <LongList
+        count={rows.length}
+        rowHeight={ROW_HEIGHT}
+        label={t('tree of keys')}
+        getKey={getKey}
+      >
+        {(at) => rows[at] && <TreeRow row={rows[at]} onDelete={etcd && setPrefixToDelete} />}
       </LongList>
-      {doomed !== null && etcd !== null && (
-        <DeleteFolder etcd={etcd} prefix={doomed} onEnd={() => setDoomed(null)} />
+      {prefixToDelete !== null && etcd !== null && (
+        <DeleteFolder etcd={etcd} prefix={prefixToDelete} onClose={() => setPrefixToDelete(null)} />
       )}
     </>
   );
@@ -162,18 +185,18 @@ function Tree({
 function TreeRow({ row, onDelete }: { row: Row; onDelete: ((prefix: Bytes) => void) | null }) {
   const style = { '--depth': Math.min(row.depth, INDENTS_MAX) };
   if (row.kind === 'pages') return <Pages row={row} style={style} />;
-  const name = shortKeyText(row.key.slice(row.depth === 0 ? 0 : row.parent.length) || row.key);
+  const name = formatShortKey(row.key.slice(row.depth === 0 ? 0 : row.parent.length) || row.key);
   if (row.kind === 'key') return <KeyRow pair={row.pair} name={name} style={style} />;
   const toggle = (): void => {
-    const { isOpen, starts } = unfolding.value;
-    unfolding.value = { starts, isOpen: new Map(isOpen).set(row.key, !row.isOpen) };
+    const { isOpen, starts } = expansion.value;
+    expansion.value = { starts, isOpen: new Map(isOpen).set(row.key, !row.isOpen) };
   };
   const deletion = t('delete all keys in {folder}', { folder: name });
   return (
     <div class="tree-row folder" style={style}>
       <button type="button" aria-expanded={row.isOpen} onClick={toggle}>
         <Icon name={row.isOpen ? 'down' : 'right'} />
-        <bdi>{name}</bdi> <span class="count">{numberText(row.count)}</span>
+        <bdi>{name}</bdi> <span class="count">{formatNumber(row.count)}</span>
       </button>
       {onDelete && (
         <button
@@ -218,10 +241,10 @@ function Pages({
   row: Row & { kind: 'pages' };
   style: Style;
 }) {
-  const turn = (to: readonly Bytes[]): void => {
-    unfolding.value = {
-      ...unfolding.value,
-      starts: new Map(unfolding.value.starts).set(parent, to),
+  const turnPage = (to: readonly Bytes[]): void => {
+    expansion.value = {
+      ...expansion.value,
+      starts: new Map(expansion.value.starts).set(parent, to),
     };
   };
   return (
@@ -230,7 +253,7 @@ function Pages({
         type="button"
         aria-label={t('previous page')}
         disabled={starts.length === 0}
-        onClick={() => turn(starts.slice(0, -1))}
+        onClick={() => turnPage(starts.slice(0, -1))}
       >
         <Icon name="left" />
       </button>
@@ -239,7 +262,7 @@ function Pages({
         type="button"
         aria-label={t('next page')}
         disabled={next === null}
-        onClick={() => turn([...starts, next ?? ''])}
+        onClick={() => turnPage([...starts, next ?? ''])}
       >
         <Icon name="right" />
       </button>
@@ -247,8 +270,8 @@ function Pages({
   );
 }
 
-/** etcd has no search, so the page reads the keys. It stops from time to time, because there may be millions. */
-function Search({ store, words }: { store: KeyStore; words: string }) {
+/** etcd has no search, so the dashboard reads the keys. It pauses from time to time, because there may be millions. */
+function Search({ store, searchText }: { store: KeyStore; searchText: string }) {
   const [start, setStart] = useState(NEW_SEARCH);
   const [{ search, isRunning }, setState] = useState({ search: start, isRunning: true });
   const [error, setError] = useState<unknown>(null);
@@ -256,7 +279,7 @@ function Search({ store, words }: { store: KeyStore; words: string }) {
   useEffect(() => {
     const end = new AbortController();
     const run = async (): Promise<void> => {
-      for await (const next of searchKeys(store, words, start)) {
+      for await (const next of searchKeys(store, searchText, start)) {
         if (end.signal.aborted) return;
         setState({ search: next, isRunning: true });
       }
@@ -279,9 +302,11 @@ function Search({ store, words }: { store: KeyStore; words: string }) {
           </button>
         )}
       </p>
-      <Trouble error={error} />
+      <ErrorNotice error={error} />
       <LongList count={matches.length} rowHeight={ROW_HEIGHT} label={t('keys that were found')}>
-        {(at) => matches[at] && <KeyRow pair={matches[at]} name={shortKeyText(matches[at].key)} />}
+        {(at) =>
+          matches[at] && <KeyRow pair={matches[at]} name={formatShortKey(matches[at].key)} />
+        }
       </LongList>
     </>
   );

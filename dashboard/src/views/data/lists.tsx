@@ -1,66 +1,77 @@
-/** Leases, members, users and alarms. Details are read only for the rows in view. */
+/**
+ * The read-only tabs of the data browser: leases, members, users and alarms. The details of a lease or a user cost a
+ * request each, so they are read only for the rows in view.
+ */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { endOfPrefix, fromText, shortKeyText } from '../../data/bytes.js';
+import { endOfPrefix, fromText, formatShortKey } from '../../data/bytes.js';
 import { hexId, type Etcd, type Permission } from '../../data/etcd.js';
 import { showKey } from '../../state/data.js';
-import { usePolled, type Polled } from '../hooks.js';
-import { keysText, secondsText } from '../labels.js';
+import { formatKeyCount, formatSeconds } from '../formats.js';
+import { usePolled, type PollResult } from '../hooks.js';
 import { LongList } from '../long-list.js';
-import { numberText, t } from '../translations.js';
-import { Guarded, Trouble } from './login.js';
+import { formatNumber, t } from '../translations.js';
+import { LoginGate, ErrorNotice } from './login.js';
 
-const EVERY_MS = 3_000;
+const REFRESH_MS = 3_000;
+const ROLES_REFRESH_MS = 15_000;
+const ROW_HEIGHT = 45;
 const LEASE_KEYS_SHOWN = 20;
 
 interface Props {
   readonly etcd: Etcd;
 }
 
-/** Names and addresses are chosen by users, as keys are. */
-const Name = ({ of }: { of: string }) => <bdi class="mono">{shortKeyText(fromText(of))}</bdi>;
+/** Users choose names and addresses, so they are escaped like keys. */
+const Name = ({ of }: { of: string }) => <bdi class="mono">{formatShortKey(fromText(of))}</bdi>;
 
 interface ListProps<Item> {
   readonly title: string;
-  readonly none: string;
-  readonly items: Polled<readonly Item[]>;
-  readonly keyOf: (item: Item) => string;
+  readonly emptyText: string;
+  readonly items: PollResult<readonly Item[]>;
+  readonly getKey: (item: Item) => string;
   readonly children: (item: Item) => ComponentChildren;
 }
 
-function List<Item>({ title, none, items: { value, error }, keyOf, children }: ListProps<Item>) {
+function List<Item>({
+  title,
+  emptyText,
+  items: { value, error },
+  getKey,
+  children,
+}: ListProps<Item>) {
   const at = (index: number): Item => value?.[index] as Item;
   return (
-    <Guarded error={error}>
+    <LoginGate error={error}>
       {value !== undefined && (
         <section class="card records">
           <h2>
-            {title} <span class="count">{numberText(value.length)}</span>
+            {title} <span class="count">{formatNumber(value.length)}</span>
           </h2>
-          {value.length === 0 && <p class="empty">{none}</p>}
+          {value.length === 0 && <p class="empty">{emptyText}</p>}
           <LongList
             count={value.length}
-            rowHeight={45}
+            rowHeight={ROW_HEIGHT}
             label={title}
-            keyOf={(index) => keyOf(at(index))}
+            getKey={(index) => getKey(at(index))}
           >
             {(index) => <div class="record">{children(at(index))}</div>}
           </LongList>
         </section>
       )}
-    </Guarded>
+    </LoginGate>
   );
 }
 
 export function Leases({ etcd }: Props) {
-  const leases = usePolled(() => etcd.leases(), [etcd], EVERY_MS);
+  const leases = usePolled(() => etcd.leases(), [etcd], REFRESH_MS);
   const [open, setOpen] = useState('');
   return (
-    <List title={t('Leases')} none={t('There are no leases.')} items={leases} keyOf={String}>
+    <List title={t('Leases')} emptyText={t('There are no leases.')} items={leases} getKey={String}>
       {(id) => (
         <>
           <span class="mono">{hexId(id)}</span>
-          <LeaseTime etcd={etcd} id={id} everyMs={EVERY_MS} />
+          <LeaseTime etcd={etcd} id={id} everyMs={REFRESH_MS} />
           <button
             type="button"
             class="text"
@@ -85,8 +96,8 @@ export function LeaseTime({ etcd, id, everyMs }: Props & { id: string; everyMs: 
     <span class="lease">
       <progress max={lease.grantedTtl} value={lease.ttl} aria-label={t('time left')} />
       {t('{left} of {all} left', {
-        left: secondsText(lease.ttl),
-        all: secondsText(lease.grantedTtl),
+        left: formatSeconds(lease.ttl),
+        all: formatSeconds(lease.grantedTtl),
       })}
     </span>
   );
@@ -97,21 +108,21 @@ function LeaseKeys({ etcd, id }: Props & { id: string }) {
   const keys = [...(lease?.keys ?? [])].sort();
   return (
     <div class="below">
-      <Trouble error={error} />
+      <ErrorNotice error={error} />
       {keys.slice(0, LEASE_KEYS_SHOWN).map((key) => (
         <button key={key} type="button" class="text mono" onClick={() => showKey(key)}>
-          <bdi>{shortKeyText(key)}</bdi>
+          <bdi>{formatShortKey(key)}</bdi>
         </button>
       ))}
-      {lease && <p class="note">{t('{keys} in all', { keys: keysText(keys.length) })}</p>}
+      {lease && <p class="note">{t('{keys} in all', { keys: formatKeyCount(keys.length) })}</p>}
     </div>
   );
 }
 
 export function Members({ etcd }: Props) {
-  const members = usePolled(() => etcd.members(), [etcd], EVERY_MS);
+  const members = usePolled(() => etcd.members(), [etcd], REFRESH_MS);
   return (
-    <List title={t('Members')} none="" items={members} keyOf={({ ID }) => ID}>
+    <List title={t('Members')} emptyText="" items={members} getKey={({ ID }) => ID}>
       {({ ID, name = '', isLearner, clientURLs = [], peerURLs = [] }) => (
         <>
           <b>{name === '' ? t('not started') : <Name of={name} />}</b>
@@ -141,13 +152,13 @@ export function Members({ etcd }: Props) {
 }
 
 export function Users({ etcd }: Props) {
-  const users = usePolled(() => etcd.users(), [etcd], EVERY_MS);
+  const users = usePolled(() => etcd.users(), [etcd], REFRESH_MS);
   return (
     <List
       title={t('Users')}
-      none={t('There are no users, so everybody may do everything.')}
+      emptyText={t('There are no users, so everybody may do everything.')}
       items={users}
-      keyOf={String}
+      getKey={String}
     >
       {(user) => (
         <>
@@ -164,11 +175,11 @@ export function Users({ etcd }: Props) {
 function Roles({ etcd, user }: Props & { user: string }) {
   const withPermissions = async (role: string) => ({
     role,
-    permissions: await etcd.permissionsOf(role),
+    permissions: await etcd.rolePermissions(role),
   });
-  const read = async () => Promise.all((await etcd.rolesOf(user)).map(withPermissions));
-  const { value: roles, error } = usePolled(read, [etcd], 5 * EVERY_MS);
-  if (roles === undefined) return <Trouble error={error} />;
+  const read = async () => Promise.all((await etcd.userRoles(user)).map(withPermissions));
+  const { value: roles, error } = usePolled(read, [etcd], ROLES_REFRESH_MS);
+  if (roles === undefined) return <ErrorNotice error={error} />;
   if (roles.length === 0) return <span class="note">{t('no roles')}</span>;
   return (
     <dl class="facts">
@@ -179,7 +190,7 @@ function Roles({ etcd, user }: Props & { user: string }) {
           </dt>
           {permissions.length === 0 && <dd>{t('no permissions')}</dd>}
           {permissions.map((permission, at) => (
-            <dd key={at}>{permissionText(permission)}</dd>
+            <dd key={at}>{describePermission(permission)}</dd>
           ))}
         </div>
       ))}
@@ -187,17 +198,17 @@ function Roles({ etcd, user }: Props & { user: string }) {
   );
 }
 
-function permissionText({ type, from, to }: Permission): string {
-  const what = { READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[type];
-  const key = shortKeyText(from);
-  if (to === null && from <= '\0') return `${what}: ${t('all keys')}`;
-  if (to === `${from}\0`) return `${what}: ${key}`;
-  if (to === endOfPrefix(from)) return `${what}: ${key}…`;
-  return `${what}: [${key}, ${to === null ? '∞' : shortKeyText(to)})`;
+function describePermission({ type, from, to }: Permission): string {
+  const access = { READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[type];
+  const key = formatShortKey(from);
+  if (to === null && from <= '\0') return `${access}: ${t('all keys')}`;
+  if (to === `${from}\0`) return `${access}: ${key}`;
+  if (to === endOfPrefix(from)) return `${access}: ${key}…`;
+  return `${access}: [${key}, ${to === null ? '∞' : formatShortKey(to)})`;
 }
 
 export function Alarms({ etcd }: Props) {
-  const alarms = usePolled(() => etcd.alarms(), [etcd], EVERY_MS);
+  const alarms = usePolled(() => etcd.alarms(), [etcd], REFRESH_MS);
   const meanings: Readonly<Record<string, string>> = {
     NOSPACE: t('The data has reached its quota. Delete keys and compact the history.'),
     CORRUPT: t('The data differs between nodes.'),
@@ -205,9 +216,9 @@ export function Alarms({ etcd }: Props) {
   return (
     <List
       title={t('Alarms')}
-      none={t('There are no alarms.')}
+      emptyText={t('There are no alarms.')}
       items={alarms}
-      keyOf={(each) => JSON.stringify(each)}
+      getKey={(each) => JSON.stringify(each)}
     >
       {({ alarm = '', memberID = '0' }) => (
         <>

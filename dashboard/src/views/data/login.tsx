@@ -1,18 +1,27 @@
-/** Logging in and out, and errors that a login may end. */
+/**
+ * The login form and the error notices of the data browser. They belong together, because the dashboard learns that a
+ * login is needed only when the cluster refuses a request.
+ */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { errorMessage } from '../../sources/messages.js';
 import { Refusal } from '../../sources/proxy-api.js';
+import { openLive } from '../../state/commands.js';
 import { live } from '../../state/data.js';
-import { openLive } from '../../state/store.js';
-import { troubleText } from '../labels.js';
 import { t } from '../translations.js';
 
 /** Shows the login form instead of its children if the error asks for one. Other errors appear above them. */
-export function Guarded({ error, children }: { error: Error | null; children: ComponentChildren }) {
+export function LoginGate({
+  error,
+  children,
+}: {
+  error: Error | null;
+  children: ComponentChildren;
+}) {
   const needsLogin = error instanceof Refusal && error.needsLogin;
   return (
     <>
-      {needsLogin ? <LoginForm /> : <Trouble error={error} />}
+      {needsLogin ? <LoginForm /> : <ErrorNotice error={error} />}
       {/* They are only hidden, so that an edit survives the end of a login. */}
       <div class="guarded" hidden={needsLogin}>
         {children}
@@ -21,11 +30,11 @@ export function Guarded({ error, children }: { error: Error | null; children: Co
   );
 }
 
-export function Trouble({ error }: { error: unknown }) {
+export function ErrorNotice({ error }: { error: unknown }) {
   if (error === null) return null;
   return (
     <p class="notice bad" role="alert">
-      {explainError(troubleText(error))}
+      {explainError(errorMessage(error))}
     </p>
   );
 }
@@ -63,7 +72,7 @@ function LoginForm() {
         {t('Password')}
         <input name="password" type="password" autocomplete="current-password" />
       </label>
-      <Trouble error={error} />
+      <ErrorNotice error={error} />
       <button type="submit" class="accent">
         {t('log in')}
       </button>

@@ -1,24 +1,30 @@
-/** What each node has: the revisions of its keys, and its files. etcd's API does not show these. */
+/**
+ * The two tabs of the data browser that look at single nodes, which etcd's API cannot do. Replicas compares the
+ * revision of each key on all nodes, and Files shows the text files of a data directory.
+ */
 import { computed } from '@preact/signals';
 import { useMemo, useState } from 'preact/hooks';
-import { shortKeyText, visibleText } from '../../data/bytes.js';
-import { linesOf } from '../../data/value-format.js';
-import type { ReplicaKeys, ShownFile } from '../../sources/source.js';
+import { formatShortKey, escapeInvisible } from '../../data/bytes.js';
+import { splitLines } from '../../data/value-format.js';
+import type { ReplicaKeys, DataFile } from '../../sources/source.js';
 import { showKey } from '../../state/data.js';
 import { frames, names, source } from '../../state/store.js';
+import { formatBytes } from '../formats.js';
 import { usePolled } from '../hooks.js';
-import { bytesText } from '../labels.js';
 import { LongList } from '../long-list.js';
 import { t } from '../translations.js';
-import { Guarded } from './login.js';
+import { LoginGate } from './login.js';
+import { LINE_HEIGHT } from './value.js';
 
-/** A text, so that the views are not drawn again with each frame. */
-const nodesText = computed(() => JSON.stringify([...names.value]));
-const nodesNow = () => JSON.parse(nodesText.value) as readonly (readonly [number, string])[];
+const FILES_REFRESH_MS = 2_000;
+
+/** The ids and names as JSON. A string is compared by value, so the tabs are not drawn again with each frame. */
+const nodesJson = computed(() => JSON.stringify([...names.value]));
+const listNodes = () => JSON.parse(nodesJson.value) as readonly (readonly [number, string])[];
 
 export function Replicas() {
   const [prefix, setPrefix] = useState('');
-  const nodes = nodesNow();
+  const nodes = listNodes();
   const isUp = (node: number) =>
     frames
       .peek()
@@ -28,11 +34,11 @@ export function Replicas() {
     isUp(node) ? (source.value?.keys(node, prefix).catch(() => null) ?? null) : null;
   const { value: replicas } = usePolled<readonly (ReplicaKeys | null)[]>(
     () => Promise.all(nodes.map(async ([node]) => read(node))),
-    [prefix, nodesText.value],
+    [prefix, nodesJson.value],
   );
   if (replicas === undefined) return <p class="empty">{t('loading …')}</p>;
   const answered = replicas.filter((each) => each !== null);
-  // A node whose list was cut says nothing about later keys.
+  // A list that has reached its limit says nothing about later keys, so the table ends there.
   const ends = answered.flatMap(({ count, pairs }) =>
     count > pairs.length ? (pairs.at(-1)?.key ?? []) : [],
   );
@@ -81,7 +87,7 @@ export function Replicas() {
               >
                 <th scope="row">
                   <button type="button" class="text mono" onClick={() => showKey(key)}>
-                    <bdi>{shortKeyText(key)}</bdi>
+                    <bdi>{formatShortKey(key)}</bdi>
                   </button>
                 </th>
                 {replicas.map((each, at) => (
@@ -96,24 +102,24 @@ export function Replicas() {
   );
 }
 
-interface Shown {
-  readonly files: readonly ShownFile[];
+interface FileListing {
+  readonly files: readonly DataFile[];
   readonly path: string;
   readonly text: string;
 }
 
 export function Files() {
-  const nodes = nodesNow();
+  const nodes = listNodes();
   const [[chosenNode, chosenPath], choose] = useState<readonly [number, string]>([0, '']);
   const node = chosenNode || (nodes[0]?.[0] ?? 0);
-  const { value: shown, error } = usePolled<Shown>(
+  const { value: listing, error } = usePolled<FileListing>(
     () => readFiles(node, chosenPath),
     [node, chosenPath],
-    2_000,
+    FILES_REFRESH_MS,
   );
-  const lines = useMemo(() => linesOf(shown?.text ?? ''), [shown?.text]);
+  const lines = useMemo(() => splitLines(listing?.text ?? ''), [listing?.text]);
   return (
-    <Guarded error={error}>
+    <LoginGate error={error}>
       <section class="card" aria-label={t('Files')}>
         <div class="toolbar">
           <select
@@ -129,29 +135,29 @@ export function Files() {
           </select>
           <select
             aria-label={t('file')}
-            value={shown?.path}
+            value={listing?.path}
             onChange={(event) => choose([node, event.currentTarget.value])}
           >
-            {shown?.files.map(({ path, bytes }) => (
-              <option key={path} value={path}>{`${path} (${bytesText(bytes)})`}</option>
+            {listing?.files.map(({ path, bytes }) => (
+              <option key={path} value={path}>{`${path} (${formatBytes(bytes)})`}</option>
             ))}
           </select>
         </div>
-        <LongList class="code" count={lines.length} rowHeight={19} label={t('contents')}>
-          {(at) => visibleText(lines[at] ?? '')}
+        <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')}>
+          {(at) => escapeInvisible(lines[at] ?? '')}
         </LongList>
       </section>
-    </Guarded>
+    </LoginGate>
   );
 }
 
-async function readFiles(node: number, wanted: string): Promise<Shown> {
+async function readFiles(node: number, chosenPath: string): Promise<FileListing> {
   const from = source.value;
   if (from === null || node === 0) return { files: [], path: '', text: '' };
   const files = await from.files(node);
   // Simulated nodes have no keys.txt.
   const file =
-    files.find(({ path }) => path === wanted) ??
+    files.find(({ path }) => path === chosenPath) ??
     files.find(({ path }) => path === 'keys.txt') ??
     files.findLast(({ path }) => path.startsWith('log/'));
   return { files, path: file?.path ?? '', text: file ? await from.readFile(node, file.path) : '' };

@@ -1,34 +1,39 @@
-/** A value as formatted JSON, as text or as a hex dump. Only the lines in view are drawn. */
+/**
+ * Shows a value in the data browser as indented JSON, as text or as a hex dump, with buttons to copy and download it. A
+ * value may have megabytes, so only the lines in view are drawn.
+ */
 import { useMemo, useState } from 'preact/hooks';
-import { arrayOf, dumpLine, hexOf, textOf, visibleText, type Bytes } from '../../data/bytes.js';
-import { formatsOf, formattedJson, linesOf, type Format } from '../../data/value-format.js';
-import { say } from '../../state/store.js';
+import { toArray, dumpLine, toHex, toText, escapeInvisible, type Bytes } from '../../data/bytes.js';
+import { detectFormats, indentJson, splitLines, type Format } from '../../data/value-format.js';
+import { showToast } from '../../state/store.js';
+import { formatBytes } from '../formats.js';
 import { useWidth } from '../hooks.js';
-import { bytesText } from '../labels.js';
 import { LongList } from '../long-list.js';
+import { saveFile } from '../sharing.js';
 import { t } from '../translations.js';
 
-const LINE_HEIGHT = 19;
+const FILE_NAME_LENGTH_MAX = 80;
+export const LINE_HEIGHT = 19;
 /** A dump with 16 bytes in a line needs this width, px. */
-const WIDE = 620;
+const WIDE_DUMP_PX = 620;
 /** A name with its colon, a string, or another value. */
 const JSON_TOKEN = /("(?:[^"\\]|\\.)*":?|[\w.+-]+)/;
 
-export const formatText = (format: Format): string =>
+export const formatName = (format: Format): string =>
   ({ json: 'JSON', text: t('text'), hex: t('hex') })[format];
 
 export function Value({ name, value }: { name: Bytes; value: Bytes }) {
-  const formats = useMemo(() => formatsOf(value), [value]);
+  const formats = useMemo(() => detectFormats(value), [value]);
   const [chosen, setChosen] = useState<Format | null>(null);
   const format = formats.find((each) => each === chosen) ?? formats[0];
   const lines = useMemo(() => {
     if (format === 'hex') return null;
-    const text = textOf(value) ?? '';
-    return linesOf(format === 'json' ? formattedJson(text) : text);
+    const text = toText(value) ?? '';
+    return splitLines(format === 'json' ? indentJson(text) : text);
   }, [value, format]);
   const [box, width] = useWidth<HTMLDivElement>();
-  const row = width >= WIDE ? 16 : 8;
-  const count = lines?.length ?? Math.ceil(value.length / row);
+  const bytesPerRow = width >= WIDE_DUMP_PX ? 16 : 8;
+  const count = lines?.length ?? Math.ceil(value.length / bytesPerRow);
   return (
     <div class="value" ref={box}>
       <div class="toolbar">
@@ -40,11 +45,11 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
               aria-pressed={each === format}
               onClick={() => setChosen(each)}
             >
-              {formatText(each)}
+              {formatName(each)}
             </button>
           ))}
         </span>
-        <span class="note grows">{bytesText(value.length)}</span>
+        <span class="note grows">{formatBytes(value.length)}</span>
         {isSecureContext && (
           <button type="button" class="text" onClick={() => copy(value, format)}>
             {t('copy')}
@@ -61,47 +66,42 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
         rowHeight={LINE_HEIGHT}
         label={t('value')}
       >
-        {(at) =>
-          lines === null
-            ? dumpLine(value, at, row)
-            : format === 'json'
-              ? coloured(visibleText(lines[at] ?? ''))
-              : visibleText(lines[at] ?? '')
-        }
+        {(at) => {
+          if (lines === null) return dumpLine(value, at, bytesPerRow);
+          const line = escapeInvisible(lines[at] ?? '');
+          return format === 'json' ? highlightJson(line) : line;
+        }}
       </LongList>
     </div>
   );
 }
 
-function coloured(line: string) {
+function highlightJson(line: string) {
   return line.split(JSON_TOKEN).map((part, at) => {
     if (at % 2 === 0) return part;
-    const kind = part.endsWith('":') ? 'name' : part.startsWith('"') ? 'string' : 'literal';
     return (
-      <span key={at} class={kind}>
+      <span key={at} class={tokenClass(part)}>
         {part}
       </span>
     );
   });
 }
 
+function tokenClass(token: string): string {
+  if (token.endsWith('":')) return 'name';
+  return token.startsWith('"') ? 'string' : 'literal';
+}
+
 function copy(value: Bytes, format: Format): void {
-  navigator.clipboard.writeText(format === 'hex' ? hexOf(value) : (textOf(value) ?? '')).then(
-    () => say(t('the value is copied')),
-    () => say(t('the browser does not allow copying')),
+  navigator.clipboard.writeText(format === 'hex' ? toHex(value) : (toText(value) ?? '')).then(
+    () => showToast(t('the value is copied')),
+    () => showToast(t('the browser does not allow copying')),
   );
 }
 
 function download(name: Bytes, value: Bytes): void {
-  const link = document.createElement('a');
-  link.href = URL.createObjectURL(new Blob([arrayOf(value)], { type: 'application/octet-stream' }));
-  // A key must not choose an ending that makes the file a program.
-  link.download = `${
-    name
-      .slice(name.lastIndexOf('/') + 1)
-      .replace(/[^\w-]/g, '_')
-      .slice(-80) || 'value'
-  }.bin`;
-  link.click();
-  URL.revokeObjectURL(link.href);
+  // A key must not choose an extension that makes the file a program.
+  const stem = name.slice(name.lastIndexOf('/') + 1).replace(/[^\w-]/g, '_');
+  const file = `${stem.slice(-FILE_NAME_LENGTH_MAX) || 'value'}.bin`;
+  saveFile(file, toArray(value), 'application/octet-stream');
 }

@@ -1,0 +1,225 @@
+/**
+ * What the user can do with a source of data (a running cluster, the playground or a recording): open it, apply an
+ * action to it, and share it. The views call these functions, which keep the signals of store.ts up to date.
+ */
+import { batch } from '@preact/signals';
+import type { SimulatedConditions } from '../../../proto/generated/relevo/v1/status.js';
+import type { Action } from '../../../simulator/playground/index.js';
+import { LiveSource } from '../sources/live-source.js';
+import { errorMessage } from '../sources/messages.js';
+import { PlaygroundSource, type PlaygroundOrigin } from '../sources/playground-source.js';
+import { ProxyApi } from '../sources/proxy-api.js';
+import { openRecording, encodeRecording } from '../sources/recording-source.js';
+import type { ActionAnswer, Source, SourceEvents } from '../sources/source.js';
+import { t } from '../views/translations.js';
+import { isStandalone } from './files.js';
+import { compressLink } from './link.js';
+import { forkHere, goLive, seek, playable, syncSpeed } from './playback.js';
+import {
+  calls,
+  cursor,
+  frame,
+  hasLive,
+  hasStepEnded,
+  isDemo,
+  isDisconnected,
+  isOverEtcd,
+  isPlaying,
+  kind,
+  lesson,
+  PLAYGROUND_SPEED,
+  showToast,
+  selected,
+  silentMs,
+  source,
+  sourceError,
+  speed,
+  STANDARD_START,
+  timeline,
+  TOKEN_KEY,
+  version,
+  view,
+} from './store.js';
+
+/** Stores what the open source reports. */
+const events: SourceEvents = {
+  frame(next) {
+    timeline.add(next);
+    version.value += 1;
+  },
+  lines(more) {
+    timeline.addLines(more);
+  },
+  restarted() {
+    batch(() => {
+      timeline.clear();
+      calls.value = [];
+      cursor.value = null;
+      version.value += 1;
+    });
+  },
+  forked(atMs) {
+    timeline.cut(atMs);
+    goLive();
+    version.value += 1;
+  },
+  error(text) {
+    sourceError.value = text;
+  },
+  silence(ms) {
+    silentMs.value = ms;
+  },
+  calls(all) {
+    calls.value = all;
+  },
+  loginEnded() {
+    void openLive();
+  },
+  lesson(steps) {
+    if (lesson.value !== null) lesson.value = { ...lesson.value, steps };
+    showStep(0);
+  },
+  stepEnded() {
+    isPlaying.value = false;
+    hasStepEnded.value = true;
+  },
+};
+
+/** Plays one step of the lesson from its beginning. */
+export function showStep(at: number): void {
+  const open = lesson.value;
+  const step = open?.steps[at];
+  if (open === null || step === undefined) return;
+  lesson.value = { ...open, at };
+  hasStepEnded.value = false;
+  cursor.value = null;
+  playable()?.playTo(step.began, step.ended);
+  isPlaying.value = true;
+  syncSpeed();
+}
+
+export function openLesson(name: string, text: string, ruleOff: boolean): void {
+  lesson.value = { name, text, ruleOff, steps: [], at: -1 };
+  hasStepEnded.value = false;
+  selected.value = 0;
+  openPlayground({ lesson: { name, text, ruleOff } });
+  view.value = 'cluster';
+}
+
+function switchSource(next: Source): void {
+  batch(() => {
+    if (next.kind !== kind.value) speed.value = next.kind === 'playground' ? PLAYGROUND_SPEED : 1;
+    source.value = next;
+    cursor.value = null;
+    sourceError.value = null;
+    silentMs.value = null;
+    isPlaying.value = true;
+  });
+  syncSpeed();
+}
+
+/** Offers the running cluster, if there is one, while something else is open. */
+export function findLive(): void {
+  if (isStandalone) return;
+  void fetch('/api/about').then(
+    ({ ok }) => (hasLive.value = ok),
+    () => undefined,
+  );
+}
+
+let api: ProxyApi | undefined;
+
+/** Returns false if there is no running cluster, or it does not answer. */
+export async function openLive(): Promise<boolean> {
+  api ??= new ProxyApi(sessionStorage.getItem(TOKEN_KEY));
+  const live = await LiveSource.open(api).catch(() => null);
+  if (live === null) return false;
+  source.value?.close();
+  events.restarted();
+  hasLive.value = true;
+  switchSource(live);
+  await live.begin(events);
+  return true;
+}
+
+export function openPlayground(from: PlaygroundOrigin): void {
+  if (!('lesson' in from)) lesson.value = null;
+  source.value?.close();
+  events.restarted();
+  switchSource(new PlaygroundSource(from, events));
+}
+
+export function showRecording(text: string): void {
+  const next = batch(() => openRecording(text, events));
+  source.value?.close();
+  switchSource(next);
+  // Start at the first leader, because there is little to see before.
+  const firstLeaderMs = timeline.periods.find(({ leader }) => leader !== 0)?.fromMs;
+  seek(firstLeaderMs ?? timeline.frames[0]?.status.atMs ?? 0);
+}
+
+export function exportRecording(): string {
+  return encodeRecording(timeline.frames, timeline.lines);
+}
+
+/** Continues in the playground from the current state of the running cluster. */
+export async function forkLive(): Promise<void> {
+  const live = source.value;
+  const current = frame.value;
+  if (!(live instanceof LiveSource) || current === null || isOverEtcd.value) return;
+  showToast(t('reading the data files of every node …'));
+  const files = await live.forkedNodes(current.status).catch((error: unknown) => {
+    showToast(`cannot read the files: ${errorMessage(error)}`);
+    return null;
+  });
+  if (files === null) return;
+  openPlayground({ start: { ...STANDARD_START, nodes: files.length, files } });
+  showToast(t('this is now the playground; your actions do not affect the real cluster'));
+}
+
+/** Applies an action at the selected time. In the playground's past, this discards everything later. */
+export async function applyAction(action: Action): Promise<ActionAnswer> {
+  const current = source.value;
+  if (current === null) return { ok: false, reason: 'there is no cluster' };
+  isDemo.value = false;
+  if (current.readOnly !== null) return refuse(current.readOnly);
+  if (isDisconnected.value) return refuse(t('not done, because the proxy does not answer'));
+  const at = cursor.value;
+  if (at !== null && current.kind === 'live') {
+    return refuse(
+      t(
+        'you cannot change the past: press l to go to the newest moment, or f to continue in the playground',
+      ),
+    );
+  }
+  if (at !== null) await forkHere();
+  const answer = await current
+    .applyAction(action)
+    .catch((error: unknown) => ({ ok: false, reason: errorMessage(error) }));
+  if (!answer.ok) showToast(answer.reason ?? 'not done');
+  return answer;
+}
+
+function refuse(reason: string): ActionAnswer {
+  showToast(reason);
+  return { ok: false, reason };
+}
+
+/** Returns a link that reproduces the playground, and the hash of its state. Other sources give null. */
+export async function shareLink(): Promise<{ readonly url: string; readonly hash: string } | null> {
+  const world = playable();
+  if (world === null) return null;
+  const { link, hash } = await world.script();
+  return { url: `${dashboardUrl()}#s=${await compressLink(link)}`, hash };
+}
+
+/** The URL of the dashboard, without the part that selects what it shows. */
+export const dashboardUrl = (): string => location.href.replace(/#.*$/s, '');
+
+/** Starts a new playground with these timers and this network. */
+export async function restartWith(conditions: SimulatedConditions): Promise<void> {
+  const { linkMs, jitter, loss, heartbeatMs, electionMs: electionMsMin } = conditions;
+  const nodes = frame.value?.status.members.length ?? STANDARD_START.nodes;
+  openPlayground({ start: { ...STANDARD_START, nodes, linkMs, heartbeatMs, electionMsMin } });
+  await source.value?.applyAction({ type: 'network', linkMs, jitter, loss });
+}

@@ -1,0 +1,119 @@
+/**
+ * Controls the time that the dashboard shows, for the time slider and the keyboard: play, pause, speed, and steps. The
+ * cursor is the selected time in the past. A playground waits while the user looks at its past; a running cluster
+ * continues.
+ */
+import type { Playable } from '../sources/source.js';
+import { t } from '../views/translations.js';
+import { isElectionLine } from './elections.js';
+import { slowMotionFactor } from './pace.js';
+import {
+  cursor,
+  frame,
+  isPlaying,
+  kind,
+  lines,
+  showToast,
+  source,
+  speed,
+  SPEEDS,
+  timeline,
+} from './store.js';
+
+/** Besides elections, `shiftEvent` stops at these kinds of events. */
+const STOP_KINDS = new Set(['action', 'call', 'process']);
+
+export function playable(): Playable | null {
+  const current = source.value;
+  return current?.kind === 'playground' ? (current as Playable) : null;
+}
+
+/** Continues the playground from the selected time, and discards what came later. */
+export async function forkHere(): Promise<void> {
+  const world = playable();
+  const here = frame.value;
+  if (world === null || here?.moment === undefined || cursor.value === null) return;
+  await world.forkAt(here.moment);
+  showToast(t('continuing from this moment'));
+}
+
+/** Sends the current speed to the playground, or pauses it. */
+export function syncSpeed(): void {
+  playable()?.play(isPlaying.value && cursor.value === null ? speed.value : 0);
+}
+
+/** Pauses or continues. In the past, playback continues until it reaches the newest frame. */
+export function togglePlay(): void {
+  const [oldest, newest] = [timeline.frames[0], timeline.frames.at(-1)];
+  if (cursor.value === null && kind.value === 'live') seek(newest?.status.atMs ?? 0);
+  else {
+    if (cursor.value === null && kind.value === 'recording') seek(oldest?.status.atMs ?? 0);
+    isPlaying.value = !isPlaying.value;
+  }
+  syncSpeed();
+}
+
+/** How long the fastest visible message takes, ms. */
+function travelMs(): number {
+  const { flights = [], atMs = 0 } = frame.value?.status ?? {};
+  const inFlight = flights.filter(({ kind, dueMs }) => kind !== 'state' && dueMs > atMs);
+  return Math.min(...inFlight.map(({ sentMs, dueMs }) => dueMs - sentMs));
+}
+
+/** Advances the selected time during playback of the past. `ms` is the real time that has passed. */
+export function replay(ms: number): void {
+  if (cursor.value === null || !isPlaying.value) return;
+  const next = cursor.value + ms * speed.value * slowMotionFactor(speed.value, travelMs());
+  if (next < (timeline.frames.at(-1)?.status.atMs ?? 0)) cursor.value = next;
+  else goLive();
+}
+
+export function setSpeed(next: number): void {
+  speed.value = SPEEDS.find((each) => each >= next) ?? 1;
+  syncSpeed();
+}
+
+export function shiftSpeed(by: number): void {
+  const at = SPEEDS.indexOf(speed.value) + by;
+  setSpeed(SPEEDS[Math.max(0, Math.min(SPEEDS.length - 1, at))] ?? 1);
+}
+
+/** Leaves the past, and follows the newest frame again. */
+export function goLive(): void {
+  cursor.value = null;
+  if (kind.value !== 'playground') isPlaying.value = kind.value === 'live';
+  syncSpeed();
+}
+
+/**
+ * Moves by frames, and by the events of elections between them. After the newest frame, the dashboard follows the
+ * source again.
+ */
+export function shiftCursor(by: number): void {
+  const all = timeline.moments();
+  const at = cursor.value ?? Infinity;
+  const next = all.findLastIndex((ms) => ms <= at) + by;
+  if (next >= all.length) {
+    if (by > 0 && cursor.value === null) playable()?.step();
+    else goLive();
+    return;
+  }
+  seek(all[Math.max(0, next)] ?? 0);
+}
+
+/** Moves to the event before or after the shown moment: of an election, of a user, or of a process. */
+export function shiftEvent(by: -1 | 1): void {
+  const at = cursor.value ?? Infinity;
+  const events = lines.value.filter((line) => isElectionLine(line) || STOP_KINDS.has(line.kind));
+  const next =
+    by < 0 ? events.findLast(({ atMs }) => atMs < at) : events.find(({ atMs }) => atMs > at);
+  if (next !== undefined) seek(next.atMs);
+  else if (by > 0) goLive();
+}
+
+/** Pauses, and shows the state at this time. */
+export function seek(atMs: number): void {
+  isPlaying.value = false;
+  cursor.value = atMs;
+  syncSpeed();
+}

@@ -13,10 +13,12 @@
  *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ProxyConfig } from '../../runtime/config/index.js';
 import { performance } from 'node:perf_hooks';
+import { phrase } from '../../core/events/phrase.js';
+import type { ProxyConfig } from '../../runtime/config/index.js';
 import { readBeginning } from '../../runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
+import type { Transport } from '../../services/client/index.js';
 import { ONLY_ETCD } from '../../services/proxy/backends/backend.js';
 import {
   describeAction,
@@ -25,16 +27,14 @@ import {
   type ActionAnswer,
   type LiveAction,
 } from './actions.js';
-import type { ClusterAccess, ClusterWatch } from './status/cluster-watch.js';
-import { DATA_PATH, type DataApi } from './data-api.js';
-import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
-import { Guard, type Denial } from './guard.js';
-import type { DashboardLogin } from './login.js';
-import { IdempotencyCache } from './idempotency-cache.js';
 import { ClusterClient } from './cluster-client.js';
-import type { Transport } from '../../services/client/index.js';
+import { DATA_PATH, type DataApi } from './data-api.js';
+import { Guard, type Denial } from './guard.js';
+import { IdempotencyCache } from './idempotency-cache.js';
+import type { DashboardLogin } from './login.js';
 import { readBuiltDashboard } from './static-files.js';
-import { phrase } from '../../core/events/phrase.js';
+import type { ClusterAccess, ClusterWatch } from './status/cluster-watch.js';
+import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
 
 /** `URL` needs a base to parse a path. Nothing connects to this one. */
 const BASE_URL = 'http://dashboard.invalid';

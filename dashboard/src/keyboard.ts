@@ -17,14 +17,14 @@ import {
   isHelpOpen,
   isPresenting,
   kind,
-  showToast,
   seesCluster,
   selected,
+  showToast,
   view,
 } from './state/store.js';
-import { confirmAndApply } from './views/actions.js';
+import { t } from './texts/translations.js';
+import { confirmAndApply } from './views/cluster/actions.js';
 import { mayBeLost } from './views/labels.js';
-import { t } from './views/translations.js';
 
 export function listenToKeys(): void {
   addEventListener('keydown', (event) => {

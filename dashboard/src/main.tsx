@@ -6,12 +6,12 @@ import { render } from 'preact';
 import { listenToKeys } from './keyboard.js';
 import { startClock } from './state/clock.js';
 import { watchDemo } from './state/demo.js';
-import { openFromUrl } from './state/opening.js';
+import { openFromUrl } from './state/startup.js';
+import { detectLanguage } from './texts/translations.js';
 import { App } from './views/app.js';
 import { guardDraft } from './views/data/editor.js';
-import { acceptFiles } from './views/files.js';
-import { watchPresentation } from './views/presentation.js';
-import { detectLanguage } from './views/translations.js';
+import { acceptFiles } from './views/shell/files.js';
+import { watchPresentation } from './views/shell/presentation.js';
 
 detectLanguage();
 const root = document.getElementById('dashboard');

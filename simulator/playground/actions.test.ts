@@ -1,6 +1,5 @@
 import { phrase, toEnglish } from '../../core/events/phrase.js';
-import type { Playground } from './index.js';
-import type { Action } from './index.js';
+import type { Action, Playground } from './index.js';
 import {
   done,
   elected,

@@ -145,7 +145,7 @@ const needsNoServer: Check = {
     const folder = mkdtempSync(join(tmpdir(), 'relevo-playground-'));
     const root = fileURLToPath(new URL('../../../', import.meta.url));
     try {
-      execFileSync(process.execPath, ['dashboard/alone.js', '--out', folder], { cwd: root });
+      execFileSync(process.execPath, ['dashboard/standalone.js', '--out', folder], { cwd: root });
       const watched = await WatchedPage.open(browser, `file://${folder}/index.html`);
       await watched.page.getByText('1/5').waitFor();
       await watched.hurry();

@@ -1,12 +1,12 @@
 import {
   dumpLine,
   endOfPrefix,
-  fromText,
-  toHex,
   formatKey,
+  formatShortKey,
+  fromText,
   parseHex,
   parseKey,
-  formatShortKey,
+  toHex,
 } from './bytes.js';
 import { detectFormats, indentJson, splitLines } from './value-format.js';
 

@@ -3,16 +3,16 @@
  * and in front of etcd. In that API, bytes are in base64, 64-bit numbers are text, and fields with a default value are
  * left out. Each method rejects as `ProxyApi.json` does.
  */
-import { splitStream, Refusal, type ProxyApi } from '../sources/proxy-api.js';
+import { Refusal, splitStream, type ProxyApi } from '../sources/proxy-api.js';
 import { endOfPrefix, type Bytes } from './bytes.js';
 import {
-  singleKey,
   intersectRanges,
-  type RangeResult,
+  singleKey,
   type KeyRange,
   type KeyStore,
   type Pair,
   type Query,
+  type RangeResult,
 } from './key-store.js';
 
 const PERMISSION_DENIED = 7;

@@ -9,7 +9,7 @@ import {
   PlaygroundStage,
   type StatementRecord,
 } from '../../../simulator/scenarios/index.js';
-import type { LessonStep, LessonPosition } from './messages.js';
+import type { LessonPosition, LessonStep } from './messages.js';
 
 const FNV_OFFSET_BASIS = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;

@@ -6,14 +6,14 @@ import { batch } from '@preact/signals';
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type { Action } from '../../../simulator/playground/index.js';
 import { Etcd } from '../data/etcd.js';
-import { t } from '../views/translations.js';
+import { t } from '../texts/translations.js';
 import { LiveStream } from './live-stream.js';
 import { Refusal, type ProxyApi } from './proxy-api.js';
 import type {
   ActionAnswer,
+  DataFile,
   ForkedNode,
   ReplicaKeys,
-  DataFile,
   Source,
   SourceEvents,
 } from './source.js';

@@ -3,7 +3,7 @@
  * stream breaks, and reports a silent proxy, so that the dashboard never shows an old state as current.
  */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import { splitStream, Refusal, type ProxyApi } from './proxy-api.js';
+import { Refusal, splitStream, type ProxyApi } from './proxy-api.js';
 import type { SourceEvents } from './source.js';
 
 interface LiveEvent {

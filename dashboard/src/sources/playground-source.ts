@@ -6,15 +6,15 @@ import { batch } from '@preact/signals';
 import type { Action, ActionResult, Moment, Start } from '../../../simulator/playground/index.js';
 import { endOfPrefix, fromText } from '../data/bytes.js';
 import type { KeyStore } from '../data/key-store.js';
-import { isStandalone, assetUrl } from '../state/files.js';
-import { translate } from '../views/translations.js';
-import type { FromWorker, LessonPosition, WorkerRequest, ToWorker } from './messages.js';
+import { assetUrl, isStandalone } from '../state/assets.js';
+import { translate } from '../texts/translations.js';
+import type { FromWorker, LessonPosition, ToWorker, WorkerRequest } from './messages.js';
 import type {
   ActionAnswer,
+  DataFile,
   Playable,
   ReplicaKeys,
   Script,
-  DataFile,
   SourceEvents,
 } from './source.js';
 

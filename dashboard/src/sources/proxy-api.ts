@@ -3,7 +3,7 @@
  * token, which allows changes, and the user's login to the cluster, which it renews when it expires.
  */
 import { signal } from '@preact/signals';
-import { t } from '../views/translations.js';
+import { t } from '../texts/translations.js';
 
 const LOGIN_KEY = 'relevo-login';
 const UNANSWERED = 'the proxy does not answer; try again when it is back';

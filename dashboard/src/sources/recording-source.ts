@@ -3,7 +3,7 @@
  * line. An opened recording is a read-only `Source`, so a failover can be studied later, without the cluster.
  */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import { t } from '../views/translations.js';
+import { t } from '../texts/translations.js';
 import type { Frame, Source, SourceEvents } from './source.js';
 
 const BYTES_MAX = 64 * 1024 * 1024;

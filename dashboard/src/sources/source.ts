@@ -11,7 +11,7 @@ import type {
   Script,
 } from '../../../simulator/playground/index.js';
 import type { KeyStore, Pair } from '../data/key-store.js';
-import type { LessonStep, LessonPosition } from './messages.js';
+import type { LessonPosition, LessonStep } from './messages.js';
 
 /** The state of the cluster at one moment. */
 export interface Frame {

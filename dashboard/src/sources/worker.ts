@@ -13,15 +13,15 @@ import {
   type Moment,
   type Script,
 } from '../../../simulator/playground/index.js';
-import type { RangeResult, Query } from '../data/key-store.js';
-import { slowMotionFactor } from '../state/pace.js';
+import type { Query, RangeResult } from '../data/key-store.js';
+import { slowMotionFactor } from '../state/slow-motion.js';
 import { recordLesson } from './lesson.js';
 import type {
-  FromWorker,
   FrameMessage,
+  FromWorker,
   LessonPosition,
-  WorkerRequest,
   ToWorker,
+  WorkerRequest,
 } from './messages.js';
 import { errorMessage } from './messages.js';
 

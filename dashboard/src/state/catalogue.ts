@@ -3,7 +3,7 @@
  * counter-example is a stored trace (testing/mutants/kept) of a run in which a checker has found the bug.
  */
 import { signal } from '@preact/signals';
-import { loadAsset } from './files.js';
+import { loadAsset } from './assets.js';
 
 /** The path of the list; the build sets it. */
 declare const BUGS_FILE: string;

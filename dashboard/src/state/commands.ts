@@ -9,12 +9,12 @@ import { LiveSource } from '../sources/live-source.js';
 import { errorMessage } from '../sources/messages.js';
 import { PlaygroundSource, type PlaygroundOrigin } from '../sources/playground-source.js';
 import { ProxyApi } from '../sources/proxy-api.js';
-import { openRecording, encodeRecording } from '../sources/recording-source.js';
+import { encodeRecording, openRecording } from '../sources/recording-source.js';
 import type { ActionAnswer, Source, SourceEvents } from '../sources/source.js';
-import { t } from '../views/translations.js';
-import { isStandalone } from './files.js';
+import { t } from '../texts/translations.js';
+import { isStandalone } from './assets.js';
 import { compressLink } from './link.js';
-import { forkHere, goLive, seek, playable, syncSpeed } from './playback.js';
+import { forkHere, goLive, playable, seek, syncSpeed } from './playback.js';
 import {
   calls,
   cursor,
@@ -28,8 +28,8 @@ import {
   kind,
   lesson,
   PLAYGROUND_SPEED,
-  showToast,
   selected,
+  showToast,
   silentMs,
   source,
   sourceError,

@@ -5,10 +5,10 @@
 import { effect } from '@preact/signals';
 import { COURSE } from '../../../simulator/scenarios/index.js';
 import { errorMessage } from '../sources/messages.js';
-import { t } from '../views/translations.js';
-import { openLesson, dashboardUrl, showStep } from './commands.js';
+import { t } from '../texts/translations.js';
+import { dashboardUrl, openLesson, showStep } from './commands.js';
 import { addLesson, lessons, loadLessons, type LessonSource } from './lessons.js';
-import { encodeText, decodeText } from './link.js';
+import { decodeText, encodeText } from './link.js';
 import { hasStepEnded, isDemo, lesson, showToast } from './store.js';
 
 /** The pause after each step of the demo, in which the user can read its result. */

@@ -10,7 +10,7 @@ import {
   type Language,
   type StepTexts,
 } from '../../../simulator/scenarios/index.js';
-import { loadAsset } from './files.js';
+import { loadAsset } from './assets.js';
 
 /** The path of the lessons' file; the build sets it. */
 declare const LESSONS_FILE: string;

@@ -3,7 +3,7 @@
  * repetitive. A link is a prefix that says whether it is compressed, followed by base64url.
  */
 import { SCRIPT_LIMITS } from '../../../simulator/playground/index.js';
-import { toArray, fromArray } from '../data/bytes.js';
+import { fromArray, toArray } from '../data/bytes.js';
 
 /** Shorter scripts stay uncompressed, so that other tools can read them. */
 const UNCOMPRESSED_MAX = 4_000;

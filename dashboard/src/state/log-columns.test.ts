@@ -1,5 +1,5 @@
 import type { MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { selectColumns, findCell } from './log-columns.js';
+import { findCell, selectColumns } from './log-columns.js';
 
 const memberWith = (commitIndex: number, ...texts: readonly string[]) => {
   const log = texts.map((text, at) => {

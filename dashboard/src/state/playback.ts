@@ -4,9 +4,9 @@
  * continues.
  */
 import type { Playable } from '../sources/source.js';
-import { t } from '../views/translations.js';
+import { t } from '../texts/translations.js';
 import { isElectionLine } from './elections.js';
-import { slowMotionFactor } from './pace.js';
+import { slowMotionFactor } from './slow-motion.js';
 import {
   cursor,
   frame,

@@ -9,8 +9,8 @@ import { LiveSource } from '../sources/live-source.js';
 import type { LessonStep } from '../sources/messages.js';
 import type { Frame, Source } from '../sources/source.js';
 import { statusAt } from './elections.js';
-import { markUnknown } from './silence.js';
 import { Timeline } from './timeline.js';
+import { markUnknown } from './unknown-status.js';
 
 export type View = 'cluster' | 'data' | 'metrics' | 'lessons';
 

@@ -11,23 +11,23 @@ import {
   lesson,
   seesCluster,
 } from '../state/store.js';
-import { Actions } from './actions.js';
-import { Banner, DisconnectedWarning } from './banner.js';
+import { language, t } from '../texts/translations.js';
+import { Actions } from './cluster/actions.js';
+import { Feed, NewestEvents } from './cluster/feed.js';
+import { Legend } from './cluster/legend.js';
+import { Links } from './cluster/links.js';
+import { Logs } from './cluster/logs.js';
+import { StateTable } from './cluster/node-table.js';
+import { FailoverOverview, hasAdaptiveTimeouts, Overview } from './cluster/overview.js';
+import { Ring } from './cluster/ring/ring.js';
 import { DataView } from './data/index.js';
-import { Feed, NewestEvents } from './feed.js';
-import { Header, currentView } from './header.js';
-import { Help } from './help.js';
-import { Legend } from './legend.js';
-import { LessonStrip } from './lesson-strip.js';
-import { Lessons } from './lessons.js';
-import { Links } from './links.js';
-import { Logs } from './logs.js';
-import { Metrics } from './metrics.js';
-import { FailoverOverview, hasAdaptiveTimeouts, Overview } from './overview.js';
-import { Ring } from './ring.js';
-import { TimeSlider } from './scrubber.js';
-import { StateTable } from './table.js';
-import { language, t } from './translations.js';
+import { LessonStrip } from './lessons/lesson-strip.js';
+import { Lessons } from './lessons/lessons.js';
+import { Metrics } from './metrics/metrics.js';
+import { Banner, DisconnectedWarning } from './shell/banner.js';
+import { currentView, Header } from './shell/header.js';
+import { Help } from './shell/help.js';
+import { TimeSlider } from './shell/time-slider.js';
 
 export function App() {
   useEffect(() => void (document.documentElement.lang = language.value), [language.value]);

@@ -4,7 +4,7 @@
  */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import { frames } from '../state/store.js';
-import { formatNumber, t, translate } from './translations.js';
+import { formatNumber, t, translate } from '../texts/translations.js';
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60_000;

@@ -3,7 +3,7 @@
  * from here, so that one thing looks the same everywhere.
  */
 import type { FlightStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import type { Text } from './translations.js';
+import type { Text } from '../texts/translations.js';
 
 const ICONS = {
   leader: '★',

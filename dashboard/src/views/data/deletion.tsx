@@ -8,10 +8,10 @@ import type { Etcd } from '../../data/etcd.js';
 import type { Pair } from '../../data/key-store.js';
 import { changesMade } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
-import { Dialog } from '../dialog.js';
+import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
-import { usePolled } from '../hooks.js';
-import { t } from '../translations.js';
+import { Dialog } from '../widgets/dialog.js';
+import { usePolled } from '../widgets/hooks.js';
 import { ErrorNotice } from './login.js';
 
 interface Props {

@@ -4,15 +4,15 @@
  */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import {
+  formatKey,
+  formatShortKey,
   fromArray,
   fromText,
-  toHex,
-  formatKey,
   parseHex,
   parseKey,
-  formatShortKey,
-  toText,
   TITLE_KEY_BYTES,
+  toHex,
+  toText,
   type Bytes,
 } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
@@ -20,8 +20,8 @@ import type { Pair } from '../../data/key-store.js';
 import { detectFormats, indentJson, isJson } from '../../data/value-format.js';
 import { changesMade, hasDraft, showKey } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
+import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
-import { t } from '../translations.js';
 import { ErrorNotice } from './login.js';
 import { formatName } from './value.js';
 

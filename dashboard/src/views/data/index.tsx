@@ -4,7 +4,7 @@
  */
 import { live, tab, viewer, type Tab } from '../../state/data.js';
 import { cursor, isOverEtcd, seesCluster, source } from '../../state/store.js';
-import { t } from '../translations.js';
+import { t } from '../../texts/translations.js';
 import { Keys } from './keys.js';
 import { Alarms, Leases, Members, Users } from './lists.js';
 import { Files, Replicas } from './nodes.js';

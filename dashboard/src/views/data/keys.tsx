@@ -3,29 +3,29 @@
  * If no key begins with the user's input, it shows the keys that contain it. Its right half is the selected key.
  */
 import { useEffect, useState } from 'preact/hooks';
-import { parseKey, formatShortKey, type Bytes } from '../../data/bytes.js';
+import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
 import type { KeyStore, Pair } from '../../data/key-store.js';
 import { readRows, type Row, type Rows } from '../../data/rows.js';
 import { NEW_SEARCH, searchKeys } from '../../data/tree.js';
 import {
   changesMade,
+  expansion,
   live,
   newKey,
   openKey,
   searchInput,
   showKey,
-  expansion,
   writer,
 } from '../../state/data.js';
+import { formatNumber, t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
-import { usePolled } from '../hooks.js';
-import { Icon } from '../icon.js';
-import { LongList } from '../long-list.js';
-import { formatNumber, t } from '../translations.js';
+import { usePolled } from '../widgets/hooks.js';
+import { Icon } from '../widgets/icon.js';
+import { LongList } from '../widgets/long-list.js';
 import { DeleteFolder } from './deletion.js';
 import { Editor } from './editor.js';
 import { KeyDetails } from './key-details.js';
-import { LoginGate, ErrorNotice } from './login.js';
+import { ErrorNotice, LoginGate } from './login.js';
 
 const ROW_HEIGHT = 32;
 /** A search begins when the user has stopped typing for this time. */

@@ -4,14 +4,14 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { endOfPrefix, fromText, formatShortKey } from '../../data/bytes.js';
+import { endOfPrefix, formatShortKey, fromText } from '../../data/bytes.js';
 import { hexId, type Etcd, type Permission } from '../../data/etcd.js';
 import { showKey } from '../../state/data.js';
+import { formatNumber, t } from '../../texts/translations.js';
 import { formatKeyCount, formatSeconds } from '../formats.js';
-import { usePolled, type PollResult } from '../hooks.js';
-import { LongList } from '../long-list.js';
-import { formatNumber, t } from '../translations.js';
-import { LoginGate, ErrorNotice } from './login.js';
+import { usePolled, type PollResult } from '../widgets/hooks.js';
+import { LongList } from '../widgets/long-list.js';
+import { ErrorNotice, LoginGate } from './login.js';
 
 const REFRESH_MS = 3_000;
 const ROLES_REFRESH_MS = 15_000;

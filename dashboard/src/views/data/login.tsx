@@ -8,7 +8,7 @@ import { errorMessage } from '../../sources/messages.js';
 import { Refusal } from '../../sources/proxy-api.js';
 import { openLive } from '../../state/commands.js';
 import { live } from '../../state/data.js';
-import { t } from '../translations.js';
+import { t } from '../../texts/translations.js';
 
 /** Shows the login form instead of its children if the error asks for one. Other errors appear above them. */
 export function LoginGate({

@@ -4,15 +4,15 @@
  */
 import { computed } from '@preact/signals';
 import { useMemo, useState } from 'preact/hooks';
-import { formatShortKey, escapeInvisible } from '../../data/bytes.js';
+import { escapeInvisible, formatShortKey } from '../../data/bytes.js';
 import { splitLines } from '../../data/value-format.js';
-import type { ReplicaKeys, DataFile } from '../../sources/source.js';
+import type { DataFile, ReplicaKeys } from '../../sources/source.js';
 import { showKey } from '../../state/data.js';
 import { frames, names, source } from '../../state/store.js';
+import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
-import { usePolled } from '../hooks.js';
-import { LongList } from '../long-list.js';
-import { t } from '../translations.js';
+import { usePolled } from '../widgets/hooks.js';
+import { LongList } from '../widgets/long-list.js';
 import { LoginGate } from './login.js';
 import { LINE_HEIGHT } from './value.js';
 

@@ -3,14 +3,14 @@
  * value may have megabytes, so only the lines in view are drawn.
  */
 import { useMemo, useState } from 'preact/hooks';
-import { toArray, dumpLine, toHex, toText, escapeInvisible, type Bytes } from '../../data/bytes.js';
+import { dumpLine, escapeInvisible, toArray, toHex, toText, type Bytes } from '../../data/bytes.js';
 import { detectFormats, indentJson, splitLines, type Format } from '../../data/value-format.js';
 import { showToast } from '../../state/store.js';
+import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
-import { useWidth } from '../hooks.js';
-import { LongList } from '../long-list.js';
 import { saveFile } from '../sharing.js';
-import { t } from '../translations.js';
+import { useWidth } from '../widgets/hooks.js';
+import { LongList } from '../widgets/long-list.js';
 
 const FILE_NAME_LENGTH_MAX = 80;
 export const LINE_HEIGHT = 19;

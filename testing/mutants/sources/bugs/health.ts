@@ -20,10 +20,10 @@ export const HEALTH: readonly SourceBug[] = [
   {
     name: 'page-healthy-without-proxy',
     what: 'The page shows the last status as current after it lost its proxy.',
-    file: 'dashboard/src/state/silence.ts',
+    file: 'dashboard/src/state/unknown-status.ts',
     edits: [{ text: 'return {', replacement: 'return status; return {' }],
     test: {
-      file: 'dashboard/src/state/silence.test.ts',
+      file: 'dashboard/src/state/unknown-status.test.ts',
       name: 'no node is shown as alive while the proxy is silent',
     },
   },

@@ -1,0 +1,40 @@
+/**
+ * Decides what the dashboard shows when it is loaded. It reads the part of the URL after `#`, which browsers never send
+ * to a server. That part may contain a shared playground, a lesson, or the dashboard's token.
+ */
+import { isStandalone } from './assets.js';
+import { findLive, openLive, openPlayground } from './commands.js';
+import { openLessonLink, startDemo } from './demo.js';
+import { decompressLink } from './link.js';
+import { syncSpeed } from './playback.js';
+import { isPlaying, STANDARD_START, TOKEN_KEY } from './store.js';
+
+/**
+ * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
+ * the playground if there is none. The single-file dashboard begins with the demo.
+ */
+export async function openFromUrl(): Promise<void> {
+  const parameters = new URLSearchParams(location.hash.slice(1));
+  const [script, lesson] = [parameters.get('s'), parameters.get('lesson')];
+  takeToken(parameters.get('token'));
+  if (script === null && lesson === null) {
+    if (isStandalone) await startDemo();
+    else if (!(await openLive())) openPlayground({ start: STANDARD_START });
+    return;
+  }
+  findLive();
+  if (lesson !== null) {
+    await openLessonLink(lesson);
+    return;
+  }
+  openPlayground({ link: await decompressLink(script ?? '').catch(String) });
+  isPlaying.value = false;
+  syncSpeed();
+}
+
+/** Keeps the token for this tab, and removes it from the URL, which the user may share. */
+function takeToken(token: string | null): void {
+  if (token === null) return;
+  sessionStorage.setItem(TOKEN_KEY, token);
+  history.replaceState(null, '', location.pathname);
+}

@@ -1,0 +1,35 @@
+/**
+ * The legend below the ring, which explains its symbols and colours. In front of etcd it is shorter, because etcd
+ * reports no timers, messages or log entries.
+ */
+import { isOverEtcd } from '../../state/store.js';
+import { t } from '../../texts/translations.js';
+import { roleIcon } from '../labels.js';
+
+export function Legend() {
+  const renderItem = (className: string, text: string) => (
+    <li>
+      <i class={className} /> {text}
+    </li>
+  );
+  return (
+    <ul class="legend" aria-label={t('legend')}>
+      {(['leader', 'follower', 'candidate', 'down'] as const).map((role) => (
+        <li key={role}>
+          <b>{roleIcon(role)}</b> {t(role)}
+        </li>
+      ))}
+      {renderItem('terms', t('a colour for each term'))}
+      {!isOverEtcd.value && (
+        <>
+          {renderItem('arc', t('timer'))}
+          {renderItem('dot flight-heartbeat', t('heartbeat'))}
+          {renderItem('dot flight-entries', t('entries'))}
+          {renderItem('dot flight-vote', t('vote'))}
+          {renderItem('cell committed', t('committed'))}
+          {renderItem('cell', t('not committed'))}
+        </>
+      )}
+    </ul>
+  );
+}

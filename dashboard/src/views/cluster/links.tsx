@@ -1,0 +1,116 @@
+/**
+ * The table of links in the Cluster view, from the row's node to the column's node. A click on a cell cuts or restores
+ * one direction, so the user can make partitions that are not symmetric.
+ */
+import { computed } from '@preact/signals';
+import type { LinkStatus, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import { applyAction } from '../../state/commands.js';
+import { frame, frames, source } from '../../state/store.js';
+import { t } from '../../texts/translations.js';
+
+/** A link counts as used if it had traffic in this many frames. Heartbeats are less frequent than frames. */
+const RECENT_FRAMES = 15;
+
+const STATES = {
+  cut: ['✂', 'cut'],
+  used: ['●', 'in use'],
+  open: ['○', 'connected'],
+  closed: ['–', 'not connected'],
+} as const;
+
+const linkKey = ({ from, to }: { readonly from: number; readonly to: number }): string =>
+  `${from}-${to}`;
+
+/** Running clusters report how many messages were sent; the playground reports the messages in flight. */
+const used = computed<ReadonlySet<string>>(() => {
+  const frameMs = frame.value?.status.atMs ?? 0;
+  const end = frames.value.findLastIndex(({ status }) => status.atMs <= frameMs) + 1;
+  const recent = frames.value.slice(Math.max(0, end - RECENT_FRAMES), end);
+  return new Set(
+    recent.flatMap(({ status: { links, flights } }) =>
+      [...links.filter(({ sent }) => sent.length > 0), ...flights].map(linkKey),
+    ),
+  );
+});
+
+export function Links() {
+  const { members = [], links = [] } = frame.value?.status ?? {};
+  if (members.length < 2) return null;
+  const byKey = new Map(links.map((link) => [linkKey(link), link]));
+  return (
+    <table class="matrix">
+      <caption>{t('Links')}</caption>
+      <thead>
+        <tr>
+          <th scope="col">{t('from \\ to')}</th>
+          {members.map(({ node, name }) => (
+            <th key={node} scope="col" title={name}>
+              {name}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {members.map((from) => (
+          <tr key={from.node}>
+            <th scope="row">{from.name}</th>
+            {members.map((to) => (
+              <td key={to.node}>
+                <Direction
+                  from={from}
+                  to={to}
+                  link={byKey.get(linkKey({ from: from.node, to: to.node }))}
+                />
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function Direction({
+  from,
+  to,
+  link,
+}: {
+  from: MemberStatus;
+  to: MemberStatus;
+  link: LinkStatus | undefined;
+}) {
+  if (link === undefined) return null;
+  const state = linkState(link);
+  const [sign, description] = STATES[state];
+  const isReadOnly = source.value?.readOnly !== null;
+  const change = link.cut ? 'mend' : 'cut';
+  const hint = link.cut ? t('(click: restore it)') : t('(click: cut it)');
+  const label =
+    t('from {from} to {to}: {state}', { from: from.name, to: to.name, state: t(description) }) +
+    (isReadOnly ? '' : ` ${hint}`);
+  return (
+    <button
+      type="button"
+      class={state}
+      disabled={isReadOnly}
+      aria-label={label}
+      title={label}
+      onClick={() => void applyAction({ type: change, from: link.from, to: link.to })}
+    >
+      {sign}
+    </button>
+  );
+}
+
+/** A link to a stopped node is closed, even if the last status says that it was open. */
+export function isOpen({ from, to, open }: LinkStatus): boolean {
+  const isDown = ({ node, state }: MemberStatus): boolean =>
+    (node === from || node === to) && state === 'down';
+  return open && frame.value?.status.members.some(isDown) === false;
+}
+
+function linkState(link: LinkStatus): keyof typeof STATES {
+  if (link.cut) return 'cut';
+  if (!isOpen(link)) return 'closed';
+  return used.value.has(linkKey(link)) ? 'used' : 'open';
+}

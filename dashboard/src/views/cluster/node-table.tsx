@@ -1,0 +1,163 @@
+/**
+ * The table of nodes in the Cluster view: the role, term, vote, indexes and timers of each. It has the exact numbers
+ * behind the ring, and screen readers use it instead of that picture.
+ */
+import type { ComponentChild } from 'preact';
+import type {
+  MemberStatus,
+  NodeStatus,
+  TimerStatus,
+} from '../../../../proto/generated/relevo/v1/status.js';
+import { frame, isDisconnected, isOverEtcd, kind, nodeName, selected } from '../../state/store.js';
+import { t, type Text } from '../../texts/translations.js';
+import { formatMs } from '../formats.js';
+import { displayRole, roleIcon, termClass } from '../labels.js';
+import { isSteady, leftMs } from './timers.js';
+
+interface Column {
+  readonly name: Text;
+  /** The CSS class. A column of the class `detail` is left out on a narrow screen. */
+  readonly class?: string;
+  /** Members of etcd report it too. */
+  readonly inEtcd?: true;
+  cell(status: NodeStatus, member: MemberStatus, atMs: number): ComponentChild;
+}
+
+const COLUMNS: readonly Column[] = [
+  {
+    name: 'term',
+    inEtcd: true,
+    cell: ({ term }) => <span class={`chip ${termClass(term)}`}>{term}</span>,
+  },
+  {
+    name: 'voted for',
+    class: 'detail',
+    cell: ({ votedFor }) => (votedFor === 0 ? '–' : nodeName(votedFor)),
+  },
+  { name: 'votes', class: 'detail', cell: (_status, member) => formatVotes(member) },
+  { name: 'log', cell: ({ lastIndex }) => lastIndex },
+  { name: 'durable', class: 'detail', cell: ({ durableIndex }) => durableIndex },
+  { name: 'committed', inEtcd: true, cell: ({ commitIndex }) => commitIndex },
+  { name: 'applied', class: 'detail', inEtcd: true, cell: ({ appliedIndex }) => appliedIndex },
+  { name: 'snapshot', class: 'detail', cell: ({ snapshot }) => snapshot?.index ?? '–' },
+  {
+    name: 'timers',
+    class: 'timers-cell detail',
+    cell: (_status, member, atMs) =>
+      member.state === 'up' ? <Timers member={member} atMs={atMs} /> : '–',
+  },
+];
+
+const columns = (): readonly Column[] =>
+  COLUMNS.filter(({ inEtcd }) => inEtcd ?? !isOverEtcd.value);
+
+export function StateTable() {
+  const current = frame.value;
+  if (current === null) return null;
+  return (
+    <div class="card nodes">
+      <table class="states">
+        <caption class="unseen">{t('Nodes')}</caption>
+        <thead>
+          <tr>
+            <th scope="col">{t('node')}</th>
+            <th scope="col">{t('role')}</th>
+            {columns().map(({ name, class: kind }) => (
+              <th key={name} scope="col" class={kind}>
+                {t(name)}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {current.status.members.map((member) => (
+            <Row key={member.node} member={member} atMs={current.status.atMs} />
+          ))}
+        </tbody>
+      </table>
+      {current.status.members.map(
+        ({ node, name, state, problem }) =>
+          kind.value === 'live' &&
+          state !== 'down' &&
+          problem !== '' &&
+          !isDisconnected.value && (
+            <p key={node} class="problem">
+              <b>{name}:</b> {problem}
+            </p>
+          ),
+      )}
+    </div>
+  );
+}
+
+function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
+  const { status, node, name } = member;
+  const role = displayRole(member);
+  const isSelected = selected.value === node;
+  return (
+    <tr
+      class={`${role} ${isSelected ? 'selected' : ''}`}
+      onClick={() => (selected.value = isSelected ? 0 : node)}
+    >
+      <th scope="row">
+        <b>{name}</b> <small>{member.address}</small>
+      </th>
+      <td class="role-cell">
+        <span aria-hidden="true">{roleIcon(role)}</span> {t(role)}
+        {kind.value === 'live' && member.state === 'up' && member.problem !== '' && (
+          <b class="ill" title={member.problem}>
+            {' '}
+            {t('unhealthy')}
+          </b>
+        )}
+      </td>
+      {status === undefined ? (
+        <td colSpan={columns().length} class="quiet">
+          {t('no report yet')}
+        </td>
+      ) : (
+        columns().map((column) => (
+          <td key={column.name} class={column.class}>
+            {column.cell(status, member, atMs)}
+          </td>
+        ))
+      )}
+    </tr>
+  );
+}
+
+function formatVotes({ status }: MemberStatus): string {
+  if (status?.election === undefined) return '–';
+  const needed = Math.floor(status.voters.length / 2) + 1;
+  const prefix = status.election.preVote ? 'pre' : '';
+  return `${prefix} ${status.election.granted.length}/${needed}`.trim();
+}
+
+const TIMER_STEP_MS = 20;
+const TIMER_NAMES: readonly Text[] = [
+  'election',
+  'suspicion',
+  'lost-leader',
+  'heartbeat',
+  'transfer',
+  'read-index-retry',
+];
+
+/** Rounds the remaining time, so that people can read it. */
+function Timers({ member, atMs }: { member: MemberStatus; atMs: number }) {
+  const formatTimer = (timer: TimerStatus): string => {
+    const name = t(TIMER_NAMES.find((each) => each === timer.name) ?? 'timer');
+    const values = { name, time: formatMs(timer.spanMs) };
+    if (isSteady(timer))
+      return t(timer.name === 'heartbeat' ? '{name} every {time}' : '{name} after {time}', values);
+    const left = leftMs(timer, member, atMs);
+    return `${name} ${left === null ? '?' : formatMs(Math.ceil(left / TIMER_STEP_MS) * TIMER_STEP_MS)}`;
+  };
+  return (
+    <>
+      {member.status?.timers.map((timer) => (
+        <span key={timer.name}>{formatTimer(timer)} </span>
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,213 @@
+/**
+ * The row of tiles at the top of the Cluster view. It answers an operator's first questions: the health, the leader,
+ * the size, the last failover, and the timeout that decides how long the next one takes.
+ */
+import type { ComponentChildren } from 'preact';
+import type {
+  ClusterStatus,
+  Failover,
+  MemberStatus,
+} from '../../../../proto/generated/relevo/v1/status.js';
+import { frame, nodeName } from '../../state/store.js';
+import { t, type Text } from '../../texts/translations.js';
+import { formatBytes, formatKeyCount, formatMs, formatTime } from '../formats.js';
+
+/** From this part of the quota on, the size is a warning. */
+const NEARLY_FULL = 0.8;
+
+const CAUSES: Readonly<Record<string, Text>> = {
+  silence: '{old} fell silent, {next} won term {term}',
+  'connection-closed': '{old} closed its connection, {next} won term {term}',
+  handover: '{old} handed over, {next} won term {term}',
+};
+
+export type Tone = '' | 'good' | 'warning' | 'bad';
+
+export const hasAdaptiveTimeouts = (): boolean =>
+  frame.value?.status.members.some(({ status }) => status?.timeout?.fixedMsMin === 0) ?? false;
+
+export function Overview() {
+  const status = frame.value?.status;
+  if (status === undefined) return null;
+  const { tone, summary, meaning } = summariseHealth(status);
+  return (
+    <dl class="overview">
+      <Tile title={t('Health')} tone={tone} value={summary}>
+        {meaning}
+      </Tile>
+      <LeaderTile status={status} />
+      <SizeTile status={status} />
+      <FailoverTiles status={status} />
+    </dl>
+  );
+}
+
+/** Only the tiles about failover, for a lesson about timeouts. */
+export function FailoverOverview() {
+  const status = frame.value?.status;
+  return <dl class="overview">{status && <FailoverTiles status={status} />}</dl>;
+}
+
+interface TileProps {
+  readonly title: string;
+  readonly value: string;
+  readonly tone?: Tone;
+  readonly isWide?: true;
+  readonly children?: ComponentChildren;
+}
+
+function Tile({ title, value, tone = '', isWide, children }: TileProps) {
+  return (
+    <div class={`card tile ${tone} ${isWide ? 'wide' : ''}`}>
+      <dt>{title}</dt>
+      <dd class="figure">{value}</dd>
+      <dd class="note">{children}</dd>
+    </div>
+  );
+}
+
+const findLeader = ({ members }: ClusterStatus): MemberStatus | undefined =>
+  members
+    .filter(({ state, status }) => state === 'up' && status?.role === 'leader')
+    .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
+
+/** For a running cluster, this is the health that `relevo cluster` reports. */
+export function summariseHealth(status: ClusterStatus): {
+  tone: Tone;
+  summary: string;
+  meaning: string;
+} {
+  const { health, members, conditions } = status;
+  if (conditions !== undefined) {
+    const up = members.filter(({ state }) => state === 'up').length;
+    const degraded = 2 * up > members.length ? 'warning' : 'bad';
+    const tone = up === members.length ? 'good' : degraded;
+    const meaning = t('a majority is {count}', { count: Math.floor(members.length / 2) + 1 });
+    return { tone, summary: t('{up} of {all} running', { up, all: members.length }), meaning };
+  }
+  if (health === undefined) return { tone: 'bad', summary: t('state unknown'), meaning: '' };
+  const { serves, voters, votersCounted, failuresTolerated: count } = health;
+  const summary = t('{up} of {all} healthy', { up: votersCounted, all: voters });
+  if (!serves) return { tone: 'bad', summary, meaning: t('no writes possible') };
+  const tone = members.some(({ problem }) => problem !== '') ? 'warning' : 'good';
+  if (count === 0) return { tone, summary, meaning: t('one more failure stops writes') };
+  return {
+    tone,
+    summary,
+    meaning: count === 1 ? t('one node may fail') : t('{count} nodes may fail', { count }),
+  };
+}
+
+function LeaderTile({ status }: { status: ClusterStatus }) {
+  const leader = findLeader(status);
+  if (leader === undefined) return <Tile title={t('Leader')} tone="warning" value={t('none')} />;
+  return (
+    <Tile title={t('Leader')} value={leader.name}>
+      {t('term {term}', { term: leader.status?.term ?? 0 })}
+    </Tile>
+  );
+}
+
+function SizeTile({ status }: { status: ClusterStatus }) {
+  const member = findLeader(status) ?? status.members.find(({ state }) => state === 'up');
+  const { dataBytes, quotaBytes = 0 } = member ?? {};
+  const count = member?.status?.store?.keys;
+  const keys = count === undefined ? '' : formatKeyCount(count);
+  if (dataBytes === undefined) return <Tile title={t('Size')} value={keys || '–'} />;
+  const share = quotaBytes === 0 ? 0 : dataBytes / quotaBytes;
+  const belowQuota = share >= NEARLY_FULL ? 'warning' : '';
+  const quota =
+    quotaBytes === 0
+      ? t('quota unknown')
+      : t('{percent} % of {quota}', {
+          percent: Math.round(100 * share),
+          quota: formatBytes(quotaBytes),
+        });
+  return (
+    <Tile title={t('Size')} value={formatBytes(dataBytes)} tone={share >= 1 ? 'bad' : belowQuota}>
+      {quotaBytes > 0 && (
+        <progress max={quotaBytes} value={dataBytes} aria-label={t('used part of the quota')} />
+      )}
+      {keys === '' ? quota : `${quota}, ${keys}`}
+    </Tile>
+  );
+}
+
+function FailoverTiles({ status }: { status: ClusterStatus }) {
+  const failover = status.proxies[0]?.lastFailover;
+  return (
+    <>
+      {failover === undefined ? (
+        <Tile title={t('Last failover')} value={t('none')} isWide />
+      ) : (
+        <LastFailover failover={failover} atMs={status.atMs} />
+      )}
+      <TimeoutTile members={status.members} />
+    </>
+  );
+}
+
+function LastFailover({ failover, atMs }: { failover: Failover; atMs: number }) {
+  const { from, to, term, cause, detectionMs, electionMs, resumptionMs, agoMs } = failover;
+  const phases = {
+    detection: formatMs(detectionMs),
+    election: formatMs(electionMs),
+    resumption: formatMs(resumptionMs ?? 0),
+  };
+  return (
+    <Tile
+      title={t('Last failover')}
+      value={formatMs(detectionMs + electionMs + (resumptionMs ?? 0))}
+      isWide
+    >
+      {formatTime(atMs - agoMs, 0)}:{' '}
+      {t(CAUSES[cause] ?? '{old} reported a problem, {next} won term {term}', {
+        old: nodeName(from),
+        next: nodeName(to),
+        term,
+      })}
+      <br />
+      {resumptionMs === undefined
+        ? t('detection {detection}, election {election}, no write waited', phases)
+        : t('detection {detection}, election {election}, resumption {resumption}', phases)}
+    </Tile>
+  );
+}
+
+/** An election needs a majority that suspects the leader. So this shows the follower with the longest timeout. */
+function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
+  const timeouts = members.flatMap(({ name, state, status }) =>
+    state === 'up' && status?.timeout
+      ? [{ ...status.timeout, name, leads: status.role === 'leader' }]
+      : [],
+  );
+  const [slowest] = timeouts.toSorted((a, b) => Number(a.leads) - Number(b.leads) || b.ms - a.ms);
+  if (slowest === undefined) return null;
+  const { name, ms, fixedMsMin, heartbeatMs, roundTripUs, longestDelayMs } = slowest;
+  if (fixedMsMin !== 0) {
+    const shortestMs = Math.min(...timeouts.map((each) => each.fixedMsMin || Infinity));
+    return (
+      <Tile
+        title={t('Timeout')}
+        value={shortestMs === ms ? formatMs(ms) : `${formatMs(shortestMs)} – ${formatMs(ms)}`}
+        isWide
+      >
+        {t('fixed by ELECTION_TIMEOUT')}
+      </Tile>
+    );
+  }
+  // One pause of the leader counts at each follower.
+  const wrong = Math.max(...timeouts.map(({ wrongSuspicions }) => wrongSuspicions));
+  const reasons = {
+    heartbeat: formatMs(heartbeatMs),
+    trip: `${(roundTripUs / 1_000).toFixed(1)} ms`,
+    delay: formatMs(longestDelayMs),
+  };
+  return (
+    <Tile title={t('Timeout')} value={formatMs(ms)} isWide>
+      {t('at {name}, adapts to the network; wrong suspicions: {wrong}', { name, wrong })}
+      <br />
+      {t('heartbeat {heartbeat}, round trip {trip}, longest delay {delay}', reasons)}
+    </Tile>
+  );
+}

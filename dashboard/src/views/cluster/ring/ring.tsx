@@ -1,0 +1,261 @@
+/**
+ * The ring is the main picture of the Cluster view, in SVG: the nodes stand in a circle around the proxy. This file
+ * draws the links, the proxy, the clients and the votes. node-glyph.tsx draws the nodes, and flights.tsx the messages.
+ */
+import type {
+  FeedLine,
+  LinkStatus,
+  MemberStatus,
+} from '../../../../../proto/generated/relevo/v1/status.js';
+import { named } from '../../../../../simulator/playground/index.js';
+import { applyAction } from '../../../state/commands.js';
+import { answersAt } from '../../../state/elections.js';
+import { cursor, frame, kind, names, nodeName, visibleLines } from '../../../state/store.js';
+import { t } from '../../../texts/translations.js';
+import { formatEvent } from '../../formats.js';
+import { displayRole, flightClass, TERM_COLOURS, termClass } from '../../labels.js';
+import { isOpen } from '../links.js';
+import { Flights } from './flights.js';
+import {
+  CENTRE,
+  CLIENTS_POSITION,
+  HEIGHT,
+  LANE_OFFSET,
+  perpendicular,
+  placeNodes,
+  spaceBelow,
+  TIMER_RADIUS,
+  WIDTH,
+  type Point,
+  type Positions,
+} from './geometry.js';
+import { NodeGlyph } from './node-glyph.js';
+
+/** The position of the scissors on a cut link, as a share of its length. */
+const CUT_MARK_AT = 0.36;
+/** The groups of messages, the most important first. */
+const GROUPS = [
+  'flight-vote',
+  'flight-entries',
+  'flight-snapshot',
+  'flight-other',
+  'flight-heartbeat',
+];
+
+export function Ring() {
+  const current = frame.value;
+  if (current === null) return <div class="ring empty">{t('loading …')}</div>;
+  const { members, links, flights, proxies } = current.status;
+  const positions = placeNodes(members);
+  return (
+    <svg
+      class="ring"
+      viewBox={`0 ${-spaceBelow(members.length) / 2} ${WIDTH} ${HEIGHT}`}
+      role="img"
+      aria-label={describeCluster(members)}
+    >
+      <Gradients />
+      <g class="links">
+        {links.map((link) => (
+          <Link key={`${link.from}-${link.to}`} link={link} positions={positions} />
+        ))}
+        {links
+          .filter(({ from, to }) => from < to)
+          .map(({ from, to }) => (
+            <LinkClickArea key={`${from}-${to}`} ends={[from, to]} positions={positions} />
+          ))}
+      </g>
+      <Clients />
+      {proxies.map((proxy) => (
+        <ProxyGlyph
+          key={proxy.name}
+          name={proxy.name}
+          queued={proxy.queued}
+          up={proxy.up}
+          leader={positions.get(proxy.leader)}
+        />
+      ))}
+      <Flights flights={flights} positions={positions} />
+      {members.map((member) => (
+        <NodeGlyph
+          key={member.node}
+          member={member}
+          at={positions.get(member.node) ?? CENTRE}
+          atMs={current.status.atMs}
+        />
+      ))}
+      <Answers positions={positions} />
+    </svg>
+  );
+}
+
+/** Defines a gradient for each colour of a term or a message. The style sheet refers to them by these names. */
+function Gradients() {
+  const all = [...Array.from({ length: TERM_COLOURS }, (_, at) => termClass(at)), ...GROUPS];
+  return (
+    <defs>
+      {all.map((name) => (
+        <radialGradient key={name} id={name} class={name}>
+          <stop />
+          <stop offset="0.4" />
+          <stop offset="1" />
+        </radialGradient>
+      ))}
+    </defs>
+  );
+}
+
+/** The description for screen readers. The table has the details. */
+function describeCluster(members: readonly MemberStatus[]): string {
+  const all = members.map((member) => `${member.name} ${t(displayRole(member))}`);
+  return `${t('the cluster')}: ${all.join(', ')}`;
+}
+
+function Link({ link, positions }: { link: LinkStatus; positions: Positions }) {
+  const [from, to] = [positions.get(link.from), positions.get(link.to)];
+  if (from === undefined || to === undefined) return null;
+  // Draw each direction as a separate line, a little to the right.
+  const { x, y } = perpendicular(from, to, LANE_OFFSET);
+  const line = { x1: from.x + x, y1: from.y + y, x2: to.x + x, y2: to.y + y };
+  const connection = isOpen(link) ? 'open' : 'closed';
+  const state = link.cut ? 'cut' : connection;
+  const sent = state === 'open' ? mainTraffic(link) : null;
+  // The mark is near the sender, because in the middle the marks of both directions would overlap.
+  const place = {
+    x: from.x + (to.x - from.x) * CUT_MARK_AT + x,
+    y: from.y + (to.y - from.y) * CUT_MARK_AT + y,
+  };
+  return (
+    <g class={`link ${state}`}>
+      <line {...line} />
+      {sent !== null && <line class={`comet ${flightClass(sent)}`} pathLength={100} {...line} />}
+      {link.cut && (
+        <text x={place.x} y={place.y} dy="0.35em">
+          ✂
+        </text>
+      )}
+    </g>
+  );
+}
+
+/** The most important kind among the messages that a running cluster has sent over a link. */
+function mainTraffic({ sent }: LinkStatus): string | null {
+  const rank = (kind: string): number => GROUPS.indexOf(flightClass(kind));
+  const [first = null] = sent.map(({ kind }) => kind).sort((one, other) => rank(one) - rank(other));
+  return first;
+}
+
+/** The part of a link that can be clicked. It covers both directions. */
+function LinkClickArea({
+  ends,
+  positions,
+}: {
+  ends: readonly [number, number];
+  positions: Positions;
+}) {
+  const [from, to] = ends.map((node) => positions.get(node));
+  if (from === undefined || to === undefined) return null;
+  const directions = (frame.value?.status.links ?? []).filter(
+    (link) => ends.includes(link.from) && ends.includes(link.to),
+  );
+  const cuts = directions.filter(({ cut }) => cut);
+  const isCut = cuts.length > 0;
+  const change = async (): Promise<void> => {
+    for (const link of isCut ? cuts : directions) {
+      await applyAction({ type: isCut ? 'mend' : 'cut', from: link.from, to: link.to });
+    }
+  };
+  const between = t('the link between {one} and {other}', {
+    one: nodeName(ends[0]),
+    other: nodeName(ends[1]),
+  });
+  return (
+    <line
+      class="link-reach"
+      x1={from.x}
+      y1={from.y}
+      x2={to.x}
+      y2={to.y}
+      onClick={() => void change()}
+    >
+      <title>{`${between} ${isCut ? t('(click: restore it)') : t('(click: cut it)')}`}</title>
+    </line>
+  );
+}
+
+/** How long an answer to a candidate stays, in ms of the source. The playground runs in slow motion. */
+const ANSWER_MS = { live: 2_500, recording: 2_500, playground: 250 } as const;
+
+/** The answers of voters to candidates: beside the voter, on its way to the candidate. */
+function Answers({ positions }: { positions: Positions }) {
+  const atMs = cursor.value ?? frame.value?.status.atMs ?? 0;
+  const answers = answersAt(visibleLines.value, atMs, ANSWER_MS[kind.value ?? 'live']);
+  return (
+    <g class="answers">
+      {answers.map((line) => (
+        <Answer key={line.node} line={line} positions={positions} />
+      ))}
+    </g>
+  );
+}
+
+function Answer({ line, positions }: { line: FeedLine; positions: Positions }) {
+  const { node, vote } = line;
+  const [from, to] = [positions.get(node), positions.get(vote?.candidate ?? 0)];
+  if (from === undefined || to === undefined || vote === undefined) return null;
+  const share = (TIMER_RADIUS + 16) / (Math.hypot(to.x - from.x, to.y - from.y) || 1);
+  const x = from.x + (to.x - from.x) * share;
+  const y = from.y + (to.y - from.y) * share;
+  return (
+    <g
+      class={`answer ${vote.granted ? 'yes' : 'no'} ${vote.preVote ? 'pre' : ''}`}
+      transform={`translate(${x} ${y})`}
+    >
+      <title>{`${nodeName(node)} ${named(formatEvent(line), names.value)}`}</title>
+      <circle r={11} />
+      <text dy="0.36em">{vote.granted ? '✓' : '✗'}</text>
+    </g>
+  );
+}
+
+function ProxyGlyph({
+  name,
+  queued,
+  up,
+  leader,
+}: {
+  name: string;
+  queued: number;
+  up: boolean;
+  leader: Point | undefined;
+}) {
+  return (
+    <g class={`proxy ${up ? '' : 'down'}`}>
+      {leader !== undefined && up && (
+        <line x1={CENTRE.x} y1={CENTRE.y} x2={leader.x} y2={leader.y} />
+      )}
+      <g transform={`translate(${CENTRE.x} ${CENTRE.y})`}>
+        <rect x={-26} y={-13} width={52} height={26} rx={7} />
+        <text dy="0.35em">{name}</text>
+        {queued > 0 && (
+          <text class="queued" dy={30}>
+            {t('{count} waiting', { count: queued })}
+          </text>
+        )}
+      </g>
+    </g>
+  );
+}
+
+function Clients() {
+  return (
+    <g class="proxy clients">
+      <line x1={CLIENTS_POSITION.x} y1={CLIENTS_POSITION.y} x2={CENTRE.x} y2={CENTRE.y} />
+      <g transform={`translate(${CLIENTS_POSITION.x} ${CLIENTS_POSITION.y})`}>
+        <rect x={-29} y={-17} width={64} height={26} rx={7} />
+        <rect x={-33} y={-13} width={64} height={26} rx={7} />
+        <text dy="0.35em">{t('clients')}</text>
+      </g>
+    </g>
+  );
+}

@@ -1,0 +1,94 @@
+/**
+ * Lists the mutants in the Lessons view, and shows the counter-example of one step by step. A mutant is a deliberately
+ * wrong rule of the protocol, which the tests must find. The traces exist only in English, so this part is not
+ * translated.
+ */
+import { useEffect } from 'preact/hooks';
+import { bugs, currentTrace, loadBugs, openTrace, traceStep } from '../../state/catalogue.js';
+import { openPlayground } from '../../state/commands.js';
+import { STANDARD_START, view } from '../../state/store.js';
+
+/** How many steps to show before and after the selected one. */
+const STEPS_BEFORE = 5;
+const STEPS_AFTER = 3;
+
+export function Catalogue() {
+  useEffect(() => void loadBugs(), []);
+  return (
+    <ul class="lesson-list">
+      {bugs.value.map((bug) => (
+        <li key={bug.name}>
+          <button type="button" onClick={() => void openTrace(bug)}>
+            <b>{bug.name.replaceAll('-', ' ')}</b>
+            <span>{bug.what}</span>
+          </button>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export function OpenTrace() {
+  const trace = currentTrace.value;
+  if (trace === null) return null;
+  const { bug, head, steps } = trace;
+  const last = steps.length - 1;
+  const at = Math.min(traceStep.value, last);
+  const goToStep = (to: number): void => {
+    traceStep.value = Math.max(0, Math.min(last, to));
+  };
+  const from = Math.max(0, at - STEPS_BEFORE);
+  return (
+    <section class="trace" aria-label={`counter-example of ${bug.name}`}>
+      <div>
+        <h2>{bug.what}</h2>
+        <p class="quiet">{`${bug.name} · ${bug.rule} · ${bug.foundBy} · ${bug.source}`}</p>
+      </div>
+      <p class="row">
+        <button type="button" onClick={() => (currentTrace.value = null)}>
+          all bugs
+        </button>
+        <button type="button" disabled={at === 0} onClick={() => goToStep(at - 1)}>
+          previous step
+        </button>
+        <button
+          type="button"
+          class="accent"
+          disabled={at === last}
+          onClick={() => goToStep(at + 1)}
+        >
+          next step
+        </button>
+        <button type="button" disabled={at === last} onClick={() => goToStep(last)}>
+          last step
+        </button>
+        <input
+          type="range"
+          aria-label="step"
+          min={0}
+          max={last}
+          value={at}
+          onInput={({ currentTarget }) => goToStep(Number(currentTarget.value))}
+        />
+        <output>{`${at + 1} of ${steps.length}`}</output>
+        <button type="button" onClick={() => tryInPlayground(bug.name)}>
+          try this bug in the playground
+        </button>
+      </p>
+      {from === 0 && head.length > 0 && <pre class="quiet">{head.join('\n')}</pre>}
+      <ol start={from + 1}>
+        {steps.slice(from, at + STEPS_AFTER + 1).map((lines, index) => (
+          <li key={from + index} {...(from + index === at && { 'aria-current': 'step' })}>
+            <pre class={from + index > at ? 'quiet' : ''}>{lines.join('\n')}</pre>
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
+}
+
+/** Starts a playground with the same wrong rule. The user has to find out how to break the cluster. */
+function tryInPlayground(name: string): void {
+  openPlayground({ start: { ...STANDARD_START, rulesOff: [name] } });
+  view.value = 'cluster';
+}

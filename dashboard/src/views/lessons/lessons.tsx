@@ -1,0 +1,102 @@
+/**
+ * The Lessons view, in which the user chooses a language and a lesson, or starts an empty playground. The lessons are
+ * the scenarios that also run as tests. lesson-strip.tsx guides through the chosen one.
+ */
+import { useEffect } from 'preact/hooks';
+import { COURSE, LANGUAGES } from '../../../../simulator/scenarios/index.js';
+import { loadError } from '../../state/assets.js';
+import { currentTrace } from '../../state/catalogue.js';
+import { openLesson, openPlayground } from '../../state/commands.js';
+import { lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
+import { STANDARD_START, view } from '../../state/store.js';
+import { language, t } from '../../texts/translations.js';
+import { Catalogue, OpenTrace } from './catalogue.js';
+
+const CLUSTER_SIZES = [1, 3, 4, 5, 7];
+const LANGUAGE_NAMES = { en: 'English', es: 'Español', fr: 'Français' } as const;
+
+export function Lessons() {
+  useEffect(() => void loadLessons(), []);
+  const startPlayground = (nodes: number): void => {
+    openPlayground({ start: { ...STANDARD_START, nodes } });
+    view.value = 'cluster';
+  };
+  const userLessons = lessons.value.filter(({ file }) => file !== undefined);
+  if (currentTrace.value !== null) return <OpenTrace />;
+  return (
+    <div class="lessons" lang={language.value}>
+      {loadError.value !== null && (
+        <p class="notice bad" role="alert">
+          {loadError.value}
+        </p>
+      )}
+      <p class="row">
+        <Languages />
+        <span class="quiet">{t('new playground:')}</span>
+        {CLUSTER_SIZES.map((nodes) => (
+          <button key={nodes} type="button" onClick={() => startPlayground(nodes)}>
+            {nodes === 1 ? t('one node') : t('{count} nodes', { count: nodes })}
+          </button>
+        ))}
+      </p>
+      {COURSE.map(({ title, names }, at) => (
+        <section key={title}>
+          <h2>
+            <span class="quiet">{at + 1}</span> {t(title)}
+          </h2>
+          <List
+            items={names.flatMap((name) =>
+              lessons.value.filter((each) => each.name === name && each.file === undefined),
+            )}
+          />
+        </section>
+      ))}
+      <section>
+        <h2>{t('Your own lessons')}</h2>
+        <p class="note">{t('A lesson is a text file. Drop it on this page to open it.')}</p>
+        <List items={userLessons} />
+      </section>
+      <section>
+        <h2>{t('Planted bugs, and how the tests find them')}</h2>
+        {language.value === 'en' ? (
+          <Catalogue />
+        ) : (
+          <p class="note">{t('These are only available in English.')}</p>
+        )}
+      </section>
+    </div>
+  );
+}
+
+function Languages() {
+  return (
+    <span class="choice" role="group" aria-label={t('language')}>
+      {LANGUAGES.map((each) => (
+        <button
+          key={each}
+          type="button"
+          lang={each}
+          aria-pressed={language.value === each}
+          onClick={() => (language.value = each)}
+        >
+          {LANGUAGE_NAMES[each]}
+        </button>
+      ))}
+    </span>
+  );
+}
+
+function List({ items }: { items: readonly LessonSource[] }) {
+  return (
+    <ul class="lesson-list">
+      {items.map(({ name, text, rule, texts }) => (
+        <li key={name}>
+          <button type="button" onClick={() => openLesson(name, text, rule !== null)}>
+            <b>{texts[language.value].title}</b>
+            <span>{texts[language.value].about}</span>
+          </button>
+        </li>
+      ))}
+    </ul>
+  );
+}

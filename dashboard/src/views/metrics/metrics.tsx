@@ -1,0 +1,190 @@
+/**
+ * The Metrics view: charts of the cluster's performance in the last minute. It computes them from the frames (statuses)
+ * that the dashboard has received, so it needs no Prometheus, and also works for the playground and recordings.
+ */
+import { useMemo, useState } from 'preact/hooks';
+import type { Frame } from '../../sources/source.js';
+import { cursor, frames, isOverEtcd } from '../../state/store.js';
+import { findLeadership } from '../../state/timeline.js';
+import { formatNumber, t, type Text } from '../../texts/translations.js';
+import { formatTime } from '../formats.js';
+import { Chart } from './chart.js';
+
+const WINDOW_MS = 60_000;
+/** One point for each period of this length. */
+const POINT_MS = 500;
+
+/** Members of etcd do not report these times. */
+const NOT_IN_ETCD: ReadonlySet<string> = new Set(['commit time', 'sync time']);
+
+interface Series {
+  readonly name: Text;
+  readonly unit: Text;
+  readonly description: Text;
+  readonly values: readonly number[];
+}
+
+export function Metrics() {
+  const end = cursor.value ?? frames.value.at(-1)?.status.atMs ?? 0;
+  const { series, times } = useMemo(() => {
+    const samples = sampleFrames(end);
+    return {
+      series: computeSeries(samples),
+      times: samples.slice(1).map(({ status }) => status.atMs),
+    };
+  }, [toPeriod(end)]);
+  const available = series.filter(({ name }) => !(isOverEtcd.value && NOT_IN_ETCD.has(name)));
+  return (
+    <div class="metrics">
+      {available.map((each) => (
+        <Plot key={each.name} series={each} times={times} />
+      ))}
+    </div>
+  );
+}
+
+const toPeriod = (ms: number): number => Math.floor(ms / POINT_MS);
+
+/** The first frame of each period, so that a point keeps its value while the chart moves. */
+function sampleFrames(end: number): readonly Frame[] {
+  return frames.value
+    .filter(
+      ({ status }, at, all) => toPeriod(status.atMs) !== toPeriod(all[at - 1]?.status.atMs ?? -1),
+    )
+    .filter(({ status }) => status.atMs <= end && status.atMs >= end - WINDOW_MS);
+}
+
+function computeSeries(samples: readonly Frame[]): readonly Series[] {
+  const perSample = (value: (frame: Frame, before: Frame) => number): number[] =>
+    samples.slice(1).map((frame, at) => value(frame, samples[at] ?? frame));
+  const commitIndex = (frame: Frame): number =>
+    Math.max(0, ...frame.status.members.map(({ status }) => status?.commitIndex ?? 0));
+  const rate =
+    (counter: (frame: Frame) => number) =>
+    (frame: Frame, before: Frame): number =>
+      Math.max(
+        0,
+        ((counter(frame) - counter(before)) * 1_000) /
+          Math.max(1, frame.status.atMs - before.status.atMs),
+      );
+  const proxy = (frame: Frame) => frame.status.proxies[0];
+  // Only the playground knows the messages in flight.
+  const seesFlights = samples.some(({ status }) => status.conditions !== undefined);
+  return [
+    {
+      name: 'committed',
+      unit: 'entries/s',
+      description: 'log entries committed per second',
+      values: perSample(rate(commitIndex)),
+    },
+    {
+      name: 'commit time',
+      unit: 'ms',
+      description: 'average time until a majority has an entry on disk',
+      values: commitTimes(samples),
+    },
+    {
+      name: 'writes',
+      unit: 'requests/s',
+      description: 'writes answered through the proxy',
+      values: perSample(rate((frame) => proxy(frame)?.writes ?? 0)),
+    },
+    {
+      name: 'reads',
+      unit: 'requests/s',
+      description: 'reads answered through the proxy',
+      values: perSample(rate((frame) => proxy(frame)?.reads ?? 0)),
+    },
+    {
+      name: 'lag',
+      unit: 'entries',
+      description: 'how far the slowest running node is behind',
+      values: perSample(computeLag),
+    },
+    {
+      name: 'queue',
+      unit: 'requests',
+      description: 'requests that wait in the proxy for a leader',
+      values: perSample((frame) => proxy(frame)?.queued ?? 0),
+    },
+    {
+      name: 'term',
+      unit: 'terms',
+      description: 'increases with each election',
+      values: perSample((frame) => findLeadership(frame).term),
+    },
+    {
+      name: 'sync time',
+      unit: 'ms',
+      description: 'disk sync time of the slowest node',
+      values: perSample((frame) =>
+        Math.max(0, ...frame.status.members.map(({ counters }) => counters?.syncMs ?? 0)),
+      ),
+    },
+    ...(seesFlights
+      ? [
+          {
+            name: 'in flight',
+            unit: 'messages',
+            description: 'messages on their way between processes',
+            values: perSample((frame) => frame.status.flights.length),
+          } as const,
+        ]
+      : []),
+  ];
+}
+
+/** The average commit time between two frames. If there was no commit, the last value stays. */
+function commitTimes(all: readonly Frame[]): number[] {
+  let last = 0;
+  return all.slice(1).map((frame, at) => {
+    const before = new Map(all[at]?.status.members.map(({ node, counters }) => [node, counters]));
+    const steps = frame.status.members.flatMap(({ node, counters }) => {
+      const commits = (counters?.commits ?? 0) - (before.get(node)?.commits ?? 0);
+      const ms = (counters?.commitMs ?? 0) - (before.get(node)?.commitMs ?? 0);
+      return commits > 0 ? [{ commits, ms }] : [];
+    });
+    const commits = steps.reduce((sum, step) => sum + step.commits, 0);
+    if (commits > 0) last = steps.reduce((sum, step) => sum + step.ms, 0) / commits;
+    return last;
+  });
+}
+
+function computeLag({ status }: Frame): number {
+  const running = status.members
+    .filter(({ state }) => state === 'up')
+    .flatMap(({ status: report }) => report ?? []);
+  const newest = Math.max(0, ...running.map(({ commitIndex }) => commitIndex));
+  return Math.max(0, ...running.map(({ appliedIndex }) => newest - appliedIndex));
+}
+
+function Plot({
+  series: { name, unit, description, values },
+  times,
+}: {
+  series: Series;
+  times: readonly number[];
+}) {
+  const [hovered, setHovered] = useState<number | null>(null);
+  const at = hovered ?? values.length - 1;
+  const value = values[at] ?? 0;
+  const caption = `${formatNumber(Number(value.toFixed(value >= 100 ? 0 : 1)))} ${t(unit)}`;
+  return (
+    <figure class="card">
+      <figcaption>
+        <b>{t(name)}</b>
+        <span class="figure">
+          {hovered === null ? caption : `${formatTime(times[at] ?? 0, 0)} · ${caption}`}
+        </span>
+        <small>{t(description)}</small>
+      </figcaption>
+      <Chart
+        times={times}
+        values={values}
+        unit={t(unit)}
+        label={`${t(name)}: ${caption}`}
+        onPoint={setHovered}
+      />
+    </figure>
+  );
+}

@@ -1,0 +1,129 @@
+/**
+ * The warnings that appear above every view, so that the user cannot miss them: errors of the source, violated safety
+ * properties, an unhealthy cluster, injected faults, and a proxy that does not answer.
+ */
+import { phrase, type Phrase } from '../../../../core/events/phrase.js';
+import type { ClusterStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import { describeCuts, named } from '../../../../simulator/playground/index.js';
+import { applyAction } from '../../state/commands.js';
+import {
+  cursor,
+  frame,
+  isDisconnected,
+  isPresenting,
+  kind,
+  names,
+  silentMs,
+  source,
+  sourceError,
+  toast,
+  view,
+} from '../../state/store.js';
+import { t, translate } from '../../texts/translations.js';
+import { summariseHealth } from '../cluster/overview.js';
+import { formatMs } from '../formats.js';
+
+export function Banner() {
+  const faults = listFaults(frame.value?.status);
+  const broken = frame.value?.status.broken;
+  return (
+    <div class="banners">
+      {sourceError.value !== null && (
+        <p class="banner bad" role="alert">
+          {sourceError.value}
+        </p>
+      )}
+      {broken && (
+        <p class="banner bad" role="alert">
+          {translate(phrase('violated', { Violation: broken }))}
+        </p>
+      )}
+      <HealthWarning />
+      <DivergenceAlarm />
+      {faults.length > 0 && (
+        <p class="banner warning" role="status">
+          <b>{t('faults are active')}</b>
+          <span>{faults.map((fault) => named(translate(fault), names.value)).join(' · ')}</span>
+          {source.value?.readOnly === null && (
+            <button type="button" onClick={() => void applyAction({ type: 'heal' })}>
+              {t('remove all faults')}
+            </button>
+          )}
+        </p>
+      )}
+      <p class="toast" aria-live="polite">
+        {toast.value === null ? '' : named(toast.value, names.value)}
+      </p>
+    </div>
+  );
+}
+
+/** The alarm of a running cluster whose nodes have different data. */
+function DivergenceAlarm() {
+  const status = frame.value?.status;
+  if (status?.health?.statesDiffer !== true) return null;
+  const problems = status.members.filter(({ problem }) => problem !== '');
+  return (
+    <p class="banner bad" role="alert">
+      <b>{t('The data differs between nodes.')}</b>
+      <span>{problems.map(({ name, problem }) => `${name}: ${problem}`).join(' · ')}</span>
+    </p>
+  );
+}
+
+function listFaults(status: ClusterStatus | undefined): readonly Phrase[] {
+  if (status === undefined) return [];
+  const nodes = status.members.map(({ node }) => node);
+  const cuts = status.links.filter(({ cut }) => cut);
+  return [...describeCuts(nodes, cuts), ...status.faults];
+}
+
+/** A warning over the whole cluster view: the data may be out of date. */
+export function DisconnectedWarning() {
+  if (!isDisconnected.value || cursor.value !== null) return null;
+  return (
+    <p class="lost" role="alert">
+      <b>{t('The proxy does not answer.')}</b>
+      <span>
+        {t(
+          'The cluster has sent no update for {time}. The dashboard shows an old state, which may be wrong.',
+          { time: formatMs(Math.round((silentMs.value ?? 0) / 1_000) * 1_000) },
+        )}
+      </span>
+    </p>
+  );
+}
+
+/** What is wrong with a running cluster, for the views that do not show it anyway. */
+function HealthWarning() {
+  const status = frame.value?.status;
+  if (kind.value !== 'live' || status === undefined || isDisconnected.value) return null;
+  const { tone, summary, meaning } = summariseHealth(status);
+  if (tone === 'good' || (view.value === 'cluster' && !isPresenting.value)) return null;
+  return (
+    <p class={`banner ${tone}`} role="status">
+      {`${summary}: ${meaning}`}
+    </p>
+  );
+}
+
+/** Whether all checked properties hold. A banner names the broken one. */
+export function SafetyLight() {
+  const status = frame.value?.status;
+  if (
+    (isDisconnected.value && cursor.value === null) ||
+    status === undefined ||
+    status.examined === 0
+  )
+    return null;
+  const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
+  return (
+    <span
+      class={`lamp ${isBroken ? 'bad' : 'good'}`}
+      role="status"
+      title={t('checked {count} times', { count: status.examined })}
+    >
+      {isBroken ? t('a property is broken') : t('all properties hold')}
+    </span>
+  );
+}

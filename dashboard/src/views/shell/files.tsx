@@ -1,0 +1,63 @@
+/**
+ * Lets the user save a recording, and open a recording or a lesson, with a button or by dropping the file on the
+ * dashboard. The files are read in the browser, and never uploaded.
+ */
+import { errorMessage } from '../../sources/messages.js';
+import { exportRecording, showRecording } from '../../state/commands.js';
+import { openLessonFile } from '../../state/demo.js';
+import { frames, kind, showToast } from '../../state/store.js';
+import { t } from '../../texts/translations.js';
+import { saveFile } from '../sharing.js';
+
+async function openFile(file: File): Promise<void> {
+  try {
+    const text = await file.text();
+    if (text.startsWith('{"relevo"') || file.name.endsWith('.jsonl')) showRecording(text);
+    else openLessonFile(file.name.replace(/\.[a-z]+$/, ''), text);
+  } catch (error) {
+    showToast(errorMessage(error));
+  }
+}
+
+/** Opens dropped files. Without these listeners the browser would leave the dashboard to show the file. */
+export function acceptFiles(): void {
+  addEventListener('dragover', (event) => {
+    event.preventDefault();
+  });
+  addEventListener('drop', (event) => {
+    event.preventDefault();
+    const [file] = event.dataTransfer?.files ?? [];
+    if (file !== undefined) void openFile(file);
+  });
+}
+
+export function FileButtons() {
+  return (
+    <>
+      {kind.value !== 'recording' && frames.value.length > 0 && (
+        <button
+          type="button"
+          class="save"
+          onClick={() => saveFile('relevo-recording.jsonl', exportRecording(), 'application/jsonl')}
+          title={t('save this recording as a file')}
+        >
+          {t('save')}
+        </button>
+      )}
+      <label class="button" title={t('open a saved recording, or a lesson')}>
+        {t('open')}
+        <input
+          class="unseen"
+          type="file"
+          accept=".jsonl,.md,.txt,.scenario"
+          onChange={({ currentTarget }) => {
+            const [file] = currentTarget.files ?? [];
+            if (file !== undefined) void openFile(file);
+            // Otherwise the input sends no event if the user opens the same file again.
+            currentTarget.value = '';
+          }}
+        />
+      </label>
+    </>
+  );
+}

@@ -1,0 +1,147 @@
+/**
+ * The bar at the top of the dashboard. It has the tabs of the views, the light that shows whether Raft's properties
+ * hold, and the buttons that switch between the running cluster and the playground.
+ */
+import { LiveSource } from '../../sources/live-source.js';
+import { forkLive, openLive, openPlayground, shareLink } from '../../state/commands.js';
+import { startDemo } from '../../state/demo.js';
+import {
+  hasLive,
+  isDemo,
+  isHelpOpen,
+  isOverEtcd,
+  isPresenting,
+  kind,
+  seesCluster,
+  showToast,
+  source,
+  STANDARD_START,
+  view,
+  type View,
+} from '../../state/store.js';
+import { t } from '../../texts/translations.js';
+import { LogOut } from '../data/login.js';
+import { copyLink } from '../sharing.js';
+import { SafetyLight } from './banner.js';
+
+const TITLES = {
+  cluster: 'Cluster',
+  data: 'Data',
+  metrics: 'Metrics',
+  lessons: 'Lessons',
+} as const;
+const VIEWS = Object.keys(TITLES) as readonly View[];
+const PRESENTATION_VIEWS: readonly View[] = ['cluster', 'lessons'];
+
+/** Without the role root, a user sees the data, and not the state of the nodes. */
+const isOffered = (name: View): boolean =>
+  seesCluster.value || name === 'data' || name === 'lessons';
+export const currentView = (): View => (isOffered(view.value) ? view.value : 'data');
+
+export function Header() {
+  const live = source.value;
+  const clusterName =
+    live instanceof LiveSource ? [live.about.cluster, live.about.proxy].join(' ') : undefined;
+  return (
+    <header>
+      <h1 title={clusterName}>
+        Relevo{' '}
+        <span class="quiet">
+          {isOverEtcd.value ? t('in front of etcd') : kind.value && t(kind.value)}
+        </span>
+      </h1>
+      <nav class="tabs" aria-label={t('views')}>
+        {(isPresenting.value ? PRESENTATION_VIEWS : VIEWS).filter(isOffered).map((name) => (
+          <button
+            key={name}
+            type="button"
+            aria-current={currentView() === name ? 'page' : undefined}
+            onClick={() => (view.value = name)}
+          >
+            {t(TITLES[name])}
+          </button>
+        ))}
+      </nav>
+      {!isOverEtcd.value && <SafetyLight />}
+      {!isPresenting.value && <Sources />}
+      {!isPresenting.value && <LogOut />}
+      <button
+        type="button"
+        class="present"
+        title="p"
+        aria-pressed={isPresenting.value}
+        onClick={() => (isPresenting.value = !isPresenting.value)}
+      >
+        {isPresenting.value ? t('end presentation') : t('present')}
+      </button>
+      <button
+        type="button"
+        aria-label={t('help')}
+        title="?"
+        onClick={() => (isHelpOpen.value = !isHelpOpen.value)}
+      >
+        ?
+      </button>
+    </header>
+  );
+}
+
+function Sources() {
+  const sourceKind = kind.value;
+  return (
+    <div class="sources" role="group" aria-label={t('source')}>
+      {sourceKind !== 'live' && (
+        <button
+          type="button"
+          aria-pressed={isDemo.value}
+          onClick={() => {
+            if (isDemo.value) isDemo.value = false;
+            else void startDemo();
+          }}
+        >
+          {isDemo.value ? t('end demo') : t('demo')}
+        </button>
+      )}
+      {hasLive.value && sourceKind !== 'live' && (
+        <button
+          type="button"
+          onClick={() =>
+            void openLive().then((isOpen) => isOpen || showToast(t('the proxy does not answer')))
+          }
+        >
+          {t('live cluster')}
+        </button>
+      )}
+      {sourceKind === 'live' && !isOverEtcd.value && seesCluster.value && (
+        <button
+          type="button"
+          onClick={() => void forkLive()}
+          title={t('f: copy the current data of all nodes into the playground, and continue there')}
+        >
+          {t('copy into playground')}
+        </button>
+      )}
+      {sourceKind !== 'playground' && (
+        <button type="button" onClick={() => openPlayground({ start: STANDARD_START })}>
+          {t('playground')}
+        </button>
+      )}
+      {sourceKind === 'playground' && (
+        <button
+          type="button"
+          onClick={() => void share()}
+          title={t('create a link that opens the current state')}
+        >
+          {t('link')}
+        </button>
+      )}
+    </div>
+  );
+}
+
+async function share(): Promise<void> {
+  const shared = await shareLink();
+  if (shared === null) return;
+  await copyLink(shared.url);
+  showToast(t('link copied, also in the address bar; state {hash}', { hash: shared.hash }));
+}

@@ -26,7 +26,7 @@ export const ALARM_FIELDS: text.FieldCodecs<Alarm> = {
     read(members) {
       const member = readString(members, 'member');
       if (/^\d{1,20}$/.test(member) && BigInt(member) < 2n ** 64n) return member;
-      throw new Malformed('has a "member" that is no integer of 64 bits');
+      throw new Malformed('has a "member" that is not an integer of 64 bits');
     },
   },
   type: text.integer('type'),
@@ -40,7 +40,7 @@ export function alarmName(type: number): string {
 }
 
 /** Returns the refusal if an alarm forbids this write, or null. Users, roles and alarms can always be changed. */
-export function alarmProblem(
+export function checkAlarms(
   alarms: readonly Alarm[],
   operation: { readonly kind: string },
 ): Refused | null {

@@ -71,7 +71,7 @@ export function encodeEpochs({ origin, recent, source }: Epochs): string {
 export function decodeEpochs(head: JsonObject): Epochs {
   const { source } = head;
   if (source === 'restored' || source === 'moved') return { ...NO_EPOCHS, source };
-  if (source !== undefined) throw new Malformed('has a "source" that is not known here');
+  if (source !== undefined) throw new Malformed('has a "source" that is unknown');
   if (head['epochs'] === undefined) return NO_EPOCHS;
   const recent = readList(head, 'epochs').map((pair) => {
     if (!Array.isArray(pair) || pair.length !== 2)

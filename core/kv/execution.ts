@@ -16,7 +16,7 @@ import {
   noKeyToKeep,
   noLease,
 } from './refusal.js';
-import { quotaProblem, type State } from './state.js';
+import { checkQuota, type State } from './state.js';
 import type { StoredPair } from './data/stored-pair.js';
 import type {
   ByteString,
@@ -39,8 +39,8 @@ import { unitsOf, type Steps, type WorkCounter } from './work.js';
 import { exclusiveEnd } from './data/key-range.js';
 
 /**
- * All other writes wait for a transaction. So its compares may read all data this many times, and do this many units of work
- * besides. All replicas must refuse the same transactions, so other numbers need a new format level.
+ * All other writes wait for a transaction. So its compares may read all data this many times, and do this many units of
+ * work besides. All replicas must refuse the same transactions, so other numbers need a new format level.
  */
 const COMPARE_PASSES_MAX = 4;
 const COMPARE_UNITS_FREE = 2 ** 21;
@@ -56,8 +56,7 @@ export function* transact<Given extends Operation>(
   operation: Given,
   state: State,
 ): Steps<ResultOf<Given> | Refused> {
-  const problem =
-    validateOperation(operation) ?? (addsData(operation) ? quotaProblem(state) : null);
+  const problem = validateOperation(operation) ?? (addsData(operation) ? checkQuota(state) : null);
   if (problem !== null) return problem;
   const { keyspace } = state;
   const unitsMax =
@@ -66,7 +65,7 @@ export function* transact<Given extends Operation>(
     return comparesTooOften(COMPARE_PASSES_MAX);
   const branches = yield* chooseBranches(operation, keyspace);
   const steps = listSteps(operation, branches);
-  const refused = checkSteps(steps, state) ?? keptValuesProblem(steps, state);
+  const refused = checkSteps(steps, state) ?? checkKeptValues(steps, state);
   if (refused !== null) return refused;
   const execution = new Execution(state);
   const result = yield* perform(operation, branches[Symbol.iterator](), execution);
@@ -74,7 +73,10 @@ export function* transact<Given extends Operation>(
   return (execution.readsTooMuch ? { ...result, readGone: true } : result) as ResultOf<Given>;
 }
 
-/** The most work that the compares of ranges can take, whichever branches are taken. It is the same on all replicas. */
+/**
+ * Returns the most work that the compares of ranges can take, whichever branches are taken. It is the same on all
+ * replicas.
+ */
 function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
   if (operation.kind !== 'txn') return 0;
   const unitsOfList = (list: readonly Operation[]): number =>
@@ -89,14 +91,17 @@ function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
   return units;
 }
 
-/** A put that keeps a value copies it. So a small transaction could double the data, and every node would run out of memory. */
-function keptValuesProblem(steps: readonly SimpleOperation[], state: State): Refused | null {
+/**
+ * A put that keeps a value copies it. So a small transaction could double the data, and every node would run out of
+ * memory.
+ */
+function checkKeptValues(steps: readonly SimpleOperation[], state: State): Refused | null {
   let bytes = 0;
   for (const step of steps) {
     if (step.kind === 'put' && step.ignoreValue)
       bytes += state.keyspace.get(step.key)?.valueLength ?? 0;
   }
-  return bytes === 0 ? null : quotaProblem(state, bytes);
+  return bytes === 0 ? null : checkQuota(state, bytes);
 }
 
 /** Deletes the keys of the lease in one revision, and then the lease. Returns the revision of the state after it. */
@@ -154,7 +159,7 @@ export function* chooseBranches(
   return branches;
 }
 
-/** The puts, ranges and deletes in the taken branches, in order. */
+/** Returns the puts, ranges and deletes in the taken branches, in order. */
 export function listSteps(operation: Operation, branches: Branches): readonly SimpleOperation[] {
   const steps: SimpleOperation[] = [];
   let txns = 0;
@@ -173,7 +178,7 @@ type KeysAndLeases = Pick<State, 'keyspace' | 'leases'>;
  * Refuses a put whose lease does not exist, or that keeps the value or the lease of a missing key. Otherwise returns
  * null.
  */
-export function putProblem(
+export function checkPut(
   { key, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: KeysAndLeases,
 ): Refused | null {
@@ -205,7 +210,7 @@ export function checkSteps(
   const { keyspace } = contents;
   for (const step of steps) {
     if (step.kind === 'put') {
-      const problem = putProblem(step, contents);
+      const problem = checkPut(step, contents);
       if (problem !== null) return problem;
     }
     if (step.kind === 'range' && step.negativeRevision !== undefined) {
@@ -353,8 +358,8 @@ export class Execution {
   }
 
   /**
-   * Deletes keys one by one, and detaches them from their leases. All get sub-revision 0, so watches see them in the order of
-   * the keys. The caller may pass a set that shrinks meanwhile.
+   * Deletes keys one by one, and detaches them from their leases. All get sub-revision 0, so watches see them in the
+   * order of the keys. The caller may pass a set that shrinks meanwhile.
    */
   *deleteKeys(keys: Iterable<ByteString>): Steps<void> {
     const { counter } = this.#keyspace;

@@ -1,6 +1,7 @@
 /**
  * The leases. A lease has a time to live, and keys that are attached to it. When it expires or is revoked, its keys are
- * deleted. The state contains no deadlines: the leader measures them on its own clock (`services/leader/core/expiry.ts`).
+ * deleted. The state contains no deadlines: the leader measures them on its own clock
+ * (`services/leader/core/expiry.ts`).
  */
 import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';
@@ -69,7 +70,7 @@ export class LeaseTable {
     for (; key !== undefined; key = this.nextKeyOf(lease, `${key}\0`)) yield key;
   }
 
-  /** Whether a key of this range is attached to any lease. */
+  /** Returns whether a key of this range is attached to any lease. */
   hasKeysIn(range: KeyRange): boolean {
     return this.#attached.walk(range.key, exclusiveEnd(range)).id !== undefined;
   }
@@ -102,9 +103,11 @@ export class LeaseTable {
   move(key: ByteString, item: Handle, from: LeaseId, to: LeaseId): void {
     if (from === to) return;
     if (from !== 0) this.#detach(key, from);
-    if (to === 0) this.#attached.delete(key);
-    else this.#attached.set(key, item);
-    if (to === 0) return;
+    if (to === 0) {
+      this.#attached.delete(key);
+      return;
+    }
+    this.#attached.set(key, item);
     let keys = this.#keys.get(to);
     if (keys === undefined) this.#keys.set(to, (keys = new KeyIndex(this.#items)));
     keys.set(key, item);
@@ -121,7 +124,7 @@ export class LeaseTable {
     return found.length;
   }
 
-  /** Approximately how much memory the leases and their attachments take, in bytes. The same on all replicas. */
+  /** Approximately how much memory the leases and their attachments take, in bytes. It is the same on all replicas. */
   get memory(): number {
     return this.#leases.size * MEMORY_OF_LEASE + this.#attached.size * MEMORY_OF_ATTACHMENT;
   }
@@ -154,14 +157,14 @@ export class LeaseTable {
     return this.#keys.keys();
   }
 
-  /** The present leases in order, which can be read in slices while they change. */
+  /** Returns the present leases in order, which can be read in slices while they change. */
   view(): LeasesView {
     return new LeasesView(this.#ordered, this.#leases.size, this.#endedCount);
   }
 }
 
-export function isGrantedBefore(one: LeasePosition, other: LeasePosition): boolean {
-  return one.granted < other.granted || (one.granted === other.granted && one.lease < other.lease);
+export function isGrantedBefore(a: LeasePosition, b: LeasePosition): boolean {
+  return a.granted < b.granted || (a.granted === b.granted && a.lease < b.lease);
 }
 
 /** The leases at one moment. A lease never changes, it only ends. So the view needs no copies. */
@@ -181,7 +184,7 @@ export class LeasesView {
     this.#endedCount = ended;
   }
 
-  /** The next lease, or undefined after the last one. */
+  /** Returns the next lease, or undefined after the last one. */
   next(): Lease | undefined {
     while (this.#at < this.#length) {
       const lease = this.#ordered[this.#at++] as Lease;

@@ -230,7 +230,7 @@ describe('leases in files', () => {
     ['{"lease":"9223372036854775808","ttl":1,"granted":4}', /no integer of 64 bits/],
     ['{"lease":"8","ttl":1,"granted":4}', /no integer of 64 bits/],
     ['{"lease":8,"ttl":0,"granted":4}', /"ttl" 0/],
-    ['{"lease":8,"ttl":1,"granted":4}', /tells of 2 leases, not 3/],
+    ['{"lease":8,"ttl":1,"granted":4}', /announces 2 leases, not 3/],
   ])('a line that does not fit is refused: %s', (line, why) => {
     const lines = someLeases().lines();
     expect(() => storeFrom([...lines, line], 9)).toThrow(why);
@@ -241,7 +241,7 @@ describe('leases in files', () => {
     const others = lines.filter((line) => !line.startsWith('{"lease":7'));
     const [head = ''] = others.splice(0, 1);
     expect(() => storeFrom([head.replace('"leases":2', '"leases":1'), ...others], 9)).toThrow(
-      /that of lease 7/,
+      /the line of lease 7/,
     );
   });
 

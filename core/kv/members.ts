@@ -73,5 +73,5 @@ export function decodeMember(body: JsonObject): Member {
 
 function decodeUrl(value: unknown): string {
   if (typeof value === 'string') return value;
-  throw new Malformed('has a URL that is no text');
+  throw new Malformed('has a URL that is not a string');
 }

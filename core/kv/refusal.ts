@@ -13,12 +13,12 @@ export function refused(code: RefusalCode, message: string): Refused {
 export function revisionCompacted(revision: number, compacted: number): Refused {
   const message =
     `revision ${revision} is compacted, the oldest kept is ${compacted}; ` +
-    'ask for that or a later one.';
+    'request that revision or a later one.';
   return refused('revision-compacted', message);
 }
 
 export function revisionInFuture(revision: number, current: number): Refused {
-  const message = `revision ${revision} is not reached, the newest is ${current}; ask for 0 for it.`;
+  const message = `revision ${revision} does not exist yet, the newest is ${current}; request revision 0 to read the newest.`;
   return refused('revision-in-future', message);
 }
 
@@ -41,14 +41,15 @@ export function noKeyToKeep(key: ByteString): Refused {
 // No message contains the id of a session. It is a secret, and many users share the session of a proxy.
 
 export function sessionEnded(): Refused {
-  const message = 'the session has ended, never was, or belongs to somebody else; open a new one.';
+  const message =
+    'the session has ended, never existed, or belongs to another user; open a new one.';
   return refused('session-expired', message);
 }
 
 export function sessionFull(outstanding: number): Refused {
   const message =
     `the session has ${outstanding} answers that were not confirmed, and no room for this one; ` +
-    'wait for some and say the lowest number that is still awaited, or split the transaction.';
+    'wait for pending answers and acknowledge them, or split the transaction.';
   return refused('session-full', message);
 }
 
@@ -81,7 +82,7 @@ export function answerWithheld(sequence: number): Refused {
 export function sequenceReused(sequence: number): Refused {
   const message =
     `write ${sequence} of this session was another operation; ` +
-    'use each number for one, and resend it as it was.';
+    'use a new sequence number for each write, and do not change a write when you retry it.';
   return refused('invalid', message);
 }
 
@@ -89,7 +90,7 @@ export function sequenceReused(sequence: number): Refused {
 export function refusedBefore(code: RefusalCode): Refused {
   return refused(
     code,
-    `it was refused (${code}) when it came first; send it anew with a new number.`,
+    `it was refused (${code}) at the first attempt; to try again, use a new sequence number.`,
   );
 }
 
@@ -134,7 +135,7 @@ export function loginFailed(): Refused {
 }
 
 export function authDisabled(): Refused {
-  const message = 'authentication is not enabled, so nobody can log in; go on without a user.';
+  const message = 'authentication is not enabled, so nobody can log in; connect without a user.';
   return refused('auth-disabled', message);
 }
 
@@ -165,18 +166,8 @@ export function mayNotSeeLease(): Refused {
   return refused('permission-denied', message);
 }
 
-export function mayNotAttach(lease: LeaseId): Refused {
-  const message = `lease ${lease} has keys that this user may not write; use another lease.`;
-  return refused('permission-denied', message);
-}
-
-export function mayNotKeepLease(lease: LeaseId): Refused {
-  const message = `lease ${lease} has keys that this user may not write; use a user who may.`;
-  return refused('permission-denied', message);
-}
-
-export function mayNotEndLease(lease: LeaseId): Refused {
-  const message = `lease ${lease} has keys that this user may not delete; use a user who may.`;
+export function mayNotUseLease(lease: LeaseId): Refused {
+  const message = `lease ${lease} has keys that this user may not write; use another lease, or a user who may.`;
   return refused('permission-denied', message);
 }
 

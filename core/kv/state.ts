@@ -32,8 +32,8 @@ export interface State {
   alarms: readonly Alarm[];
   epochs: Epochs;
   /**
-   * The lowest revision that a client may compact. Only compactions by clients raise it, so that a client gets no error because the
-   * cluster has compacted by itself.
+   * The lowest revision that a client may compact. Only compactions by clients raise it, so that a client gets no error
+   * because the cluster has compacted by itself.
    */
   nextCompact: number;
 }
@@ -71,7 +71,7 @@ export function measureSpace(state: State): Space {
  * Returns a refusal if the state is at its quota, or null. `copiedBytes` is what a write adds besides the data in its
  * request.
  */
-export function quotaProblem(state: State, copiedBytes = 0): Refused | null {
+export function checkQuota(state: State, copiedBytes = 0): Refused | null {
   return state.rules.hasSpace(estimateMemory(state) + copiedBytes, state.quota)
     ? null
     : noSpace(state.quota);
@@ -84,9 +84,9 @@ export function quotaProblem(state: State, copiedBytes = 0): Refused | null {
 const OBJECT_BYTES_MIN = 64 * 1024 * 1024;
 const OBJECT_BYTES_MAX = 1024 * 1024 * 1024;
 
-/** Why a write that adds a lease, a user or a role is refused, or null. */
-export function objectQuotaProblem(state: State): Refused | null {
+/** Returns why a write that adds a lease, a user or a role is refused, or null. */
+export function checkObjectQuota(state: State): Refused | null {
   const bytesMax = Math.min(OBJECT_BYTES_MAX, Math.max(OBJECT_BYTES_MIN, state.quota / 2));
   const bytes = state.leases.size * MEMORY_OF_LEASE + state.auth.memory;
-  return quotaProblem(state) ?? (bytes < bytesMax ? null : noSpaceForObjects(bytesMax));
+  return checkQuota(state) ?? (bytes < bytesMax ? null : noSpaceForObjects(bytesMax));
 }

@@ -1,6 +1,6 @@
 /**
  * `Store` is the state machine that Raft replicates. Each node has one. It applies the committed entries in order,
- * answers reads, and starts snapshots. Code outside this folder reaches the state only through it.
+ * answers reads, and starts snapshots. Code outside core/kv reaches the state only through it.
  *
  * A large entry is applied in several slices of work (`work.ts`), so that the node can send heartbeats in between. The
  * store never skips an entry that it cannot read, because another node may have applied it.
@@ -125,7 +125,7 @@ export class Store {
    * Returns the refusal if the user may not do this write, or null. If all entries are applied, the refusal is final,
    * and the write need not enter the log.
    */
-  denialOf(write: Write): Refused | null {
+  authorizeWrite(write: Write): Refused | null {
     const refused = checkPermission(write.operation, write.user, this.#state);
     const outcome = refused && answerForbiddenWrite(this.#state, write, refused);
     return outcome?.kind === 'refused' ? outcome : null;
@@ -135,7 +135,7 @@ export class Store {
    * Returns the refusal if the user may not read this, or null. `user` is undefined without a login, and may be
    * `LOGIN_ENDED`.
    */
-  denialOfRead(operation: Guarded, user: string | undefined): Refused | null {
+  authorizeRead(operation: Guarded, user: string | undefined): Refused | null {
     return checkPermission(operation, user, this.#state);
   }
 
@@ -153,7 +153,7 @@ export class Store {
     return this.#state.keyspace;
   }
 
-  /** Approximately how much memory the state takes, in bytes. The same on all replicas. */
+  /** Approximately how much memory the state takes, in bytes. It is the same on all replicas. */
   get memory(): number {
     return estimateMemory(this.#state);
   }
@@ -163,7 +163,7 @@ export class Store {
     return this.#state.quota;
   }
 
-  /** Units of work done on this state, including reads (see `work.ts`). */
+  /** The units of work done on this state, including reads (see `work.ts`). */
   get workDone(): number {
     return this.#state.keyspace.counter.total;
   }
@@ -177,8 +177,8 @@ export class Store {
 
   /**
    * Starts to apply entry `index`, which must follow `appliedIndex`, and does about `units` of work at most. Returns
-   * null if the entry is not finished. Then `continueApply` continues, and reads do not see its changes yet. `decoded` is the
-   * decoded command; if it is given, `text` is not parsed. Throws `CommandMalformed`, and then changes nothing.
+   * null if the entry is not finished. Then `continueApply` continues, and reads do not see its changes yet. If
+   * `decoded` is given, `text` is not parsed. Throws `CommandMalformed`, and then changes nothing.
    */
   begin(index: number, text: string, decoded: Command | null, units: number): Applied | null {
     this.#checkNext(index);
@@ -237,7 +237,7 @@ export class Store {
 
   #checkNext(index: number): void {
     if (index === this.#appliedIndex + 1 && this.#entryInProgress === null) return;
-    throw new Error(`entry ${index} was to be applied after entry ${this.#appliedIndex}.`);
+    throw new Error(`entry ${index} cannot be applied now, after entry ${this.#appliedIndex}.`);
   }
 
   /**
@@ -261,12 +261,12 @@ export class Store {
     });
   }
 
-  /** The revision for reads of the newest state while an entry is in progress; otherwise 0. */
+  /** The revision for reads of the newest state while an entry is in progress, and otherwise 0. */
   get #readsAt(): number {
     return this.#entryInProgress === null ? 0 : this.#state.keyspace.revision;
   }
 
-  /** Whether `read` would visit more than `keysMax` keys. Then use `beginRange`, which reads in slices. */
+  /** Returns whether `read` would visit more than `keysMax` keys. Then use `beginRange`, which reads in slices. */
   isLong(operation: Operation, keysMax = LONG_RANGE_KEYS): operation is Range {
     return (
       operation.kind === 'range' &&
@@ -275,8 +275,8 @@ export class Store {
   }
 
   /**
-   * Starts to read the present state of a range in slices, while writes continue. Close the cursor to stop early. A range
-   * with `progress` continues from there. If that revision is compacted, it starts again at the present state.
+   * Starts to read the present state of a range in slices, while writes continue. Close the cursor to stop early. A
+   * range with `progress` continues from there. If that revision is compacted, it starts again at the present state.
    */
   beginRange(requested: Range): RangeCursor | Refused {
     const { progress, ...fromStart } = requested;
@@ -298,13 +298,13 @@ export class Store {
     return this.#state.sessions.size;
   }
 
-  /** Up to `max` sessions that were opened after the entry `after`, in that order. */
+  /** Returns up to `max` sessions that were opened after the entry `after`, in that order. */
   sessions(after = 0, max = Infinity): SessionView[] {
     return this.#state.sessions.following(after, max).map(copySession);
   }
 
-  /** The number of open sessions with this owner. */
-  sessionsOf(owner: string): number {
+  /** Returns the number of open sessions with this owner. */
+  countSessions(owner: string): number {
     return this.#state.sessions.countOf(owner);
   }
 
@@ -322,7 +322,7 @@ export class Store {
     return found && copyLease(found);
   }
 
-  /** Up to `max` leases after the given one, in the order in which they were granted. */
+  /** Returns up to `max` leases after the given one, in the order in which they were granted. */
   leases(after?: LeasePosition, max = Infinity): LeaseView[] {
     return this.#state.leases.following(after, max, this.#state.keyspace.counter).map(copyLease);
   }
@@ -356,7 +356,7 @@ export class Store {
     return hashLines(this.lines());
   }
 
-  /** The lines of a snapshot of the present state. Apply nothing before you have taken the last line. */
+  /** Returns the lines of a snapshot of the present state. Apply nothing before you have taken the last line. */
   *lines(): Iterable<string> {
     const cursor = this.beginSnapshot();
     const next = (): string[] | null => cursor.next(LINES_AT_ONCE);

@@ -89,7 +89,7 @@ export interface RangeProgress {
   readonly sent: number;
   /** The number of keys that were counted; more than `sent` if `limit` or `countOnly` leaves pairs out. */
   readonly counted: number;
-  /** The number of keys in the whole range; null if it is not known before the end. */
+  /** The number of keys in the whole range, or null if it is not known before the end. */
   readonly count: number | null;
 }
 export type Delete = KeyRange & { readonly kind: 'delete'; readonly prevKv: boolean };
@@ -108,7 +108,7 @@ export type Txn = {
 /** What a transaction may contain. */
 export type Operation = Put | Range | Delete | Txn;
 
-/** In the order of etcd's enum. */
+/** The position in this list is the number in etcd's enum Permission.Type. */
 export const ACCESSES = ['read', 'write', 'read-write'] as const;
 export type Access = (typeof ACCESSES)[number];
 export interface Permission extends KeyRange {
@@ -266,7 +266,7 @@ export interface WatchResult {
 export interface Change {
   /** The pair after the change. A deletion has version 0, and only its key and its revision have a meaning. */
   readonly pair: Pair;
-  /** The pair before the change; null if there was none, or if it is compacted. */
+  /** The pair before the change, or null if there was none, or if it is compacted. */
   readonly previous: Pair | null;
 }
 

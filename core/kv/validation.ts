@@ -17,7 +17,7 @@ export function validateOperation(operation: Operation): Refused | null {
   return checkNested(operation, 1) ?? checkDuplicateKeys(operation);
 }
 
-/** True if the operation never changes the state. */
+/** Returns true if the operation never changes the state. */
 export function isReadOnly(operation: Operation): boolean {
   switch (operation.kind) {
     case 'range':
@@ -82,8 +82,9 @@ function collectPutKeys(operation: Operation, keys: ByteString[]): ByteString[] 
 }
 
 /**
- * Returns the writes of the list, or a key that it changes twice. It finds the same as `checkIntervals` in etcd, which misses a
- * delete that has no end, and a delete in a later transaction of the list. `checkDuplicateChanges` finds these if they happen.
+ * Returns the writes of the list, or a key that it changes twice. It finds the same as `checkIntervals` in etcd, which
+ * misses a delete that has no end, and a delete in a later transaction of the list. `checkDuplicateChanges` finds these
+ * if they happen.
  */
 function collectWrites(list: readonly Operation[], keys: readonly ByteString[]): Writes | number {
   let puts: number[] = [];
@@ -120,11 +121,10 @@ function collectWrites(list: readonly Operation[], keys: readonly ByteString[]):
   return addPuts(directPuts.sort(ascending)) ?? { puts, deletes };
 }
 
-const ascending = (one: number, other: number): number => one - other;
+const ascending = (a: number, b: number): number => a - b;
 
 /** Merges two ascending lists. V8's sort does that in linear time. */
-const merge = (one: readonly number[], other: readonly number[]): number[] =>
-  one.concat(other).sort(ascending);
+const merge = (a: readonly number[], b: readonly number[]): number[] => a.concat(b).sort(ascending);
 
 /** Returns the positions [first, end) of the sorted keys that are in the range. */
 function findRange(range: KeyRange, sorted: readonly ByteString[]): Writes['deletes'][number] {
@@ -173,7 +173,7 @@ function changedTwice(key: ByteString): Refused {
   return refused('duplicate-key', message);
 }
 
-/** Whether any branch has a put. */
+/** Returns whether any branch has a put. */
 export function addsData(operation: Operation): boolean {
   if (operation.kind !== 'txn') return operation.kind === 'put';
   return operation.success.some(addsData) || operation.failure.some(addsData);

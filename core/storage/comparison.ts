@@ -1,6 +1,6 @@
 /**
- * Compares the data directories of several nodes, for `relevo inspect --cluster`. Committed entries and snapshots must have
- * the same bytes on all nodes, so a difference in them shows damage or a bug.
+ * Compares the data directories of several nodes, for `relevo inspect --cluster`. Committed entries and snapshots must
+ * have the same bytes on all nodes, so a difference in them shows damage or a bug.
  */
 import type { Inspection } from './inspect.js';
 
@@ -11,7 +11,7 @@ export interface NamedInspection {
 
 export interface Difference {
   readonly kind: 'cluster' | 'node' | 'entry' | 'snapshot';
-  /** The index of the entry or the snapshot. Null for the other kinds. */
+  /** The index of the entry or the snapshot. It is null for the other kinds. */
   readonly index: number | null;
   readonly message: string;
   /** The value in each of the two directories. */
@@ -38,61 +38,53 @@ export function compare(inspections: readonly NamedInspection[]): Comparison {
     snapshot: inspection.snapshots[0]?.index ?? 0,
   }));
   const differences: Difference[] = [];
-  for (const [at, one] of inspections.entries()) {
-    for (const other of inspections.slice(at + 1)) {
+  for (const [at, left] of inspections.entries()) {
+    for (const right of inspections.slice(at + 1)) {
       differences.push(
-        ...compareIdentities(one, other),
-        ...compareEntries(one, other),
-        ...compareSnapshots(one, other),
+        ...compareIdentities(left, right),
+        ...compareEntries(left, right),
+        ...compareSnapshots(left, right),
       );
     }
   }
   return { positions, differences };
 }
 
-function labelValues(
-  [one, value]: readonly [NamedInspection, string],
-  [other, theirs]: readonly [NamedInspection, string],
-): Difference['values'] {
-  return [
-    { name: one.name, value: value },
-    { name: other.name, value: theirs },
-  ];
-}
+const labelValue = ({ name }: NamedInspection, value: string) => ({ name, value });
 
-function compareIdentities(one: NamedInspection, other: NamedInspection): Difference[] {
-  const [ours, theirs] = [one.inspection.identity, other.inspection.identity];
+function compareIdentities(left: NamedInspection, right: NamedInspection): Difference[] {
+  const [ours, theirs] = [left.inspection.identity, right.inspection.identity];
   if (ours === null || theirs === null) return [];
   if (ours.clusterId !== theirs.clusterId) {
-    const values = labelValues([one, ours.clusterId], [other, theirs.clusterId]);
+    const values = [labelValue(left, ours.clusterId), labelValue(right, theirs.clusterId)];
     return [{ kind: 'cluster', index: null, message: 'they belong to different clusters', values }];
   }
   if (ours.nodeId !== theirs.nodeId) return [];
-  const values = labelValues([one, ours.storeId], [other, theirs.storeId]);
+  const values = [labelValue(left, ours.storeId), labelValue(right, theirs.storeId)];
   return [{ kind: 'node', index: null, message: `both are node ${ours.nodeId}`, values }];
 }
 
 /** Returns only the first different entry. All entries after it differ too, because their checksums form a chain. */
-function compareEntries(one: NamedInspection, other: NamedInspection): Difference[] {
-  const theirs = new Map(other.inspection.entries.map((entry) => [entry.index, entry]));
-  for (const entry of one.inspection.entries) {
+function compareEntries(left: NamedInspection, right: NamedInspection): Difference[] {
+  const theirs = new Map(right.inspection.entries.map((entry) => [entry.index, entry]));
+  for (const entry of left.inspection.entries) {
     const found = theirs.get(entry.index);
     if (found === undefined || found.text === entry.text) continue;
-    const values = labelValues([one, entry.text], [other, found.text]);
-    const areBothCommitted = entry.standing === 'committed' && found.standing === 'committed';
+    const values = [labelValue(left, entry.text), labelValue(right, found.text)];
+    const areBothCommitted = entry.status === 'committed' && found.status === 'committed';
     const message = areBothCommitted
-      ? `entry ${entry.index} differs, and both call it committed`
+      ? `entry ${entry.index} differs, although it is committed in both`
       : `entry ${entry.index} differs; the one that is not committed will be replaced`;
     return [{ kind: 'entry', index: entry.index, message, values }];
   }
   return [];
 }
 
-function compareSnapshots(one: NamedInspection, other: NamedInspection): Difference[] {
-  return one.inspection.snapshots.flatMap(({ index, checksum }) => {
-    const found = other.inspection.snapshots.find((snapshot) => snapshot.index === index);
+function compareSnapshots(left: NamedInspection, right: NamedInspection): Difference[] {
+  return left.inspection.snapshots.flatMap(({ index, checksum }) => {
+    const found = right.inspection.snapshots.find((snapshot) => snapshot.index === index);
     if (found === undefined || found.checksum === checksum) return [];
-    const values = labelValues([one, checksum], [other, found.checksum]);
+    const values = [labelValue(left, checksum), labelValue(right, found.checksum)];
     const message = `the data as of ${index} differs`;
     return [{ kind: 'snapshot' as const, index, message, values }];
   });

@@ -31,7 +31,7 @@ function makeTables(): Int32Array {
   return tables;
 }
 
-/** The checksum of the bytes [start, end). `crc` is the checksum of the bytes before them. */
+/** Returns the checksum of the bytes [start, end). `crc` is the checksum of the bytes before them. */
 export function crc32(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0): number {
   if (native !== undefined && end - start >= LONG_BYTES)
     return native(bytes.subarray(start, end), crc);
@@ -83,6 +83,6 @@ export function readHex(bytes: Uint8Array, at: number): number {
 
 export const hex = (value: number): string => value.toString(16).padStart(CHECKSUM_DIGITS, '0');
 
-/** The value of eight hexadecimal digits. Returns -1 for anything else. */
+/** Returns the value of eight hexadecimal digits. Returns -1 for anything else. */
 export const fromHex = (text: string): number =>
   /^[0-9a-f]{8}$/.test(text) ? Number.parseInt(text, 16) : -1;

@@ -6,7 +6,13 @@
 export * from './types.js';
 export { Storage, type StorageOptions } from './storage.js';
 export { LogTail, type FollowedEntry, type LogEvent } from './log/log-tail.js';
-export { bodyOf, contentOf, decodeLines, encodeEntries, LinesMalformed } from './log/entry-line.js';
+export {
+  parseBody,
+  extractContent,
+  decodeLines,
+  encodeEntries,
+  LinesMalformed,
+} from './log/entry-line.js';
 export {
   COMMITTED,
   DATA,
@@ -19,7 +25,7 @@ export {
   README,
   UNFINISHED,
 } from './paths.js';
-export { committedFile } from './committed.js';
+export { encodeCommitted } from './metadata-files.js';
 export { prepareQuarantine } from './recovery/quarantine.js';
 export { RULES, type StorageRules } from './rules.js';
 export {

@@ -1,6 +1,6 @@
 import { logIndex, nodeId, term } from '../raft/index.js';
 import { commands, StorageHarness } from '../../simulator/cluster/index.js';
-import { voteFile } from './metadata-files.js';
+import { encodeVote } from './metadata-files.js';
 import { inspect, type Inspection } from './inspect.js';
 import { segmentPath } from './paths.js';
 import { compare } from './comparison.js';
@@ -25,7 +25,7 @@ test('an inspection tells what is committed, what is confirmed, and what is not'
 
   const found = inspected(bench);
 
-  expect(found.entries.map(({ index, standing, line }) => [index, standing, line])).toEqual([
+  expect(found.entries.map(({ index, status, line }) => [index, status, line])).toEqual([
     [1, 'committed', 2],
     [2, 'committed', 3],
     [3, 'confirmed', 4],
@@ -62,7 +62,7 @@ test('a tail and damage are told apart, and nothing is changed', () => {
     bad: { line: 3, expected: 2, isDamage: true },
     verdict: {
       code: 'refused',
-      message: expect.stringContaining('Entry 2 belongs there') as unknown,
+      message: expect.stringContaining('Entry 2 should be at or after that line') as unknown,
     },
   });
   expect(bench.disk.files().some(([name]) => name.startsWith('quarantine'))).toBe(false);
@@ -71,7 +71,7 @@ test('a tail and damage are told apart, and nothing is changed', () => {
 test("a file of another node's directory is named", () => {
   const bench = written(1);
   const vote = bench.text('vote.json');
-  const foreign = voteFile({
+  const foreign = encodeVote({
     owner: { clusterId: 'a1b2c3d4', storeId: '99aa' },
     vote: { term: term(7), votedFor: nodeId(1) },
   });

@@ -41,7 +41,7 @@ export interface InspectedEntry {
   readonly index: number;
   readonly term: number;
   readonly kind: 'empty' | 'command' | 'snapshot' | 'membership';
-  readonly standing: EntryStatus;
+  readonly status: EntryStatus;
   /** The checksum of the line, which also covers all earlier entries. */
   readonly chain: string;
   readonly path: string;
@@ -77,7 +77,7 @@ export interface Inspection {
     readonly path: string;
     readonly size: number;
     readonly checksum: string;
-    /** The owner in its header. Null if the header is damaged. */
+    /** The owner in its header. It is null if the header is damaged. */
     readonly owner: Owner | null;
   }[];
   /** The index before the first entry of the log. */
@@ -110,7 +110,9 @@ export function* inspect(): Steps<Inspection> {
   const newest = snapshots.find(({ fault }) => fault === null);
   const cutBytes = yield* readFile(CUT);
   const cutFrom = cutBytes === null ? null : (readCut(cutBytes)?.from ?? null);
-  const scan = files.length === 0 ? null : scanLog(files, snapshotPosition(newest), cutFrom);
+  const scanner = new LogScanner(snapshotPosition(newest), cutFrom);
+  for (const file of files) scanner.add(file);
+  const { scan } = scanner;
   const known = identity === null || typeof identity === 'number' ? null : identity;
   return {
     identity: known,
@@ -121,11 +123,11 @@ export function* inspect(): Steps<Inspection> {
       checksum: hex(crc32(bytes)),
       owner: readFirstLine(bytes)?.owner ?? null,
     })),
-    base: scan?.base.index ?? 0,
+    base: scan.base.index,
     ...inspectLines(files, scan),
-    confirmed: scan?.confirmed ?? 0,
-    committed: scan?.committed ?? 0,
-    bad: scan?.bad ? { ...scan.bad, isDamage: isDamaged(scan, RULES) } : null,
+    confirmed: scan.confirmed,
+    committed: scan.committed,
+    bad: scan.bad ? { ...scan.bad, isDamage: isDamaged(scan, RULES) } : null,
     snapshots,
     verdict: yield* dryRunRecovery(known, scan),
   };
@@ -135,16 +137,6 @@ export function* inspect(): Steps<Inspection> {
 export function* readState(index: number, reader: StateReader): Steps<void> {
   const snapshot = new SnapshotReader(reader);
   yield* readParts(snapshotPath(index), (part) => snapshot.feed(part));
-}
-
-function scanLog(
-  files: readonly SegmentFile[],
-  snapshot: ChainPosition | null,
-  cutFrom: number | null,
-): Scan {
-  const scanner = new LogScanner(snapshot, cutFrom);
-  for (const file of files) scanner.add(file);
-  return scanner.scan;
 }
 
 function snapshotPosition(snapshot: InspectedSnapshot | undefined): ChainPosition | null {
@@ -180,7 +172,7 @@ function describeSnapshot(
   const none = { clusterId: null, term: null, chain: null, membership: null };
   if (typeof contents === 'string') return { ...file, ...none, fault: contents };
   const { clusterId, at, membership } = contents.header;
-  if (at.index !== index) return { ...file, ...none, fault: `it is of index ${at.index}` };
+  if (at.index !== index) return { ...file, ...none, fault: `it has index ${at.index}` };
   const chain = hex(at.chain);
   return { ...file, clusterId, term: at.term, chain, membership, fault: null };
 }
@@ -198,11 +190,11 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 function inspectLines(
   files: readonly SegmentFile[],
-  scan: Scan | null,
+  scan: Scan,
 ): Pick<Inspection, 'entries' | 'notes'> {
   const entries: InspectedEntry[] = [];
   const notes: InspectedNote[] = [];
-  for (const segment of scan?.segments ?? []) {
+  for (const segment of scan.segments) {
     const bytes = files
       .find(({ first }) => first === segment.first)
       ?.bytes.subarray(0, segment.size);
@@ -211,12 +203,12 @@ function inspectLines(
       const location = { path: segmentPath(segment.first), line: at + 1 };
       const note = text.startsWith('{"note"') ? parseNote(text) : null;
       if (note !== null) notes.push({ ...note, ...location });
-      const entry = scan?.entries[entries.length];
-      if (!text.startsWith('{"index"') || scan === null || entry === undefined) continue;
+      const entry = scan.entries[entries.length];
+      if (!text.startsWith('{"index"') || entry === undefined) continue;
       const { index, term, body } = entry;
       const chain = text.slice(0, -'"}'.length).slice(-CHECKSUM_DIGITS);
-      const standing = classifyEntry(index, scan);
-      entries.push({ index, term, kind: body.kind, standing, chain, ...location, text });
+      const status = classifyEntry(index, scan);
+      entries.push({ index, term, kind: body.kind, status, chain, ...location, text });
     }
   }
   return { entries, notes };
@@ -235,10 +227,7 @@ function classifyEntry(index: number, { committed, confirmed }: Scan): EntryStat
 /**
  * Runs recovery up to its first write, and reports its result. Recovery checks everything before it changes anything.
  */
-function* dryRunRecovery(
-  identity: Identity | null,
-  scan: Scan | null,
-): Steps<Inspection['verdict']> {
+function* dryRunRecovery(identity: Identity | null, scan: Scan): Steps<Inspection['verdict']> {
   const expect: ExpectedIdentity = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };
   const steps = recover(expect, RULES, NO_READER);
   let step = steps.next();
@@ -246,7 +235,7 @@ function* dryRunRecovery(
     const operation = step.value;
     if (operation.op !== 'read' && operation.op !== 'list') {
       steps.return({ code: 'blank', message: '' });
-      const bad = scan?.bad ?? null;
+      const { bad } = scan;
       return bad === null ? INTACT : { code: 'tail-will-be-cut', message: describeTornTail(bad) };
     }
     step = steps.next(yield operation);

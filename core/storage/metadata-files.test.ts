@@ -1,5 +1,5 @@
 import { logIndex, nodeId, term, type Vote } from '../raft/index.js';
-import { readVote, voteFile } from './metadata-files.js';
+import { readVote, encodeVote } from './metadata-files.js';
 
 const owner = { clusterId: 'a1b2', storeId: '5f0e' };
 
@@ -8,5 +8,5 @@ test.each<Vote>([
   { term: term(3), votedFor: null, muted: true },
   { term: term(3), votedFor: nodeId(2), lost: { index: logIndex(90), term: term(2) } },
 ])('vote.json gives back what was written: %j', (vote) => {
-  expect(readVote(voteFile({ owner, vote }))).toEqual({ owner, vote });
+  expect(readVote(encodeVote({ owner, vote }))).toEqual({ owner, vote });
 });

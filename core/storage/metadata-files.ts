@@ -1,13 +1,14 @@
 /**
- * Encodes and parses the small files of a data directory: identity.json names its cluster and node, vote.json has
- * Raft's term and vote, and log/cut.json announces a truncation of the log. `Storage` writes them, and recovery reads
- * them. Each file is one line with a checksum (`sealed-line.ts`).
+ * Encodes and parses the small files of a data directory: identity.json, vote.json, log/cut.json and committed.json. A
+ * running node writes them, and recovery reads them. Each file is one line with a checksum (`sealed-line.ts`).
  */
 import { logIndex, nodeId, term, type LogPosition, type Vote } from '../raft/index.js';
-import { seal, unsealFile, asObject, isCount, FORMAT } from './sealed-line.js';
+import { seal, unsealFile, asObject, isCount, FORMAT, LINE_FEED } from './sealed-line.js';
 import type { Identity, Owner } from './types.js';
+import { damaged } from './disk/steps.js';
+import { LOG, COMMITTED } from './paths.js';
 
-export const identityFile = (identity: Identity): Uint8Array =>
+export const encodeIdentity = (identity: Identity): Uint8Array =>
   seal('identity', {
     format: identity.format,
     clusterId: identity.clusterId,
@@ -41,7 +42,7 @@ export interface OwnedVote {
   readonly vote: Vote;
 }
 
-export const voteFile = ({ owner, vote }: OwnedVote): Uint8Array =>
+export const encodeVote = ({ owner, vote }: OwnedVote): Uint8Array =>
   seal('vote', {
     clusterId: owner.clusterId,
     storeId: owner.storeId,
@@ -86,7 +87,7 @@ export interface Cut {
   readonly from: number;
 }
 
-export const cutFile = ({ owner, from }: Cut): Uint8Array =>
+export const encodeCut = ({ owner, from }: Cut): Uint8Array =>
   seal('cut', { clusterId: owner.clusterId, storeId: owner.storeId, from });
 
 /** Returns null if the file is damaged. */
@@ -94,4 +95,25 @@ export function readCut(file: Uint8Array): Cut | null {
   const { clusterId, storeId, from } = asObject(unsealFile('cut', file));
   if (typeof clusterId !== 'string' || typeof storeId !== 'string') return null;
   return isCount(from) && from > 0 ? { owner: { clusterId, storeId }, from } : null;
+}
+
+/**
+ * committed.json names an entry that was committed and durable here. Recovery uses it to notice a log whose end is
+ * missing. The log alone cannot show that, because an older copy of its newest segment is also valid.
+ */
+export const encodeCommitted = ({ storeId }: Owner, index: number): Uint8Array =>
+  seal('committed', { storeId, index });
+
+/**
+ * Throws `Refused` if the file names an entry after `last`, the end of the log. The node overwrites the file in place
+ * without a sync. So only its first line counts, and an invalid file is ignored.
+ */
+export function checkCommitted(file: Uint8Array, owner: Owner, last: number): void {
+  const line = file.subarray(0, file.indexOf(LINE_FEED) + 1);
+  const { storeId, index } = asObject(unsealFile('committed', line));
+  if (storeId !== owner.storeId || !isCount(index) || index <= last) return;
+  throw damaged(
+    `${LOG}/ ends at entry ${last}, but ${COMMITTED} shows that it had the entries up to ${index}. Its newest file was ` +
+      'shortened, removed, or replaced by an older copy. If no other node has these entries, relevo recover saves the rest',
+  );
 }

@@ -6,7 +6,7 @@
 export const README = 'README.txt';
 export const IDENTITY = 'identity.json';
 export const VOTE = 'vote.json';
-/** This file names an entry that the log must reach (`committed.ts`). */
+/** This file names an entry that the log must reach. */
 export const COMMITTED = 'committed.json';
 /** The current keys and values, for people. The node writes it, and storage never reads it. */
 export const KEYS = 'keys.txt';
@@ -30,7 +30,7 @@ const NUMBERED_NAME = new RegExp(`^[0-9]{${NAME_DIGITS}}\\${SUFFIX}$`);
 
 const numbered = (value: number): string => String(value).padStart(NAME_DIGITS, '0') + SUFFIX;
 
-/** The segment whose first entry is, or will be, `first`. */
+/** Returns the segment whose first entry is, or will be, `first`. */
 export const segmentPath = (first: number): string => `${LOG}/${numbered(first)}`;
 
 export const snapshotPath = (index: number): string => `${DATA}/${numbered(index)}`;

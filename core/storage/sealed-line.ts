@@ -28,7 +28,7 @@ export function seal(name: string, value: object): Uint8Array {
   return line;
 }
 
-/** The checksum in the line [start, end), or -1 if the line has none. */
+/** Returns the checksum in the line [start, end), or -1 if the line has none. */
 export function checksumAt(bytes: Uint8Array, start: number, end: number): number {
   const tail = end - TAIL_BYTES;
   if (tail < start) return -1;
@@ -59,7 +59,10 @@ function parse(body: Uint8Array): unknown {
   }
 }
 
-/** The UTF-8 of a long text. Lines are mostly ASCII, and `encode` takes twice as long because it counts the bytes first. */
+/**
+ * Returns the UTF-8 of a long text. Lines are mostly ASCII, and `encode` takes twice as long because it counts the
+ * bytes first.
+ */
 export function encodeUtf8(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
@@ -74,7 +77,7 @@ export function decodeUtf8(bytes: Uint8Array): string | null {
   }
 }
 
-/** The value in a file that has exactly one sealed line. Null for any other file. */
+/** Returns the value in a file that has exactly one sealed line. It is null for any other file. */
 export function unsealFile(name: string, bytes: Uint8Array): unknown {
   if (bytes.length === 0 || bytes.indexOf(LINE_FEED) !== bytes.length - 1) return null;
   return unseal(name, bytes, 0, bytes.length - 1);

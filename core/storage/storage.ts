@@ -17,7 +17,7 @@ import {
 import { NO_READER, type SnapshotContents } from './snapshot/snapshot-file.js';
 import { Snapshots, type SnapshotSource, type Marker } from './snapshot/snapshots.js';
 import { hex } from './crc32.js';
-import { identityFile, voteFile } from './metadata-files.js';
+import { encodeIdentity, encodeVote } from './metadata-files.js';
 import { forget, initialise } from './recovery/initialise.js';
 import { SnapshotReceiver } from './snapshot/snapshot-receiver.js';
 import { LogWriter } from './log/log-writer.js';
@@ -88,13 +88,18 @@ export class Storage {
 
   /** Replaces vote.json, and reports `vote-durable` when that is done. */
   saveVote(vote: Vote): void {
-    const operations = replaceFile(VOTE, voteFile({ owner: this.#owner, vote }), '.', this.#rules);
+    const operations = replaceFile(
+      VOTE,
+      encodeVote({ owner: this.#owner, vote }),
+      '.',
+      this.#rules,
+    );
     this.#requests.submitAll('vote', operations, { for: 'vote', vote });
   }
 
   /** Replaces identity.json, and reports `identity-saved` when that is done. */
   saveIdentity(identity: Identity): void {
-    const operations = replaceFile(IDENTITY, identityFile(identity), '.', this.#rules);
+    const operations = replaceFile(IDENTITY, encodeIdentity(identity), '.', this.#rules);
     this.#requests.submitAll('vote', operations, { for: 'identity', identity });
   }
 
@@ -171,7 +176,7 @@ export class Storage {
     return events;
   }
 
-  /** The bytes of the entries [first, last] as in the log, without notes. Do not change them. */
+  /** Returns the bytes of the entries [first, last] as in the log, without notes. Do not change them. */
   linesBetween(first: LogIndex, last: LogIndex): Uint8Array {
     return this.#log.cache.lines(first, last);
   }
@@ -192,7 +197,7 @@ export class Storage {
     this.#snapshots.begin(marker, this.#log.cache.position(marker.index), source);
   }
 
-  /** The hash of the newest snapshot; null if there is none. */
+  /** The hash of the newest snapshot, or null if there is none. */
   get snapshotHash(): SnapshotHash | null {
     return this.#snapshots.hash;
   }
@@ -203,19 +208,22 @@ export class Storage {
   }
 
   /**
-   * Processes at most `budgetLines` lines of the snapshot. Returns true if it can continue at once. Throws `LineTooLong`, or
-   * what the source throws. Call `abandonSnapshot` then.
+   * Processes at most `budgetLines` lines of the snapshot. Returns true if it can continue at once. Throws
+   * `LineTooLong`, or what the source throws. Call `abandonSnapshot` then.
    */
   work(budgetLines: number): boolean {
     return this.#requests.stopped ? false : this.#snapshots.work(budgetLines);
   }
 
-  /** The lowest index for which the log's lines after it, up to `last`, have at most `bytesMax` bytes. */
+  /** Returns the lowest index for which the log's lines after it, up to `last`, have at most `bytesMax` bytes. */
   reach(last: LogIndex, bytesMax: number): LogIndex {
     return logIndex(this.#log.reach(last, bytesMax));
   }
 
-  /** Keeps only the newest `bytesMax` bytes of the log in memory, and the entries after `applied`. Others are read when they are needed. */
+  /**
+   * Keeps only the newest `bytesMax` bytes of the log in memory, and the entries after `applied`. Others are read when
+   * they are needed.
+   */
   evictLog(applied: number, bytesMax: number): void {
     this.#log.evict(applied, bytesMax);
   }
@@ -225,7 +233,7 @@ export class Storage {
     return this.#log.cache.evicted;
   }
 
-  /** A source that decodes this command from its line. It must be committed, and in the log. */
+  /** Returns a source that decodes this command from its line. It must be committed, and in the log. */
   sourceOf(command: Entry): EntrySource {
     return this.#log.cache.sourceOf(command);
   }

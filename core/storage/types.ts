@@ -42,9 +42,9 @@ export type DiskOperation =
   | { readonly op: 'truncate'; readonly path: string; readonly size: number }
   /** Creates the directory and its parents. No error if it exists. */
   | { readonly op: 'make-directory'; readonly path: string }
-  /** The sorted names in a directory. Empty if it does not exist. */
+  /** The sorted names in a directory. It is empty if it does not exist. */
   | { readonly op: 'list'; readonly path: string }
-  /** At most `length` bytes from `offset` on. Null if the file does not exist. */
+  /** At most `length` bytes from `offset` on. It is null if the file does not exist. */
   | {
       readonly op: 'read';
       readonly path: string;
@@ -56,7 +56,7 @@ export type DiskResult =
   | { readonly ok: true; readonly names?: readonly string[]; readonly data?: Uint8Array | null }
   | { readonly ok: false; readonly code: DiskErrorCode; readonly message: string };
 
-/** `full`: there is no space left. `failed`: any other failure to read, write or sync. */
+/** The code is `full` if there is no space left, and `failed` for any other error. */
 export type DiskErrorCode = 'full' | 'failed';
 
 export interface DiskCompletion {
@@ -81,7 +81,7 @@ export interface Disk {
 export interface StateReader {
   /** A new snapshot begins. All earlier lines are invalid. */
   begin?(): void;
-  /** The next line, without its line feed. */
+  /** Receives the next line, without its line feed. */
   add(line: string): void;
   /**
    * Does a slice of the work that remains after the last line of a received snapshot. Returns true when it is finished.
@@ -107,8 +107,8 @@ export interface Identity {
   /** A random id, chosen when the directory was created. */
   readonly storeId: string;
   /**
-   * The first voters of the cluster. A membership in the log or in a snapshot replaces them. Empty if the cluster existed
-   * before this directory.
+   * The first voters of the cluster. A membership in the log or in a snapshot replaces them. It is empty if the cluster
+   * existed before this directory.
    */
   readonly voters: readonly NodeId[];
   /** True if a node that was first started as leader has asked for leadership. It asks only once. */
@@ -126,17 +126,21 @@ export interface Recovered {
   readonly entries: readonly Entry[];
   /** The position before the first entry. */
   readonly base: LogPosition;
-  /** Entries up to here are known to be committed, from the notes in the log. At least the index of the snapshot. */
+  /**
+   * Entries up to here are known to be committed, from the notes in the log. It is at least the index of the snapshot.
+   */
   readonly commitIndex: LogIndex;
   readonly snapshot: SnapshotMeta | null;
   readonly snapshotHash: SnapshotHash | null;
   /** What recovery truncated or moved to the quarantine, as texts for the log of the process. */
   readonly remarks: readonly string[];
-  /** Positions of the lines in the files, for internal use by the storage. */
+  /** The positions of the lines in the files, for internal use by the storage. */
   readonly log: LogState;
 }
 
-/** The identity that the directory must have. `clusterId` may also be the name of the cluster, or empty to accept any. */
+/**
+ * The identity that the directory must have. `clusterId` may also be the name of the cluster, or empty to accept any.
+ */
 export type ExpectedIdentity = Pick<Identity, 'clusterId' | 'nodeId' | 'name'>;
 
 /** The directory has no data yet. `Storage.initialise` creates it. */

@@ -1,5 +1,5 @@
 import { hashSync } from 'bcryptjs';
-import { costOf } from '../../core/kv/index.js';
+import { parseCost } from '../../core/kv/index.js';
 import type { PasswordJob, PasswordResult } from '../node/core/ports.js';
 import { PasswordThreads } from './password-threads.js';
 
@@ -17,7 +17,7 @@ const check = (password: string, verifier: string, failureCost = 4): Promise<Pas
 
 test('a hash fits only its password, also after that was right once', async () => {
   const verifier = (await done({ kind: 'hash', id: 1, password: 'pässword' })).verifier ?? '';
-  expect(costOf(verifier)).toBe(10);
+  expect(parseCost(verifier)).toBe(10);
   const right = { id: 1, verifier, failure: null };
   const wrong = { id: 1, verifier: null, failure: null };
   expect([await check('pässword', verifier), await check('pässword', verifier)]).toEqual([

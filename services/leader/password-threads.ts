@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import { BCRYPT_COST, costOf } from '../../core/kv/index.js';
+import { BCRYPT_COST, parseCost } from '../../core/kv/index.js';
 import type { PasswordJob, PasswordResult, Passwords } from '../node/core/ports.js';
 
 /** The program of a thread is a string, so that it works in a bundle too. `workerData` is the path of bcryptjs. */
@@ -66,7 +66,7 @@ export class PasswordThreads implements Passwords {
   /** Resolves with the verifier if the password is right, and with null after the work of `failureCost` if it is not. */
   async #check(job: PasswordJob & { kind: 'check' }): Promise<string | null> {
     const { password, verifier, failureCost } = job;
-    const cost = costOf(verifier);
+    const cost = parseCost(verifier);
     if (cost === null) {
       await this.#hash(password, failureCost);
       return null;

@@ -14,8 +14,8 @@ import {
   type Storage,
   type StorageEvent,
 } from '../../core/storage/index.js';
-import { snapshotHeader } from '../../core/storage/snapshot/snapshot-file.js';
-import { footerOf } from '../../core/storage/snapshot/line-file.js';
+import { encodeSnapshotHeader } from '../../core/storage/snapshot/snapshot-file.js';
+import { encodeFooter } from '../../core/storage/snapshot/line-file.js';
 import { crc32, fromHex } from '../../core/storage/crc32.js';
 import { concatenate } from '../../core/collections/concatenate.js';
 import type { Promises } from './promises.js';
@@ -224,13 +224,13 @@ export class StorageUser {
     this.#term++;
     const state = `{"received":${index}}\n{"term":${this.#term}}`;
     const chain = isAhead ? this.#chainAhead(index) : 0x12345678;
-    const header = snapshotHeader({
+    const header = encodeSnapshotHeader({
       clusterId: this.#identity.clusterId,
       at: { index, term: this.#term, chain },
       membership: MEMBERSHIP,
     });
     const body = concatenate([header, new TextEncoder().encode(`${state}\n`)]);
-    const file = concatenate([body, footerOf(2, crc32(body))]);
+    const file = concatenate([body, encodeFooter(2, crc32(body))]);
     const meta = { index: logIndex(index), term: term(this.#term), membership: MEMBERSHIP };
     return { meta: { ...meta, size: file.length }, file, state, sent: 0, isAhead };
   }

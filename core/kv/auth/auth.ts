@@ -17,7 +17,7 @@ import type {
   Permission,
   Refused,
 } from '../types.js';
-import { BCRYPT_COST, costOf, LOCKED } from './verifier.js';
+import { BCRYPT_COST, parseCost, LOCKED } from './verifier.js';
 import { exclusiveEnd } from '../data/key-range.js';
 
 /** The name of the user and of the role that may do everything. */
@@ -82,7 +82,7 @@ export class Auth {
     this.#memoryOfTables = estimateTablesMemory(tables);
   }
 
-  /** Approximately how much memory it takes, in bytes. The same on all replicas. */
+  /** Approximately how much memory it takes, in bytes. It is the same on all replicas. */
   get memory(): number {
     return this.#memoryOfTables + this.logins.memory;
   }
@@ -90,7 +90,7 @@ export class Auth {
   /** The highest bcrypt cost of all passwords, and at least that of a new one. */
   get highestCost(): number {
     return (this.#highestCost ??= [...this.tables.users.values()].reduce(
-      (highest, { verifier }) => Math.max(highest, costOf(verifier) ?? 0),
+      (highest, { verifier }) => Math.max(highest, parseCost(verifier) ?? 0),
       BCRYPT_COST,
     ));
   }
@@ -129,7 +129,7 @@ export class Auth {
     return isRoot || avoidsGaps(write, range);
   }
 
-  /** The parts of the keyspace that the user may not read, or may not write, in order. */
+  /** Returns the parts of the keyspace that the user may not read, or may not write, in order. */
   forbidden(user: string, access: 'read' | 'write'): readonly KeyRange[] {
     const rights = this.#getRights(user);
     return rights.isRoot ? [] : rights[access];
@@ -314,7 +314,10 @@ export function findNextGap(gaps: readonly KeyRange[], key: ByteString): KeyRang
   return gaps[binarySearch(0, gaps.length, endsLater)];
 }
 
-/** Whether no key of the range is in a gap. As in etcd, an empty range counts as its first key. No permission has the empty key. */
+/**
+ * Returns whether no key of the range is in a gap. As in etcd, an empty range counts as its first key. No permission
+ * has the empty key.
+ */
 function avoidsGaps(gaps: readonly KeyRange[], range: KeyRange): boolean {
   if (range.key === '') return false;
   const [gap, end] = [findNextGap(gaps, range.key), exclusiveEnd(range)];
@@ -327,16 +330,15 @@ function isNonEmptyRange(range: KeyRange | null): boolean {
   return key !== '' && (end === null || end === '\0' || key < end);
 }
 
-const isSameRange = (one: KeyRange, other: KeyRange): boolean =>
-  one.key === other.key && one.end === other.end;
+const isSameRange = (a: KeyRange, b: KeyRange): boolean => a.key === b.key && a.end === b.end;
 
-const byName = (one: { readonly name: string }, other: { readonly name: string }): number =>
-  one.name < other.name ? -1 : 1;
+const byName = (a: { readonly name: string }, b: { readonly name: string }): number =>
+  a.name < b.name ? -1 : 1;
 
 /** As in etcd, permissions with the same key keep their order. */
-function byKey(one: KeyRange, other: KeyRange): number {
-  if (one.key === other.key) return 0;
-  return one.key < other.key ? -1 : 1;
+function byKey(a: KeyRange, b: KeyRange): number {
+  if (a.key === b.key) return 0;
+  return a.key < b.key ? -1 : 1;
 }
 
 function without<Value>(map: ReadonlyMap<string, Value>, name: string): ReadonlyMap<string, Value> {

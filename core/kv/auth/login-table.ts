@@ -30,7 +30,7 @@ export class LoginTable {
     for (const login of logins) this.add(login);
   }
 
-  /** Approximately how much memory it takes, in bytes. The same on all replicas. */
+  /** Approximately how much memory it takes, in bytes. It is the same on all replicas. */
   get memory(): number {
     return this.#memory;
   }
@@ -49,15 +49,15 @@ export class LoginTable {
     return login?.index === index ? login : undefined;
   }
 
-  /** Up to `max` logins that began after the entry `index`, in that order. */
+  /** Returns up to `max` logins that began after the entry `index`, in that order. */
   following(index: number, max: number): readonly Login[] {
     const first = this.#countUpTo(index);
     return this.#all.slice(first, first + max);
   }
 
   /**
-   * `login` must be newer than all others. If the table is full, the oldest login of the user with the most logins ends.
-   * So a user who floods it can't end the logins of others.
+   * `login` must be newer than all others. If the table is full, the oldest login of the user with the most logins
+   * ends. So a user who floods it can't end the logins of others.
    */
   add(login: Login): void {
     const replaced =

@@ -7,7 +7,7 @@ import * as refusal from '../refusal.js';
 import type { State } from '../state.js';
 import type { KeyRange, LeaseId, Refused } from '../types.js';
 
-/** `read`, `write` and `root` return the refusal if the user lacks the right, and otherwise null. */
+/** Each check returns the refusal if the user lacks the right, and otherwise null. */
 export class Rights {
   readonly #state: State;
   /** Caches the successful checks of leases, because thousands of puts in one transaction may name the same lease. */
@@ -31,6 +31,15 @@ export class Rights {
     return this.#state.auth.mayWrite(user, range) ? null : refusal.mayNotWrite(user, range);
   }
 
+  /** A user may attach keys to a lease, renew it or revoke it only with the right to write all its keys. */
+  writeLease(lease: LeaseId): Refused | null {
+    return this.#mayUseKeys(lease, 'write') ? null : refusal.mayNotUseLease(lease);
+  }
+
+  readLease(lease: LeaseId): Refused | null {
+    return this.#mayUseKeys(lease, 'read') ? null : refusal.mayNotSeeLease();
+  }
+
   /** Always refuses, because this user does not have the role root. */
   root(): Refused {
     return refusal.needsRoot(this.user);
@@ -40,8 +49,8 @@ export class Rights {
     return this.#state.auth.tables.users.get(this.user)?.roles.includes(role) === true;
   }
 
-  /** Whether the user may read or write all keys of a lease. It visits at most one key for each permission. */
-  mayUseKeysOf(lease: LeaseId, access: 'read' | 'write'): boolean {
+  /** Returns whether the user may read or write all keys of a lease. It visits at most one key for each permission. */
+  #mayUseKeys(lease: LeaseId, access: 'read' | 'write'): boolean {
     const { auth, leases, keyspace } = this.#state;
     const cacheKey = `${access} ${lease}`;
     if (this.#permittedLeases?.has(cacheKey) === true) return true;

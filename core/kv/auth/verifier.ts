@@ -20,7 +20,7 @@ export const LOCKED = '!';
 const VERIFIER = /^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$/;
 
 /** Returns the cost of a bcrypt hash. Returns null if the text is not such a hash, or if its cost is not allowed. */
-export function costOf(verifier: string): number | null {
+export function parseCost(verifier: string): number | null {
   const cost = Number(VERIFIER.exec(verifier)?.[1]);
   return cost >= BCRYPT_COST_MIN && cost <= BCRYPT_COST_MAX ? cost : null;
 }

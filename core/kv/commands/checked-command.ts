@@ -1,7 +1,7 @@
 /**
  * Checks the text of a command before it enters the log. A node stops at a committed entry that it cannot read, and the
- * leader applies its own object instead of the text. Without this check, one bug in the codec would stop all followers, or
- * give them another state than the leader's.
+ * leader applies its own object instead of the text. Without this check, one bug in the codec would stop all followers,
+ * or give them another state than the leader's.
  */
 import { REQUEST_BYTES_CEILING } from '../../api/sizes.js';
 import { fromText } from '../text/conversions.js';
@@ -10,8 +10,8 @@ import { encodeCommand } from './command-encoding.js';
 import type { Command } from './command.js';
 
 /**
- * The longest text of a command, in bytes of UTF-8. The keys and values of the largest request take up to twice their size, and the
- * rest is for the names of the fields. An entry must fit into one message between nodes.
+ * The longest text of a command, in bytes of UTF-8. The keys and values of the largest request take up to twice their
+ * size, and the rest is for the names of the fields. An entry must fit into one message between nodes.
  */
 export const COMMAND_BYTES_MAX = 3 * REQUEST_BYTES_CEILING;
 
@@ -21,17 +21,17 @@ export interface CommandProblem {
   readonly message: string;
 }
 
-/** The text of the command, if every node will read the same command from it. Never throws. */
+/** Returns the text of the command, if every node will read the same command from it. Never throws. */
 export function checkedText(command: Command): string | CommandProblem {
   try {
     const text = encodeCommand(command);
-    return sizeProblem(text) ?? readProblem(command, text) ?? text;
+    return checkSize(text) ?? checkRoundTrip(command, text) ?? text;
   } catch (error) {
     return unreadable(command, String(error).slice(0, 120));
   }
 }
 
-function sizeProblem(text: string): CommandProblem | null {
+function checkSize(text: string): CommandProblem | null {
   // A character has at most three bytes.
   if (3 * text.length <= COMMAND_BYTES_MAX) return null;
   const bytes = fromText(text).length;
@@ -40,7 +40,7 @@ function sizeProblem(text: string): CommandProblem | null {
   return { code: 'too-large', message };
 }
 
-function readProblem(command: Command, text: string): CommandProblem | null {
+function checkRoundTrip(command: Command, text: string): CommandProblem | null {
   if (text.includes('\n') || !text.isWellFormed()) {
     return unreadable(command, 'it is not one line of UTF-8');
   }
@@ -59,22 +59,22 @@ function unreadable(command: Command, reason: string): CommandProblem {
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * The path to the first field that differs, such as `.operation.key`; null if there is none. It knows no field by name, so
- * it also finds a new one that the codec forgets. A missing field equals an undefined one.
+ * Returns the path to the first field that differs, such as `.operation.key`, or null if there is none. It knows no
+ * field by name, so it also finds a new one that the codec forgets. A missing field equals an undefined one.
  */
-function findDifference(one: unknown, other: unknown): string | null {
-  if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) {
-    return one === other ? null : '';
+function findDifference(a: unknown, b: unknown): string | null {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) {
+    return a === b ? null : '';
   }
   let fields = 0;
-  for (const name in one) {
-    const value = (one as Fields)[name];
-    const otherValue = (other as Fields)[name];
+  for (const name in a) {
+    const value = (a as Fields)[name];
+    const otherValue = (b as Fields)[name];
     const path = value === otherValue ? null : findDifference(value, otherValue);
     if (path !== null) return `.${name}${path}`;
     if (value !== undefined) fields++;
   }
   // Counting is faster than looking each name up.
-  for (const name in other) if ((other as Fields)[name] !== undefined) fields--;
+  for (const name in b) if ((b as Fields)[name] !== undefined) fields--;
   return fields === 0 ? null : '';
 }

@@ -48,7 +48,7 @@ const parsePut = createPairParser(
     `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?(?:,"user":${TEXT})?`,
 );
 
-/** A fast path for a put with a plain key and value. Returns null for any other text. */
+/** This is a fast path for a put with a plain key and value. Returns null for any other text. */
 function decodePlainPut(text: string): Command | null {
   const put = parsePut(text);
   if (put === null) return null;
@@ -102,7 +102,7 @@ function decodeByKind(json: JsonObject): Command {
   if (expiredLogin !== null)
     return { kind: 'expire-login', login: readCount(expiredLogin, 'login') };
   const expire = optionalObject(json, 'expire-session');
-  if (expire === null) throw new Malformed('is of no kind that is known here');
+  if (expire === null) throw new Malformed('has an unknown kind');
   const session = readCount(expire, 'session');
   return { kind: 'expire-session', session, lastActivity: readCount(expire, 'last') };
 }
@@ -119,7 +119,7 @@ function decodeOpenSession(body: JsonObject): Command {
   };
 }
 
-/** The object in the member `name`; null if it is missing. */
+/** Returns the object in the field `name`, or null if it is missing. */
 function optionalObject(json: JsonObject, name: string): JsonObject | null {
   return json[name] === undefined ? null : asObject(json[name], `"${name}"`);
 }

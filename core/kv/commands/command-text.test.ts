@@ -103,7 +103,7 @@ describe('the text of commands', () => {
     ['', 'of no kind'],
     ['"put":{"key":"a"}', '"value"'],
     ['"put":{"key":1,"value":"b"}', '"key"'],
-    ['"put":{"key":"\\ud800","value":"b"}', 'half a character'],
+    ['"put":{"key":"\\ud800","value":"b"}', 'unpaired surrogate'],
     ['"put":{"key64":"Zh==","value":"b"}', '"key64"'],
     ['"put":{"key":"a","value":"1"},"session":7', '"seq"'],
     ['"put":{"key":"a","value":"1"},"session":7,"seq":0,"low":0', 'begin at 1'],

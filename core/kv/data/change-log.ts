@@ -13,7 +13,7 @@ import { dataBytesOf } from './stored-pair.js';
 import type { ByteString, ChangesRead, HistoryChange, HistoryPosition } from '../types.js';
 import { unitsOf, type WorkCounter } from '../work.js';
 
-/** Approximate size of an entry in this log, and of a version without key and value, in bytes. */
+/** The approximate size of an entry in this log, and of a version without key and value, in bytes. */
 export const BYTES_OF_ENTRY = 32;
 export const BYTES_OF_VERSION = 104;
 /** `#sorted` caches a sub-revision only if it has at least this many keys. */
@@ -24,13 +24,16 @@ export type ChangedKeys = Handle | KeyIndex;
 
 export class ChangeLog {
   readonly #items: Items;
-  /** The item that changed, or 0 for a tree. `#revisions` and `#subs` have the revision and the sub-revision at the same position. */
+  /**
+   * The item that changed, or 0 for a tree. `#revisions` and `#subs` have the revision and the sub-revision at the same
+   * position.
+   */
   readonly #changed = new Column();
   /** The trees of large deletions, by the position of their entry. */
   readonly #trees = new Map<number, KeyIndex>();
   readonly #revisions = new Column();
   readonly #subs = new Column();
-  /** For each change: how many bytes a compaction up to it frees, in total since the log began. */
+  /** A running total of the bytes that a compaction frees, up to each change. */
   readonly #freed = new Column();
   #first = 0;
   #freedTotal = 0;
@@ -45,7 +48,7 @@ export class ChangeLog {
     this.#items = items;
   }
 
-  /** Adds a put. `superseded` is the number of bytes of the pair before it; 0 if the key did not exist. */
+  /** Adds a put. `superseded` is the number of bytes of the pair before it, or 0 if the key did not exist. */
   addPut(item: Handle, revision: number, sub: number, superseded: number): void {
     this.#add(item, revision, sub, superseded === 0 ? 0 : BYTES_OF_VERSION + superseded, 1);
   }
@@ -105,11 +108,11 @@ export class ChangeLog {
   }
 
   #freedUpTo(revision: number): number {
-    const place = this.#placeAfter(revision);
-    return place > this.#first ? this.#freed.get(place - 1) : this.#freedByRemoval;
+    const position = this.#findAfter(revision);
+    return position > this.#first ? this.#freed.get(position - 1) : this.#freedByRemoval;
   }
 
-  /** The oldest change, if it is not newer than `revision`. */
+  /** Returns the oldest change, if it is not newer than `revision`. */
   oldest(revision: number): ChangedKeys | undefined {
     return this.oldestRevision <= revision ? this.#changedAt(this.#first) : undefined;
   }
@@ -127,16 +130,16 @@ export class ChangeLog {
       column.dropBefore(this.#first);
   }
 
-  /** The number of entries after this revision. */
+  /** Returns the number of entries after this revision. */
   countAfter(revision: number): number {
-    return this.#revisions.length - this.#placeAfter(revision);
+    return this.#revisions.length - this.#findAfter(revision);
   }
 
   /** Returns by how many keys the range [from, to) has grown since this revision. It visits each later entry. */
   growthAfter(revision: number, from: ByteString, to: ByteString | null): number {
     const items = this.#items;
     let growth = 0;
-    for (let at = this.#placeAfter(revision); at < this.#revisions.length; at++) {
+    for (let at = this.#findAfter(revision); at < this.#revisions.length; at++) {
       const changed = this.#changedAt(at);
       if (changed instanceof KeyIndex) growth -= changed.count(from, to);
       else if (
@@ -153,13 +156,13 @@ export class ChangeLog {
   }
 
   /**
-   * Reads the changes from `place` on, in order, up to revision `newest`: at least one if there is one, and then as many as
-   * fit into `units` of work.
+   * Reads the changes from `position` on, in order, up to revision `newest`: at least one if there is one, and then as
+   * many as fit into `units` of work.
    */
-  read(place: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
+  read(position: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
     const changes: HistoryChange[] = [];
     const end = work.total + units;
-    for (let at = this.#placeFrom(place.revision, place.sub); ;) {
+    for (let at = this.#findFrom(position.revision, position.sub); ;) {
       const revision = this.#revisionAt(at);
       if (revision > newest) break;
       const sub = this.#subs.get(at);
@@ -167,8 +170,8 @@ export class ChangeLog {
       if (isStart && work.total >= end && changes.length > 0)
         return { changes, next: startOf(revision) };
       const isAlone = this.#revisionAt(at + 1) !== revision || this.#subs.get(at + 1) !== sub;
-      const after = isAlone ? at + 1 : this.#placeFrom(revision, sub + 1);
-      const from = revision === place.revision && sub === place.sub ? place.key : '';
+      const after = isAlone ? at + 1 : this.#findFrom(revision, sub + 1);
+      const from = revision === position.revision && sub === position.sub ? position.key : '';
       for (const item of this.#listItems(at, after, from)) {
         if (work.total >= end && changes.length > 0) {
           return { changes, next: { revision, sub, key: item.key } };
@@ -181,10 +184,10 @@ export class ChangeLog {
       }
       at = after;
     }
-    return { changes, next: startOf(Math.max(place.revision, newest + 1)) };
+    return { changes, next: startOf(Math.max(position.revision, newest + 1)) };
   }
 
-  /** The keys of the entries [at, after), which are one sub-revision, in order from `key` on. */
+  /** Returns the keys of the entries [at, after), which are one sub-revision, in order from `key` on. */
   *#listItems(at: number, after: number, key: string): Generator<Item> {
     const changed = after === at + 1 ? this.#changedAt(at) : this.#sort(at, after);
     if (!(changed instanceof KeyIndex)) {
@@ -220,16 +223,16 @@ export class ChangeLog {
     return at < this.#revisions.length ? this.#revisions.get(at) : Infinity;
   }
 
-  /** The place of the first change that is not before this revision and sub-revision. */
-  #placeFrom(revision: number, sub: number): number {
+  /** Returns the position of the first change that is not before this revision and sub-revision. */
+  #findFrom(revision: number, sub: number): number {
     return binarySearch(this.#first, this.#revisions.length, (at) => {
       const other = this.#revisions.get(at);
       return other === revision ? this.#subs.get(at) >= sub : other > revision;
     });
   }
 
-  #placeAfter(revision: number): number {
-    return this.#placeFrom(revision, Infinity);
+  #findAfter(revision: number): number {
+    return this.#findFrom(revision, Infinity);
   }
 }
 

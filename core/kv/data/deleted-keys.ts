@@ -57,7 +57,7 @@ export class DeletedKeys {
     return item;
   }
 
-  /** The number of keys in [from, to). Keys that are in several trees count several times. */
+  /** Returns the number of keys in [from, to). Keys that are in several trees count several times. */
   count(from: ByteString, to: ByteString | null): number {
     let count = this.#single.count(from, to);
     for (const tree of this.#trees) count += tree.count(from, to);

@@ -14,7 +14,7 @@ export function isInsideRevision({ sub, key }: HistoryPosition): boolean {
   return sub > 0 || key !== '';
 }
 
-export function isBefore(one: HistoryPosition, other: HistoryPosition): boolean {
-  if (one.revision !== other.revision) return one.revision < other.revision;
-  return one.sub === other.sub ? one.key < other.key : one.sub < other.sub;
+export function isBefore(a: HistoryPosition, b: HistoryPosition): boolean {
+  if (a.revision !== b.revision) return a.revision < b.revision;
+  return a.sub === b.sub ? a.key < b.key : a.sub < b.sub;
 }

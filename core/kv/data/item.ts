@@ -100,7 +100,10 @@ export class Item {
     return this.#olderCount + (this.deletedAt === 0 ? 1 : 2);
   }
 
-  /** Sets the value at `revision`. `key` is that of this item. Returns the pair before, or undefined if the key did not exist. */
+  /**
+   * Sets the value at `revision`. `key` is that of this item. Returns the pair before, or undefined if the key did not
+   * exist.
+   */
   put(
     key: ByteString,
     value: ByteString,
@@ -139,19 +142,19 @@ export class Item {
     this.#addOlder(allocateVersion(this.#slabs, version, sub));
   }
 
-  /** The version at position `at`: 0 is the oldest, count - 1 the current one. */
+  /** Returns the version at position `at`: 0 is the oldest, count - 1 the current one. */
   versionAt(at: number): Pair {
     const handle = this.#handleAt(at);
     return handle === 0 ? tombstone(this.key, this.deletedAt) : readPair(this.#slabs, handle);
   }
 
-  /** The sub-revision of the version at position `at`. */
+  /** Returns the sub-revision of the version at position `at`. */
   subAt(at: number): number {
     const handle = this.#handleAt(at);
     return handle === 0 ? this.#read(this.id, Version.deletedSub) : this.#read(handle, Version.sub);
   }
 
-  /** The position of the newest version that is not newer than `revision`; -1 if there is none. */
+  /** Returns the position of the newest version that is not newer than `revision`, or -1 if there is none. */
   findVersion(revision: number): number {
     const count = this.#olderCount;
     const { deletedAt } = this;
@@ -160,15 +163,15 @@ export class Item {
     return binarySearch(0, count, (at) => this.versionAt(at).modRevision > revision) - 1;
   }
 
-  /** The pair at `revision`, or undefined if the key did not exist then. */
+  /** Returns the pair at `revision`, or undefined if the key did not exist then. */
   asOf(revision: number): StoredPair | undefined {
     const { deletedAt } = this;
     if (deletedAt !== 0 && deletedAt <= revision) return undefined;
     let version = this.newest;
     if (version.modRevision > revision) {
-      const place = this.findVersion(revision);
-      if (place < 0) return undefined;
-      version = readPair(this.#slabs, this.#handleAt(place));
+      const position = this.findVersion(revision);
+      if (position < 0) return undefined;
+      version = readPair(this.#slabs, this.#handleAt(position));
     }
     return isTombstone(version) ? undefined : version;
   }
@@ -222,7 +225,7 @@ export class Item {
     return (this.#slabs.lengthOf(older) - Older.handles) / HANDLE_BYTES;
   }
 
-  /** Moves the handles of the older versions to a new block, and returns that; 0 if `capacity` is 0. */
+  /** Moves the handles of the older versions to a new block, and returns that, or 0 if `capacity` is 0. */
   #resizeOlder(capacity: number): Handle {
     const slabs = this.#slabs;
     const [before, count] = [this.#read(this.id, Version.older), this.#olderCount];

@@ -133,7 +133,7 @@ export class KeyIndex {
     if (split !== null) this.#root = createParent(this.#root, split);
   }
 
-  /** Like `set`, but mostly without a search. `key` must come after all keys that the index ever had. */
+  /** Works like `set`, but mostly without a search. `key` must come after all keys that the index ever had. */
   append(key: string, id: Handle): void {
     let last = this.#root;
     while (last.kind === 'branch') last = last.children.at(-1) as Node;
@@ -152,8 +152,8 @@ export class KeyIndex {
   }
 
   /**
-   * Removes up to `limit` entries from the first one in [from, to) on, all of one leaf, and returns their ids. Empty
-   * if the range is empty.
+   * Removes up to `limit` entries from the first one in [from, to) on, all of one leaf, and returns their ids. It is
+   * empty if the range is empty.
    */
   take(from: string, to: string | null, limit: number): readonly Handle[] {
     const walk = this.walk(from, to);
@@ -196,13 +196,13 @@ export class KeyIndex {
     return new KeyIterator(this.#keys, leaf, lowerBound(this.#keys, leaf, from), to);
   }
 
-  /** The number of keys in [from, to). Takes O(log size) time. */
+  /** Returns the number of keys in [from, to). Takes O(log size) time. */
   count(from: string, to: string | null): number {
     const end = to === null ? this.#size : this.#rank(to);
     return Math.max(0, end - this.#rank(from));
   }
 
-  /** The number of keys below `key`. */
+  /** Returns the number of keys below `key`. */
   #rank(key: string): number {
     let rank = 0;
     let node = this.#root;
@@ -315,7 +315,7 @@ function join(left: Node, right: Node, separator: string): Split | null {
   return { separator: between, right };
 }
 
-/** The number of keys below `key`. */
+/** Returns the number of keys below `key`. */
 function lowerBound(keys: KeysOfItems, { ids }: Leaf, key: string): number {
   let low = 0;
   let high = ids.length;
@@ -329,7 +329,7 @@ function lowerBound(keys: KeysOfItems, { ids }: Leaf, key: string): number {
   return low;
 }
 
-/** The position of the key, or the length of the leaf if it is not there. */
+/** Returns the position of the key, or the length of the leaf if it is not there. */
 function findInLeaf(keys: KeysOfItems, leaf: Leaf, key: string): number {
   const at = lowerBound(keys, leaf, key);
   const id = leaf.ids[at];
@@ -340,7 +340,7 @@ function toSeparator(key: string): string {
   return key.length <= SEPARATOR_BYTES_MAX ? key : flatten(key.slice(0, SEPARATOR_BYTES_MAX));
 }
 
-/** The position of the child that has this key, or would get it. */
+/** Returns the position of the child that has this key, or would get it. */
 function findChild(keys: KeysOfItems, branch: Branch, key: string): number {
   let low = 0;
   let high = branch.keys.length;
@@ -352,7 +352,10 @@ function findChild(keys: KeysOfItems, branch: Branch, key: string): number {
   return low;
 }
 
-/** Whether the key belongs after the separator `at`. Keys that begin with a shortened one are on both sides, and the first item after it decides. */
+/**
+ * Returns whether the key belongs after the separator `at`. Keys that begin with a shortened one are on both sides, and
+ * the first item after it decides.
+ */
 function isAtOrAfter(keys: KeysOfItems, branch: Branch, at: number, key: string): boolean {
   const separator = branch.keys[at] as string;
   if (separator.length < SEPARATOR_BYTES_MAX || !key.startsWith(separator)) return separator <= key;

@@ -1,10 +1,10 @@
 /**
- * Interprets etcd's ranges of keys (`KeyRange`). A range may be a single key, have no end, or stand for a prefix. Reads,
- * deletes, watches and permissions use these functions, so that they all agree on these cases.
+ * Interprets etcd's ranges of keys (`KeyRange`). A range may be a single key, have no end, or stand for a prefix.
+ * Reads, deletes, watches and permissions use these functions, so that they all agree on these cases.
  */
 import type { KeyRange, ByteString } from '../types.js';
 
-/** The first key after the range, or null if the range has no end. */
+/** Returns the first key after the range, or null if the range has no end. */
 export function exclusiveEnd(range: KeyRange): ByteString | null {
   if (range.end === null) return `${range.key}\0`;
   return range.end === '\0' ? null : range.end;
@@ -15,7 +15,7 @@ export function inRange(key: ByteString, range: KeyRange): boolean {
   return key >= range.key && (range.end === '\0' || key < range.end);
 }
 
-/** The `end` of a range, from etcd's `range_end`. */
+/** Returns the `end` of a range, from etcd's `range_end`. */
 export const parseRangeEnd = (rangeEnd: ByteString): KeyRange['end'] =>
   rangeEnd === '' ? null : rangeEnd;
 

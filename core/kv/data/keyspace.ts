@@ -32,9 +32,9 @@ export interface PairsFound {
 }
 
 interface RangeQuery {
-  /** Read the state at this revision, which must not be compacted; 0 for the newest. */
+  /** Read the state at this revision, which must not be compacted, or 0 for the newest. */
   readonly at: number;
-  /** Maximum number of pairs; 0 for no limit. */
+  /** The maximum number of pairs, or 0 for no limit. */
   readonly limit: number;
   /** If the pairs have more bytes than this, they are only counted. */
   readonly bytesMax: number;
@@ -89,8 +89,8 @@ export class Keyspace {
   }
 
   /**
-   * The oldest revision whose pairs are all still in memory, with all later changes. It is at most `compacted`, and differs between
-   * replicas.
+   * The oldest revision whose pairs are all still in memory, with all later changes. It is at most `compacted`, and
+   * differs between replicas.
    */
   get oldestHeld(): number {
     return this.#oldestHeld;
@@ -106,7 +106,7 @@ export class Keyspace {
     return this.#bytes;
   }
 
-  /** Approximately how much memory the keys and their history take, in bytes. The same on all replicas. */
+  /** Approximately how much memory the keys and their history take, in bytes. It is the same on all replicas. */
   get memory(): number {
     return this.#bytes + this.#live.size * MEMORY_OF_KEY + this.#changes.bytes;
   }
@@ -117,8 +117,9 @@ export class Keyspace {
   }
 
   /**
-   * About how many bytes the compacted revision still takes. A watch may begin with it, so they are freed by the next compaction.
-   * They are not part of `memory`: a deletion and a compaction must make room, also if no other write is possible.
+   * About how many bytes the compacted revision still takes. A watch may begin with it, so they are freed by the next
+   * compaction. They are not part of `memory`: a deletion and a compaction must make room, also if no other write is
+   * possible.
    */
   get compactedBytes(): number {
     return this.#changes.bytesBetween(this.#compacted, this.#compacted);
@@ -132,7 +133,10 @@ export class Keyspace {
     return this.#changes.revisionHolding(bytes, this.#compacted - 1);
   }
 
-  /** The lowest revision whose compaction leaves at most `bytes` of history; 0 if there are no more than that. */
+  /**
+   * Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if there are no more than
+   * that.
+   */
   revisionLeaving(bytes: number): number {
     return Math.min(this.#revision, this.#changes.revisionLeaving(bytes));
   }
@@ -142,7 +146,7 @@ export class Keyspace {
     return id === undefined ? undefined : this.all.get(id).newest;
   }
 
-  /** The pair of `key` at `revision`, which must not be compacted. */
+  /** Returns the pair of `key` at `revision`, which must not be compacted. */
   getAsOf(key: ByteString, revision: number): StoredPair | undefined {
     return this.find(key)?.asOf(revision);
   }
@@ -269,8 +273,8 @@ export class Keyspace {
   }
 
   /**
-   * The number of keys in the range at `revision`, from the changes since then; null if that takes more than `units` of work. No
-   * revision may be in progress.
+   * Returns the number of keys in the range at `revision`, from the changes since then, or null if that takes more than
+   * `units` of work. No revision may be in progress.
    */
   countAsOf(range: KeyRange, revision: number, units: number): number | null {
     const bounds = 1 + Math.floor((range.key.length + (range.end?.length ?? 0)) / BYTES_OF_UNIT);
@@ -280,12 +284,12 @@ export class Keyspace {
     return this.count(range) - this.#changes.growthAfter(revision, range.key, exclusiveEnd(range));
   }
 
-  /** The number of keys in the range, including deleted keys that are not removed yet. */
+  /** Returns the number of keys in the range, including deleted keys that are not removed yet. */
   span(range: KeyRange): number {
     return this.count(range) + this.#deleted.count(range.key, exclusiveEnd(range));
   }
 
-  /** Current and deleted keys in order, or only current ones. Do not use the result after a change. */
+  /** Returns current and deleted keys in order, or only current ones. Do not use the result after a change. */
   items(from: ByteString, to: ByteString | null, isLiveOnly = false): ItemIterator {
     const deleted = isLiveOnly ? [] : this.#deleted.walks(from, to);
     return new ItemIterator([this.#live.walk(from, to), ...deleted], this.all, this.counter);
@@ -332,7 +336,10 @@ export class Keyspace {
     }
   }
 
-  /** Removes the versions that the change at `revision` replaced, or the whole key if that was its last change and deleted it. */
+  /**
+   * Removes the versions that the change at `revision` replaced, or the whole key if that was its last change and
+   * deleted it.
+   */
   #freeVersions(id: Handle, revision: number, isSingle: boolean): void {
     const item = this.all.get(id);
     if (item.deletedAt !== revision) {
@@ -343,9 +350,9 @@ export class Keyspace {
     item.free();
   }
 
-  /** The changes from `place` on. They must not have been removed by `work`. */
-  changesFrom(place: HistoryPosition, units: number): ChangesRead {
-    return this.#changes.read(place, this.#revision, this.counter, units);
+  /** Returns the changes from `position` on. They must not have been removed by `work`. */
+  changesFrom(position: HistoryPosition, units: number): ChangesRead {
+    return this.#changes.read(position, this.#revision, this.counter, units);
   }
 
   /** Restores a keyspace from its current and deleted keys, each with its versions from `compacted` on. */
@@ -373,7 +380,7 @@ function responseBytes(pair: StoredPair, keysOnly: boolean): number {
   return bytesOfPair(pair) - (keysOnly ? pair.valueLength : 0);
 }
 
-/** The pair that a read at `at` sees, if any. For `at` 0, the key must exist. */
+/** Returns the pair that a read at `at` sees, if any. For `at` 0, the key must exist. */
 export function visibleVersion(item: Item, at: number): StoredPair | undefined {
   return at === 0 ? item.newest : item.asOf(at);
 }

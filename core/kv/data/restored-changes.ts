@@ -25,7 +25,10 @@ class Changes {
   readonly details = new Column();
 }
 
-/** Adds the changes from the revision `compacted` on, in the order of the history. `items` are all keys with their versions. */
+/**
+ * Adds the changes from the revision `compacted` on, in the order of the history. `items` are all keys with their
+ * versions.
+ */
 export function* restoreChanges(
   log: ChangeLog,
   compacted: number,
@@ -35,10 +38,10 @@ export function* restoreChanges(
   const changes = yield* collectChanges(compacted, items, work);
   const bySub = yield* radixSort(changes.subs, null, work);
   const order = yield* radixSort(changes.revisions, bySub, work);
-  for (let place = 0; place < changes.items.length; place++) {
+  for (let position = 0; position < changes.items.length; position++) {
     if (work.left <= 0) yield;
     work.total++;
-    const at = order?.[place] ?? place;
+    const at = order?.[position] ?? position;
     const [item, revision, sub] = [
       changes.items.get(at),
       changes.revisions.get(at),
@@ -80,7 +83,10 @@ function* collectChanges(
 /** A permutation of the positions in a column. Null stands for the unchanged order. */
 type Order = Uint32Array | null;
 
-/** Sorts the positions by their numbers, which are integers from 0 on. It is a radix sort, so it is stable, and can pause anywhere. */
+/**
+ * Sorts the positions by their numbers, which are integers from 0 on. It is a radix sort, so it is stable, and can
+ * pause anywhere.
+ */
 function* radixSort(numbers: Column, given: Order, work: WorkCounter): Steps<Order> {
   const { length } = numbers;
   let order = given;
@@ -99,10 +105,10 @@ function* radixSort(numbers: Column, given: Order, work: WorkCounter): Steps<Ord
     for (let digit = 1; digit < RADIX; digit++)
       (starts[digit] as number) += starts[digit - 1] as number;
     const sorted = new Uint32Array(length);
-    for (let place = 0; place < length; place++) {
+    for (let position = 0; position < length; position++) {
       if (work.left <= 0) yield;
       work.total += 1 / SORTED_PER_UNIT;
-      const at = order?.[place] ?? place;
+      const at = order?.[position] ?? position;
       sorted[(starts[(numbers.get(at) / scale) & (RADIX - 1)] as number)++] = at;
     }
     order = sorted;

@@ -13,9 +13,14 @@ export type Handle = number;
 
 const SLAB_BYTES_MIN = 1024;
 const SLAB_BYTES_MAX = 1024 * 1024;
-/** A new slab has this share of the bytes in use, within the limits. A block above this share of it gets a slab of its own. */
+/**
+ * A new slab has this share of the bytes in use, within the limits. A block above this share of it gets a slab of its
+ * own.
+ */
 const SHARE = 1 / 16;
-/** Below this share of bytes in use, a slab is emptied. So the slabs take at most 1.25 times as much as their blocks. */
+/**
+ * Below this share of bytes in use, a slab is emptied. So the slabs take at most 1.25 times as much as their blocks.
+ */
 const USED_SHARE_MIN = 0.8;
 /** The header before each block has two 32-bit numbers: the handle (0 if the block is free), and the length. */
 const HEADER_BYTES = 8;
@@ -27,7 +32,7 @@ class Slab {
   /** Blocks were appended up to here. */
   end = 0;
   usedBytes = 0;
-  /** No block before this place is in use. */
+  /** No block before this position is in use. */
   emptied = 0;
 
   constructor(
@@ -43,7 +48,10 @@ export class Slabs {
   /** The slabs by id. A dropped slab leaves null. */
   readonly #slabs: (Slab | null)[] = [];
   readonly #freeIds: number[] = [];
-  /** For each handle: the id of its slab times SLAB_BYTES_MAX, plus its start there. For a free handle: the next free one. */
+  /**
+   * The address of each handle is its slab id times SLAB_BYTES_MAX, plus its offset. Free handles form a linked list
+   * here.
+   */
   readonly #addresses = new Column();
   #freeHandle: Handle = 0;
   /** New blocks go here. */
@@ -86,13 +94,13 @@ export class Slabs {
   }
 
   /** Each of the two blocks gets the handle of the other. */
-  swap(one: Handle, other: Handle): void {
-    const [slab, start] = [this.slabOf(one), this.startOf(one)];
-    this.#assign(one, this.slabOf(other), this.startOf(other));
-    this.#assign(other, slab, start);
+  swap(a: Handle, b: Handle): void {
+    const [slab, start] = [this.slabOf(a), this.startOf(a)];
+    this.#assign(a, this.slabOf(b), this.startOf(b));
+    this.#assign(b, slab, start);
   }
 
-  /** Where the block is now. `work` may move it. */
+  /** Returns where the block is now. `work` may move it. */
   slabOf(handle: Handle): Slab {
     return this.#slabs[Math.floor(this.#addresses.get(handle) / SLAB_BYTES_MAX)] as Slab;
   }
@@ -187,7 +195,7 @@ export class Slabs {
   }
 }
 
-/** The length of the block that begins at `start`. */
+/** Returns the length of the block that begins at `start`. */
 export function lengthAt({ numbers }: Slab, start: number): number {
   return numbers.getUint32(start - HEADER_BYTES + LENGTH_OFFSET, true);
 }

@@ -11,7 +11,7 @@ import type { ByteString, LeaseId, Pair } from '../types.js';
 /** The protobuf tags of the fields of KeyValue. */
 const Tag = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a } as const;
 
-/** Approximate size of the numbers of a pair, in bytes. */
+/** The approximate size of the numbers of a pair, in bytes. */
 export const BYTES_OF_NUMBERS = 40;
 /** Up to this length, a loop compares faster than a native function. */
 const SHORT_BYTES = 128;
@@ -130,7 +130,7 @@ export function compareKeyAt(bytes: Uint8Array, start: number, key: ByteString):
   return length - key.length;
 }
 
-/** How many bytes `writePair` writes. */
+/** Returns how many bytes `writePair` writes. */
 export function encodedBytesOf({
   key,
   value,
@@ -163,7 +163,7 @@ function fieldBytes(number: number): number {
   return bytes;
 }
 
-/** Returns the place after the field. */
+/** Returns the position after the field. */
 function writeField(bytes: Uint8Array, start: number, tag: number, number: number): number {
   if (number === 0) return start;
   bytes[start] = tag;
@@ -174,7 +174,7 @@ function writeField(bytes: Uint8Array, start: number, tag: number, number: numbe
   return at + 1;
 }
 
-/** The pair as an ordinary object, with another value if one is given. */
+/** Returns the pair as an ordinary object, with another value if one is given. */
 export function plainPair(pair: Pair, value = pair.value): Pair {
   const { key, createRevision, modRevision, version, lease } = pair;
   return { key, value, createRevision, modRevision, version, lease };
@@ -185,7 +185,7 @@ export function encodable(pair: Pair): Pair | Uint8Array {
   return pair instanceof StoredPair ? pair.encoded : pair;
 }
 
-/** The size of key and value, without reading them. */
+/** Returns the size of key and value, without reading them. */
 export function dataBytesOf(pair: Pair): number {
   return pair instanceof StoredPair
     ? pair.keyLength + pair.valueLength

@@ -34,7 +34,7 @@ import { mergeRuns } from './merge.js';
 import * as schema from './schema.js';
 import { concatenate } from '../../collections/concatenate.js';
 
-/** Limits for one slice, which takes about 2 ms. */
+/** The limits for one slice, which takes about 2 ms. */
 const UNITS_AT_ONCE = 2_000;
 const BYTES_AT_ONCE = 256 * 1024;
 /** How many keys or leases are sorted at once. */
@@ -67,7 +67,7 @@ export interface DatabasePart {
   readonly revision: number;
   /** The next bytes of the file. There are none while the node still sorts and measures the data. */
   readonly bytes: Uint8Array;
-  /** How many bytes follow this part; 0 while that is unknown. */
+  /** How many bytes follow this part, or 0 while that is unknown. */
   readonly remaining: number;
 }
 
@@ -204,7 +204,10 @@ export class DatabaseCursor {
     }
   }
 
-  /** The keys whose version at the compacted revision is older than that. Each run is ordered by that version's revision. */
+  /**
+   * Returns the keys whose version at the compacted revision is older than that. Each run is ordered by that version's
+   * revision.
+   */
   *#sortKeyRuns(): Steps<Handle[][]> {
     const { compacted } = this.#state;
     const runs: Handle[][] = [];
@@ -237,14 +240,14 @@ export class DatabaseCursor {
     return runs;
   }
 
-  /** All versions and deletions, by revision. */
+  /** Returns all versions and deletions, by revision. */
   *#listVersions(keyRuns: readonly Handle[][]): Generator<Pair, void> {
     const { compacted, revision } = this.#state;
     const { all } = this.#keyspace;
     const runs = keyRuns.map(function* (run) {
       for (const item of run) yield all.get(item).asOf(compacted) as Pair;
     });
-    yield* mergeRuns(runs, (one, other) => one.modRevision < other.modRevision);
+    yield* mergeRuns(runs, (a, b) => a.modRevision < b.modRevision);
     let position = startOf(compacted);
     while (position.revision <= revision) {
       const { changes, next } = this.#keyspace.changesFrom(position, HISTORY_UNITS);
@@ -255,8 +258,8 @@ export class DatabaseCursor {
 }
 
 /**
- * etcd's tools take the revision of a file from its last version. A restored cluster can be at a revision without a change. Then
- * the file ends with a deletion of the empty key, which no client can see.
+ * etcd's tools take the revision of a file from its last version. A restored cluster can be at a revision without a
+ * change. Then the file ends with a deletion of the empty key, which no client can see.
  */
 function* versionEntries(versions: Iterable<Pair>, lastRevision: number): Generator<NewEntry> {
   let [revision, sub] = [1, -1];
@@ -274,8 +277,8 @@ function* versionEntries(versions: Iterable<Pair>, lastRevision: number): Genera
 }
 
 /** In the file, negative ids come last. */
-function isLeaseBefore({ lease: one }: LeaseView, { lease: other }: LeaseView): boolean {
-  return one < 0 === other < 0 ? one < other : other < 0;
+function isLeaseBefore({ lease: a }: LeaseView, { lease: b }: LeaseView): boolean {
+  return a < 0 === b < 0 ? a < b : b < 0;
 }
 
 function* leaseEntries(runs: readonly LeaseView[][]): Generator<NewEntry> {
@@ -323,5 +326,5 @@ function* roleEntries({ roles }: AuthTables): Generator<NewEntry> {
 
 function sortByNameBytes<Value>(table: ReadonlyMap<string, Value>): [ByteString, Value][] {
   const rows = [...table].map(([name, value]): [ByteString, Value] => [fromText(name), value]);
-  return rows.sort(([one], [other]) => (one < other ? -1 : 1));
+  return rows.sort(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -194,13 +194,13 @@ test.each<[string, Contents, RegExp]>([
   ['a key that is no revision', { key: [['short', '']] }, /has no revision/],
   ['a value that is no message', { key: [[revisionKey(2), '\x0a\x09a']] }, /can't be decoded/],
   ['a version of another revision', { key: [[revisionKey(3), putAt(2, 0, 'a')[1]]] }, /revision 3/],
-  ['a huge revision', { key: [putAt(2 ** 52, 0, 'a')] }, /can't go on/],
+  ['a huge revision', { key: [putAt(2 ** 52, 0, 'a')] }, /can't continue/],
   [
     'a lease under another id',
     { lease: [[leaseEntry(1)[0], leaseEntry(2)[1]]] },
     /lease of its id/,
   ],
-  ['a name that is no text', { authUsers: [['\xff', '']] }, /not UTF-8/],
+  ['a name that is not a string', { authUsers: [['\xff', '']] }, /not UTF-8/],
   [
     'an unknown permission',
     { authRoles: [['r', fromBytes(encode(StoredRole, { permissions: [{ permType: 3 }] }))]] },

@@ -9,7 +9,7 @@ import { movedHead, restoredHead, tableLines } from '../snapshot/backup.js';
 import { BYTES_OF_ENTRY, BYTES_OF_VERSION } from '../data/change-log.js';
 import { MEMORY_OF_KEY } from '../data/keyspace.js';
 import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
-import { changedKeyLine, oldLine } from '../snapshot/state-lines.js';
+import { encodeChangedKey, encodeOldVersion } from '../snapshot/state-lines.js';
 import type { LeaseId } from '../types.js';
 import { StoredTables } from './stored-tables.js';
 import { toPair, StoredVersions, type StoredVersion } from './stored-versions.js';
@@ -89,12 +89,12 @@ export class EtcdImport {
       if (status !== 'current') continue;
       const pair = toPair(version);
       const isAttached = pair.lease === 0 || this.leases.has(pair.lease);
-      yield changedKeyLine(isAttached ? pair : { ...pair, lease: 0 }, subRevision(version));
+      yield encodeChangedKey(isAttached ? pair : { ...pair, lease: 0 }, subRevision(version));
     }
     for (const [version, status] of keepsRevisions && counts.oldVersions > 0
       ? this.#classifyVersions()
       : []) {
-      if (status === 'old') yield oldLine(toPair(version), subRevision(version));
+      if (status === 'old') yield encodeOldVersion(toPair(version), subRevision(version));
     }
     yield* tableLines(this);
   }

@@ -7,7 +7,7 @@
 /** Merges sorted runs lazily. If two values are equal, the value of the earlier run comes first. */
 export function mergeRuns<Value>(
   runs: readonly Iterable<Value>[],
-  isBefore: (one: Value, other: Value) => boolean,
+  isBefore: (a: Value, b: Value) => boolean,
 ): Iterable<Value> {
   if (runs.length <= 1) return runs[0] ?? [];
   const middle = runs.length >>> 1;
@@ -18,15 +18,15 @@ export function mergeRuns<Value>(
 function* mergeTwo<Value>(
   early: Iterable<Value>,
   late: Iterable<Value>,
-  isBefore: (one: Value, other: Value) => boolean,
+  isBefore: (a: Value, b: Value) => boolean,
 ): Generator<Value, void> {
-  const others = late[Symbol.iterator]();
-  let other = others.next();
+  const lateValues = late[Symbol.iterator]();
+  let next = lateValues.next();
   for (const value of early) {
-    for (; other.done !== true && isBefore(other.value, value); other = others.next()) {
-      yield other.value;
+    for (; next.done !== true && isBefore(next.value, value); next = lateValues.next()) {
+      yield next.value;
     }
     yield value;
   }
-  for (; other.done !== true; other = others.next()) yield other.value;
+  for (; next.done !== true; next = lateValues.next()) yield next.value;
 }

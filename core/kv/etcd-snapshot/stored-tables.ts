@@ -103,7 +103,9 @@ export class StoredTables {
     } else if (name === schema.STORAGE_VERSION) {
       const version = fromBytes(entry.value);
       if (schema.READ_VERSIONS.test(version)) return;
-      throw new DatabaseDamaged(`it is of etcd ${quoteKey(version)}; Relevo reads 3.4 to 3.7`);
+      throw new DatabaseDamaged(
+        `it was written by etcd ${quoteKey(version)}; Relevo reads 3.4 to 3.7`,
+      );
     }
   }
 }

@@ -76,7 +76,7 @@ export class StoredVersions {
   /** Reads all versions again, ordered by key and revision. */
   byKey(): Iterable<StoredVersion> {
     const runs = this.#runs.map((run) => this.#read(run));
-    return mergeRuns(runs, (one, other) => one.key < other.key);
+    return mergeRuns(runs, (a, b) => a.key < b.key);
   }
 
   *#read({ offsets, sizes, keySizes }: Run): Generator<StoredVersion, void> {
@@ -90,7 +90,7 @@ export class StoredVersions {
 
 /** The sort is stable, so the versions of a key stay in the order of the file. */
 function sortRun(locations: Location[]): Run {
-  locations.sort((one, other) => (one.key < other.key ? -1 : Number(one.key > other.key)));
+  locations.sort((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)));
   return {
     offsets: Float64Array.from(locations, ({ offset }) => offset),
     sizes: Uint32Array.from(locations, ({ size }) => size),
@@ -125,7 +125,7 @@ export function readRevision(bytes: Uint8Array, entry: StoredEntry): RevisionKey
   if (found.revision <= RESTORED_REVISION_MAX) return found;
   throw damaged(
     entry,
-    `has a revision above ${RESTORED_REVISION_MAX}, from which a cluster can't go on`,
+    `has a revision above ${RESTORED_REVISION_MAX}, from which a cluster can't continue`,
   );
 }
 

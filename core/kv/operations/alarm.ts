@@ -39,7 +39,7 @@ export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
 
   authorize: (_, rights) => rights.root(),
   isAudited: () => true,
-  act: ({ activates }) => (activates ? 'activate alarm' : 'deactivate alarm'),
+  action: ({ activates }) => (activates ? 'activate alarm' : 'deactivate alarm'),
   subject: ({ type, member }) => `${alarmName(type)} of member ${member}`,
 
   text: text.operation<AlarmChange>('alarm', { activates: text.flag('active'), ...ALARM_FIELDS }),

@@ -6,11 +6,11 @@
 import type { Permission as PermissionRequest } from '../../../proto/generated/messages.js';
 import { Auth } from '../auth/auth.js';
 import { PERMISSION_TEXT } from '../snapshot/auth-lines.js';
-import { auditedKeys, describeKeys } from '../text/descriptions.js';
+import { describeForAudit, describeKeys } from '../text/descriptions.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
-import { objectQuotaProblem } from '../state.js';
+import { checkObjectQuota } from '../state.js';
 import { ACCESSES, AUTH_CHANGES, type AuthChange, type Refused } from '../types.js';
 import { unitsOf } from '../work.js';
 import type { WriteDefinition } from './definition.js';
@@ -52,9 +52,9 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
 
   authorize: (_, rights) => rights.root(),
   isAudited: () => true,
-  act: ({ change }) => change,
+  action: ({ change }) => change,
   subject({ user, role, permission }, refusal) {
-    const keys = permission && `${permission.access} ${auditedKeys(permission, refusal)}`;
+    const keys = permission && `${permission.access} ${describeForAudit(permission, refusal)}`;
     return [user && `user ${user}`, role && `role ${role}`, keys].filter(Boolean).join(', ');
   },
 
@@ -69,7 +69,7 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
 
   *execute(change, state) {
     const addsData = change.change.startsWith('add') || change.change.startsWith('grant');
-    const changed = (addsData ? objectQuotaProblem(state) : null) ?? state.auth.withChange(change);
+    const changed = (addsData ? checkObjectQuota(state) : null) ?? state.auth.withChange(change);
     if (!(changed instanceof Auth)) return changed;
     state.auth = changed;
     // A change copies a table, and measures all of them.

@@ -80,7 +80,7 @@ export const describeAuth: QueryDefinition<
   isPublic: true,
   parse: { DescribeAuth: ({ secrets }) => ({ kind: 'describe-auth', secrets }) },
   authorize: () => null,
-  act: ({ kind, secrets }) => (secrets ? 'read password hashes' : kind),
+  action: ({ kind, secrets }) => (secrets ? 'read password hashes' : kind),
   subject: () => '',
   answer({ secrets }, context) {
     const { header, state, user } = context;
@@ -106,7 +106,7 @@ export const checkRights: QueryDefinition<
         : refused('invalid', `the purpose ${quoteText(purpose)} is not known.`),
   },
   authorize: ({ purpose }, rights) => (PURPOSES[purpose] === 'root' ? rights.root() : null),
-  act: ({ purpose }) => purpose,
+  action: ({ purpose }) => purpose,
   subject: () => '',
   answer: (_, { header }) => ({ header }),
 };

@@ -4,7 +4,7 @@
  */
 import type { Compare as CompareRequest } from '../../../proto/generated/messages.js';
 import { describeKeys, describeValue } from '../text/descriptions.js';
-import { keyProblem } from './limits.js';
+import { checkKey } from './limits.js';
 import { asInt64, encodeInt64 } from '../text/json-members.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
@@ -25,7 +25,7 @@ const FIELDS = {
 
 export function parseCompare(request: CompareRequest): Compare | Refused {
   const { key } = request;
-  const problem = keyProblem(key);
+  const problem = checkKey(key);
   if (problem !== null) return problem;
   const result = RESULTS[request.result];
   const target = TARGETS[request.target];

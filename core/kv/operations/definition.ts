@@ -42,14 +42,14 @@ export interface GuardedDefinition<
   Operation extends HasKind,
   Method extends NodeMethodName,
 > extends RequestDefinition<Operation, Method> {
-  /** Why the user may not do this, or null. It is not called for root, or while authentication is off. */
+  /** Returns why the user may not do this, or null. It is not called for root, or while authentication is off. */
   authorize(operation: Operation, rights: Rights): Refused | null;
   /**
    * Names the keys, leases or users for the audit log, but never a value. `refused` is null if the operation succeeded.
    */
   subject(operation: Operation, refused: Refused | null): string;
   /** Names the action for the audit log. The default is the kind of the operation. */
-  act?(operation: Operation): string;
+  action?(operation: Operation): string;
 }
 
 export interface WriteResult extends HasKind {
@@ -74,11 +74,11 @@ export interface WriteDefinition<
   readonly text: FieldCodec<Operation>;
   /** One line for people, such as `put x = 1`, for `relevo inspect`. */
   describe(operation: Operation): string;
-  /** Whether the audit log has it when it succeeds. A refusal for lack of a right is always there. */
+  /** Returns whether the audit log has it when it succeeds. A refusal for lack of a right is always there. */
   isAudited(operation: Operation): boolean;
   /**
-   * Runs on every node, so it may use nothing but its arguments. A refusal must come before any change. Change keys with one
-   * call of `transact` (`execution.ts`), which checks the quota and makes one revision.
+   * Runs on every node, so it may use nothing but its arguments. A refusal must come before any change. Change keys
+   * with one call of `transact` (`execution.ts`), which checks the quota and makes one revision.
    */
   execute(operation: Operation, state: State, entry: Entry): Steps<Result | Refused>;
   /** What the session keeps of the result, in case the write is sent again. */

@@ -2,9 +2,9 @@
  * The write behind etcd's `DeleteRange` call. It deletes a key or a range of keys in one revision, alone or as a step
  * of a transaction. `execution.ts` changes the keys, and `definition.ts` explains the parts of an operation.
  */
-import { auditedKeys, describeKeys } from '../text/descriptions.js';
+import { describeForAudit, describeKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
-import { keyProblem } from './limits.js';
+import { checkKey } from './limits.js';
 import * as text from '../text/json-fields.js';
 import { buildOutline } from '../sessions/outline.js';
 import { encodable } from '../data/stored-pair.js';
@@ -18,12 +18,12 @@ export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> =
   formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     DeleteRange: ({ key, rangeEnd, prevKv }) =>
-      keyProblem(key) ?? { kind: 'delete', key, end: parseRangeEnd(rangeEnd), prevKv },
+      checkKey(key) ?? { kind: 'delete', key, end: parseRangeEnd(rangeEnd), prevKv },
   },
 
   authorize: (keys, rights) => rights.write(keys) ?? (keys.prevKv ? rights.read(keys) : null),
   isAudited: () => true,
-  subject: auditedKeys,
+  subject: describeForAudit,
 
   text: text.operation<Delete>('delete', {
     key: text.bytes('key'),

@@ -65,7 +65,7 @@ const METHOD_BY_KIND = new Map<string, Method>(
 /** Limits the fields of a decoded request, because each costs memory. It is enough for a transaction of 25,000 puts. */
 const PARTS_MAX = 262_144;
 
-/** The operation that a request asks for, or why it is refused. Never throws, whatever the bytes. */
+/** Returns the operation that a request asks for, or why it is refused. Never throws, whatever the bytes. */
 export function parseRequest(
   method: Method,
   payload: Uint8Array,
@@ -90,11 +90,11 @@ export function parseRequest(
   }
   const operation = parse(request, limits);
   if (operation.kind === 'refused') return operation;
-  return sizeProblem(operation, payload.length, limits) ?? operation;
+  return checkSize(operation, payload.length, limits) ?? operation;
 }
 
 /** As in etcd, a request that only reads may be a little larger than a write. */
-function sizeProblem(
+function checkSize(
   operation: AnyOperation,
   bytes: number,
   { requestBytesMax }: RequestLimits,
@@ -129,7 +129,7 @@ export function guardedDefinition({ kind }: Guarded): GuardedDefinition<Guarded,
   return GUARDED_BY_KIND.get(kind) ?? unknownKind(kind);
 }
 
-/** Whether only the leader may answer the query. */
+/** Returns whether only the leader may answer the query. */
 export const needsLeader = ({ kind }: Query): boolean =>
   METHOD_BY_KIND.get(kind)?.route === 'leaderRead';
 
@@ -150,7 +150,7 @@ export function checkPermission(
   return guardedDefinition(operation).authorize(operation, new Rights(user, state));
 }
 
-/** The encoded response to an operation that was executed or read. */
+/** Returns the encoded response to an operation that was executed or read. */
 export function encodeResponse(operation: WriteOperation, result: WriteResult): Uint8Array {
   return encode(responseType(operation), writeDefinition(operation).respond(result, operation));
 }

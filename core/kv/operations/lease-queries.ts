@@ -4,8 +4,8 @@
  * of a query.
  */
 import { RENEWED_LEASES_MAX } from '../../api/sizes.js';
-import { mayNotKeepLease, mayNotSeeLease, refused } from '../refusal.js';
-import type { ByteString, LeaseId, LeaseView } from '../types.js';
+import { mayNotSeeLease, refused } from '../refusal.js';
+import type { ByteString, LeaseId, LeaseView, Refused } from '../types.js';
 import type { QueryContext, QueryDefinition } from './definition.js';
 import type { State } from '../state.js';
 import { unitsOf } from '../work.js';
@@ -22,8 +22,7 @@ export const keepAlive: QueryDefinition<
 > = {
   kind: 'keep-alive',
   parse: { LeaseKeepAlive: ({ ID }) => ({ kind: 'keep-alive', lease: ID }) },
-  authorize: ({ lease }, rights) =>
-    rights.mayUseKeysOf(lease, 'write') ? null : mayNotKeepLease(lease),
+  authorize: ({ lease }, rights) => rights.writeLease(lease),
   subject: ({ lease }) => `lease ${lease}`,
   answer({ lease: ID }, context) {
     const TTL = renew(ID, context);
@@ -44,8 +43,9 @@ export const renewLeases: QueryDefinition<
         : { kind: 'renew-leases', leases: leases.map(({ ID }) => ID) },
   },
   authorize({ leases }, rights) {
-    const foreign = leases.find((lease) => !rights.mayUseKeysOf(lease, 'write'));
-    return foreign === undefined ? null : mayNotKeepLease(foreign);
+    let problem: Refused | null = null;
+    for (const lease of leases) problem ??= rights.writeLease(lease);
+    return problem;
   },
   subject: ({ leases }) => `${leases.length} leases`,
   answer({ leases }, context) {
@@ -73,8 +73,7 @@ export const timeToLive: QueryDefinition<
   parse: {
     LeaseTimeToLive: ({ ID, keys }) => ({ kind: 'time-to-live', lease: ID, withKeys: keys }),
   },
-  authorize: ({ lease, withKeys }, rights) =>
-    !withKeys || rights.mayUseKeysOf(lease, 'read') ? null : mayNotSeeLease(),
+  authorize: ({ lease, withKeys }, rights) => (withKeys ? rights.readLease(lease) : null),
   subject: ({ lease }) => `lease ${lease}`,
   answer({ lease: ID, withKeys }, { header, state, deadlines, isApplying }) {
     const lease = state.leases.get(ID);
@@ -115,7 +114,7 @@ export const listLeaseKeys: QueryDefinition<
 > = {
   kind: 'list-lease-keys',
   parse: { ListLeaseKeys: ({ lease, after }) => ({ kind: 'list-lease-keys', lease, after }) },
-  authorize: ({ lease }, rights) => (rights.mayUseKeysOf(lease, 'read') ? null : mayNotSeeLease()),
+  authorize: ({ lease }, rights) => rights.readLease(lease),
   subject: ({ lease }) => `lease ${lease}`,
   answer: ({ lease, after }, { header, state, isApplying }) =>
     isApplying ? null : { header, ...listKeys(state, lease, after) },

@@ -10,7 +10,7 @@ export interface RequestLimits {
 }
 
 /** Refuses the empty key, and returns null for any other. Only the size of the request limits the length of a key. */
-export function keyProblem(key: ByteString): Refused | null {
+export function checkKey(key: ByteString): Refused | null {
   if (key !== '') return null;
   return refused('empty-key', 'the request has an empty key; name one of at least one byte.');
 }

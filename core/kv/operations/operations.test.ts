@@ -127,7 +127,7 @@ function responseOf(operation: WriteOperation, applied: Applied): Uint8Array | s
 function ask(store: Store, query: Query, user: string | undefined): Uint8Array | Refused | null {
   const deadlines = { renew: () => true, leftMs: () => 5_000 };
   return (
-    store.denialOfRead(query, user) ??
+    store.authorizeRead(query, user) ??
     store.answer(query, { user, deadlines, audit: () => undefined })
   );
 }
@@ -304,13 +304,13 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
 
   test('is not OK without the right, even with the number and checksum of a permitted write', () => {
     for (const operation of writes) {
-      if (usual().store.denialOfRead(operation, 'idle') === null) continue;
+      if (usual().store.authorizeRead(operation, 'idle') === null) continue;
       const driver = usual();
       driver.apply({ kind: 'open-session', session: 77, owner: 'user:idle' });
       const id = { user: 'idle', session: 77, sequence: 1, lowestAwaited: 1, sum: 5 };
       expect(run(driver, { kind: 'grant', lease: 0, ttl: 9 }, id).kind).toBe('grant');
       // The leader refuses it before the log, and before it hashes a password.
-      expect(driver.store.denialOf({ ...NO_SESSION, ...id, operation })).not.toBeNull();
+      expect(driver.store.authorizeWrite({ ...NO_SESSION, ...id, operation })).not.toBeNull();
       expect(run(driver, operation, id).kind).toBe('refused');
     }
   });

@@ -7,7 +7,12 @@ import { fromBase64 } from '../text/base64.js';
 import { fromText } from '../text/conversions.js';
 import { loginFailed, refused } from '../refusal.js';
 import type { AuthChange, Refused } from '../types.js';
-import { BCRYPT_COST_MAX, BCRYPT_COST_MIN, costOf, PASSWORD_BYTES_MAX } from '../auth/verifier.js';
+import {
+  BCRYPT_COST_MAX,
+  BCRYPT_COST_MIN,
+  parseCost,
+  PASSWORD_BYTES_MAX,
+} from '../auth/verifier.js';
 import { createAuthChange } from './auth-change.js';
 import type { RequestDefinition } from './definition.js';
 
@@ -71,7 +76,7 @@ function parsePassword(
 /** `hash` is a bcrypt hash in base64, or empty for a user without a password. */
 function parseHash(name: AuthChange['change'], user: string, hash: string): NewPassword | Refused {
   const verifier = fromBase64(hash) ?? '';
-  if (hash !== '' && costOf(verifier) === null) {
+  if (hash !== '' && parseCost(verifier) === null) {
     const message = `the hashed password is not a bcrypt hash with a cost from ${BCRYPT_COST_MIN} to ${BCRYPT_COST_MAX} in base64; send one, or the password itself.`;
     return refused('invalid', message);
   }

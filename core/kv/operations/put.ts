@@ -5,13 +5,13 @@
  * committed, every node executes it, and the leader responds. `definition.ts` explains each part of the definition.
  */
 import type { PutRequest } from '../../../proto/generated/messages.js';
-import { auditedKeys, describeKeys, describeValue } from '../text/descriptions.js';
-import { putKey, putProblem, transact } from '../execution.js';
-import { keyProblem } from './limits.js';
+import { describeForAudit, describeKeys, describeValue } from '../text/descriptions.js';
+import { putKey, checkPut, transact } from '../execution.js';
+import { checkKey } from './limits.js';
 import * as text from '../text/json-fields.js';
 import { buildOutline } from '../sessions/outline.js';
-import { mayNotAttach, refused } from '../refusal.js';
-import { quotaProblem, type State } from '../state.js';
+import { refused } from '../refusal.js';
+import { checkQuota, type State } from '../state.js';
 import { encodable } from '../data/stored-pair.js';
 import type { Put, PutResult, Refused } from '../types.js';
 import { validateOperation } from '../validation.js';
@@ -28,10 +28,10 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
     const problem = rights.write(keys) ?? (prevKv ? rights.read(keys) : null);
     if (problem !== null || lease === 0) return problem;
     // Otherwise the new key could prevent the owner of the lease from revoking it.
-    return rights.mayUseKeysOf(lease, 'write') ? null : mayNotAttach(lease);
+    return rights.writeLease(lease);
   },
   isAudited: () => false,
-  subject: ({ key }, refusal) => auditedKeys({ key, end: null }, refusal),
+  subject: ({ key }, refusal) => describeForAudit({ key, end: null }, refusal),
 
   text: text.operation<Put>('put', {
     key: text.bytes('key'),
@@ -59,7 +59,7 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
 
 function parsePut(request: PutRequest): Put | Refused {
   const { key, value, lease, prevKv, ignoreValue, ignoreLease } = request;
-  const problem = keyProblem(key);
+  const problem = checkKey(key);
   if (problem !== null) return problem;
   const parsed: Put = { kind: 'put', key, value, lease, prevKv };
   if (!ignoreValue && !ignoreLease) return parsed;
@@ -74,9 +74,8 @@ function parsePut(request: PutRequest): Put | Refused {
 
 /** Does the same as `put.execute`, without the cost of a generator. A single put is the most frequent write. */
 export function executeSinglePut(operation: Put, state: State): PutResult | Refused {
-  const problem =
-    operation.key === '' ? validateOperation(operation) : putProblem(operation, state);
-  const refusal = problem ?? quotaProblem(state);
+  const problem = operation.key === '' ? validateOperation(operation) : checkPut(operation, state);
+  const refusal = problem ?? checkQuota(state);
   if (refusal !== null) return refusal;
   const revision = state.keyspace.revision + 1;
   const previous = putKey(operation, state, revision);

@@ -3,9 +3,9 @@
  * (`Store.read`). It has a `WriteDefinition` (`definition.ts`) because a transaction in the log may contain it.
  */
 import type { RangeRequest } from '../../../proto/generated/messages.js';
-import { auditedKeys, describeKeys } from '../text/descriptions.js';
+import { describeForAudit, describeKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
-import { keyProblem } from './limits.js';
+import { checkKey } from './limits.js';
 import * as text from '../text/json-fields.js';
 import { buildOutline } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
@@ -19,6 +19,8 @@ import { parseRangeEnd } from '../data/key-range.js';
 const ORDERS = ['ascend', 'descend'] as const;
 const TARGETS = ['version', 'create', 'mod', 'value'] as const;
 
+const NOT_LOGGED = { write: () => '', read: () => undefined };
+
 export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> = {
   kind: 'range',
   formatLevel: FIRST_RELEASE_FORMAT,
@@ -26,7 +28,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
 
   authorize: (keys, rights) => rights.read(keys),
   isAudited: () => false,
-  subject: auditedKeys,
+  subject: describeForAudit,
 
   text: text.operation<Range>('range', {
     key: text.bytes('key'),
@@ -43,9 +45,9 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
     minCreateRevision: text.optional('min-create', text.integer),
     maxCreateRevision: text.optional('max-create', text.integer),
     // A range in the log never has these properties.
-    isHeld: { write: () => '', read: () => undefined },
-    progress: { write: () => '', read: () => undefined },
-    seen: { write: () => '', read: () => undefined },
+    isHeld: NOT_LOGGED,
+    progress: NOT_LOGGED,
+    seen: NOT_LOGGED,
   }),
   describe: (keys) => `get ${describeKeys(keys)}`,
 
@@ -68,7 +70,7 @@ function parseHeldRange(request: RangeRequest): Range | Refused {
 
 function parseRange(request: RangeRequest): Range | Refused {
   const { key, keysOnly, countOnly, sortOrder, sortTarget } = request;
-  const problem = keyProblem(key);
+  const problem = checkKey(key);
   if (problem !== null) return problem;
   const end = parseRangeEnd(request.rangeEnd);
   const limit = Math.max(0, request.limit);

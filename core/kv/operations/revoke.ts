@@ -5,7 +5,7 @@
 import { endLease } from '../execution.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
-import { mayNotEndLease, noLease } from '../refusal.js';
+import { noLease } from '../refusal.js';
 import type { LeaseId } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
@@ -24,8 +24,7 @@ export const revoke: WriteDefinition<Revoke, RevokeResult, 'LeaseRevoke'> = {
   formatLevel: FIRST_RELEASE_FORMAT,
   parse: { LeaseRevoke: ({ ID }) => ({ kind: 'revoke', lease: ID }) },
 
-  authorize: ({ lease }, rights) =>
-    rights.mayUseKeysOf(lease, 'write') ? null : mayNotEndLease(lease),
+  authorize: ({ lease }, rights) => rights.writeLease(lease),
   isAudited: () => true,
   subject: ({ lease }) => `lease ${lease}`,
 

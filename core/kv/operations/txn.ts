@@ -4,7 +4,7 @@
  * this definition (`definition.ts`) delegate to the definitions of the steps.
  */
 import type { RequestOp, TxnRequest } from '../../../proto/generated/messages.js';
-import { auditedKeys } from '../text/descriptions.js';
+import { describeForAudit } from '../text/descriptions.js';
 import { transact } from '../execution.js';
 import { Malformed } from '../text/json-members.js';
 import type { RequestLimits } from './limits.js';
@@ -38,7 +38,7 @@ const STEP_TEXT: text.FieldCodec<Operation> = {
   write: (step) => stepDefinition(step).text.write(step),
   read(members, depth) {
     const definition = Object.values(STEPS).find(({ kind }) => members[kind] !== undefined);
-    if (definition === undefined) throw new Malformed('has a step that is not known here');
+    if (definition === undefined) throw new Malformed('has a step that is unknown');
     if (definition.kind !== 'txn' || depth < DEPTH_MAX) return definition.text.read(members, depth);
     throw new Malformed(`nests transactions more than ${DEPTH_MAX} deep`);
   },
@@ -67,7 +67,7 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
   subject(operation, refusal) {
     const all = listChangedRanges(operation);
     const listed = refusal === null ? all : all.slice(0, REFUSED_RANGES_MAX);
-    const keys = listed.map((each) => auditedKeys(each, refusal)).join(', ');
+    const keys = listed.map((each) => describeForAudit(each, refusal)).join(', ');
     const rest = all.length > listed.length ? `, and ${all.length - listed.length} more` : '';
     // The message names the key for which the right is missing.
     return refusal === null ? keys : `${keys}${rest} (${refusal.message})`.trim();
@@ -204,7 +204,7 @@ function countDetails(branch: readonly Operation[]): number {
   return details;
 }
 
-/** The keys that the operation may write or delete. */
+/** Returns the keys that the operation may write or delete. */
 function listChangedRanges(operation: Operation): KeyRange[] {
   switch (operation.kind) {
     case 'txn':

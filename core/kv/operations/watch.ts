@@ -3,7 +3,7 @@
  * converts the messages and checks the rights. The node serves the stream (services/node/core/watches/) from `History`.
  */
 import { EventType, FilterType } from '../../../proto/generated/messages.js';
-import { auditedKeys } from '../text/descriptions.js';
+import { describeForAudit } from '../text/descriptions.js';
 import { startOf } from '../data/history-position.js';
 import { refused } from '../refusal.js';
 import { encodable } from '../data/stored-pair.js';
@@ -33,7 +33,7 @@ export const watch: GuardedDefinition<Watch, 'Watch'> = {
     },
   },
   authorize: (keys, rights) => rights.read(keys),
-  subject: auditedKeys,
+  subject: describeForAudit,
 };
 
 /** Converts one batch of changes to etcd's WatchResponse. */

@@ -14,7 +14,10 @@ import { unitsOf, type Steps } from '../work.js';
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 /** After this many units of work, the remaining ranges of a transaction are omitted. */
 const READ_UNITS_MAX = 100_000;
-/** The most keys that a read-only transaction visits in one event, and that a range of any transaction visits in the history. */
+/**
+ * The most keys that a read-only transaction visits in one event, and that a range of any transaction visits in the
+ * history.
+ */
 export const TXN_READ_KEYS_MAX = 10_000;
 
 /** What the reader omits may differ between replicas, so its results must never become part of the state. */

@@ -10,7 +10,7 @@ import type { Steps, WorkCounter } from '../work.js';
  * Returns whether the first item comes before the second. A rank is a numeric sort key, which decides most comparisons
  * without reading the items.
  */
-export type IsBefore = (one: Handle, rank: number, other: Handle, otherRank: number) => boolean;
+export type IsBefore = (a: Handle, rankA: number, b: Handle, rankB: number) => boolean;
 
 export class ItemHeap {
   /** Items and ranks are parallel arrays. */
@@ -59,7 +59,7 @@ export class ItemHeap {
     this.#siftUp(hole, item, rank);
   }
 
-  /** Puts the item at the place `from`, which is free, or above it. */
+  /** Puts the item at the position `from`, which is free, or above it. */
   #siftUp(from: number, item: Handle, rank: number): void {
     let hole = from;
     while (hole > 0) {
@@ -77,7 +77,7 @@ export class ItemHeap {
     this.#ranks[to] = this.#ranks[from] as number;
   }
 
-  /** Whether the item comes before the one at the place `at`. */
+  /** Returns whether the item comes before the one at the position `at`. */
   #isBefore(item: Handle, rank: number, at: number): boolean {
     return this.#order(item, rank, this.#items[at] as Handle, this.#ranks[at] as number);
   }

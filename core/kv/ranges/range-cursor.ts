@@ -17,7 +17,7 @@ import type { Steps } from '../work.js';
 import { exclusiveEnd } from '../data/key-range.js';
 
 /**
- * Limits for one slice: the keys that it visits, and the approximate bytes of its pairs. This takes about 2 ms,
+ * The limits for one slice: the keys that it visits, and the approximate bytes of its pairs. This takes about 2 ms,
  * including the encoding.
  */
 const KEYS_AT_ONCE = 1_000;
@@ -40,7 +40,7 @@ type ScanPosition = Omit<RangeProgress, 'revision' | 'messages'>;
 
 /** Finds the pairs of an answer, part by part. */
 interface Scan {
-  readonly place: ScanPosition;
+  readonly position: ScanPosition;
   next(keysAtOnce: number, selectedAtOnce: number): Slice;
 }
 
@@ -74,15 +74,15 @@ export class RangeCursor {
     const mayCount = progress === undefined && !isApplying;
     // Without a count from the index, each page of a list would have to visit all later keys.
     const count = mayCount ? keyspace.countAsOf(range, at, KEYS_AT_ONCE) : null;
-    const place = progress ?? { nextKey: range.key, sent: 0, counted: 0, count };
+    const position = progress ?? { nextKey: range.key, sent: 0, counted: 0, count };
     this.#scan = needsSelection(range)
-      ? new SelectingScan(keyspace, range, at, place)
-      : new KeyOrderScan(keyspace, range, at, place);
+      ? new SelectingScan(keyspace, range, at, position)
+      : new KeyOrderScan(keyspace, range, at, position);
   }
 
   /** The position from which another node can continue after a failover. */
   get progress(): RangeProgress {
-    return { revision: this.#revision, messages: this.#parts, ...this.#scan.place };
+    return { revision: this.#revision, messages: this.#parts, ...this.#scan.position };
   }
 
   /** The number of parts that all nodes together have returned. It is 0 again if the read had to restart. */
@@ -95,8 +95,9 @@ export class RangeCursor {
   }
 
   /**
-   * The next part, which may have no pairs. When `isOpen` becomes false, it was the last one. Only the last part has
-   * a valid `count`. No other has `more`, because in joined protobuf messages a later false does not replace a true.
+   * Returns the next part, which may have no pairs. When `isOpen` becomes false, it was the last one. Only the last
+   * part has a valid `count`. No other has `more`, because in joined protobuf messages a later false does not replace a
+   * true.
    */
   next(keysAtOnce = KEYS_AT_ONCE, selectedAtOnce = SELECTED_AT_ONCE): RangeResult {
     const { pairs, more, count, isLast } = this.#scan.next(keysAtOnce, selectedAtOnce);
@@ -124,17 +125,17 @@ class KeyOrderScan implements Scan {
   #sent: number;
   #counted: number;
 
-  constructor(keyspace: Keyspace, range: Range, at: number, place: ScanPosition) {
+  constructor(keyspace: Keyspace, range: Range, at: number, position: ScanPosition) {
     this.#keyspace = keyspace;
     this.#range = range;
     this.#at = at;
-    this.#count = place.count;
-    this.#nextKey = place.nextKey;
-    this.#sent = place.sent;
-    this.#counted = place.counted;
+    this.#count = position.count;
+    this.#nextKey = position.nextKey;
+    this.#sent = position.sent;
+    this.#counted = position.counted;
   }
 
-  get place(): ScanPosition {
+  get position(): ScanPosition {
     return { nextKey: this.#nextKey, sent: this.#sent, counted: this.#counted, count: this.#count };
   }
 
@@ -191,7 +192,7 @@ class SelectingScan implements Scan {
   }
 
   /** It names the last pair only by its key, because a value may be too large for a position. */
-  get place(): ScanPosition {
+  get position(): ScanPosition {
     const nextKey = this.#last?.key ?? this.#range.key;
     return { nextKey, sent: this.#sent, counted: this.#sent, count: null };
   }

@@ -33,7 +33,7 @@ export class RangeMap<Value> {
     }
   }
 
-  /** The values whose range contains the key, in no particular order. */
+  /** Returns the values whose range contains the key, in no particular order. */
   containing(key: ByteString): Value[] {
     const found = [...(this.#keys.get(key) ?? [])];
     for (const length of this.#lengths.keys()) {

@@ -19,7 +19,7 @@ const NUMBERS_COMPARED_PER_UNIT = 16;
 const PAIRS_COMPARED_PER_UNIT = 4;
 const BYTES_COMPARED_PER_UNIT = 2048;
 
-/** False if the answer is simply the first pairs of the range, or has no pairs. */
+/** Returns false if the answer is simply the first pairs of the range, or has no pairs. */
 export function needsSelection(range: Range): boolean {
   if (range.countOnly) return false;
   return range.sortTarget !== undefined || range.sortOrder === 'descend' || hasFilters(range);
@@ -48,7 +48,9 @@ export function countCandidates(range: Range): number {
   return range.sortOrder === undefined && !hasFilters(range) ? range.limit + 1 : Infinity;
 }
 
-/** The work that it takes to compare each value once, if the range is sorted by value. It visits each candidate. */
+/**
+ * Returns the work that it takes to compare each value once, if the range is sorted by value. It visits each candidate.
+ */
 export function estimateValueSortWork(keyspace: Keyspace, range: Range, at: number): number {
   if (range.sortTarget !== 'value') return 0;
   const walk = keyspace.items(range.key, exclusiveEnd(range), at === 0);
@@ -126,35 +128,30 @@ function computeRank({ sortTarget }: Range, pair: Pair, count: number): number {
 function createComparator(keyspace: Keyspace, range: Range, at: number): IsBefore {
   const { counter } = keyspace;
   const isDescending = range.sortOrder === 'descend';
-  return (one, rank, other, otherRank) => {
-    if (rank === otherRank) {
-      return isBefore(
-        range,
-        selectedPair(keyspace, one, at),
-        selectedPair(keyspace, other, at),
-        counter,
-      );
+  return (a, rankA, b, rankB) => {
+    if (rankA === rankB) {
+      return isBefore(range, selectedPair(keyspace, a, at), selectedPair(keyspace, b, at), counter);
     }
     counter.total += 1 / NUMBERS_COMPARED_PER_UNIT;
-    return isDescending ? rank > otherRank : rank < otherRank;
+    return isDescending ? rankA > rankB : rankA < rankB;
   };
 }
 
 function isBefore(
   { sortTarget, sortOrder }: Range,
-  one: StoredPair,
-  other: StoredPair,
+  a: StoredPair,
+  b: StoredPair,
   work: WorkCounter,
 ): boolean {
   work.total += 1 / PAIRS_COMPARED_PER_UNIT;
-  work.total += Math.floor(Math.min(one.keyLength, other.keyLength) / BYTES_COMPARED_PER_UNIT);
+  work.total += Math.floor(Math.min(a.keyLength, b.keyLength) / BYTES_COMPARED_PER_UNIT);
   let order: number;
   if (sortTarget === 'value') {
-    work.total += Math.min(one.valueLength, other.valueLength) / BYTES_COMPARED_PER_UNIT;
-    order = copies.compare(one.valueBytes, other.valueBytes);
-  } else if (sortTarget === undefined) order = one.compareKey(other);
-  else order = one[SORT_FIELDS[sortTarget]] - other[SORT_FIELDS[sortTarget]];
-  if (order === 0) return one.compareKey(other) < 0;
+    work.total += Math.min(a.valueLength, b.valueLength) / BYTES_COMPARED_PER_UNIT;
+    order = copies.compare(a.valueBytes, b.valueBytes);
+  } else if (sortTarget === undefined) order = a.compareKey(b);
+  else order = a[SORT_FIELDS[sortTarget]] - b[SORT_FIELDS[sortTarget]];
+  if (order === 0) return a.compareKey(b) < 0;
   return sortOrder === 'descend' ? order > 0 : order < 0;
 }
 

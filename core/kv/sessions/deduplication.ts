@@ -3,7 +3,7 @@
  * writes, so the log may contain one twice. The session and the sequence number identify the duplicate. It gets the
  * stored answer, or a refusal that says that its outcome is unknown. `Store` passes every write through this file.
  */
-import { alarmProblem } from '../alarms.js';
+import { checkAlarms } from '../alarms.js';
 import { memoryOfDetails, packAnswer, unpackAnswer, type Answer } from './stored-answer.js';
 import type { Write } from '../commands/command.js';
 import { checkPermission, writeDefinition, type WriteResult } from '../operations/index.js';
@@ -24,7 +24,7 @@ export function* applyWrite(state: State, write: Write, index: number): Steps<Ou
   if (refused !== null) return answerForbiddenWrite(state, write, refused);
   const definition = writeDefinition(operation);
   const entry = { session: id, index, user };
-  const alarm = alarmProblem(state.alarms, operation);
+  const alarm = checkAlarms(state.alarms, operation);
   if (id === 0) return alarm ?? (yield* definition.execute(operation, state, entry));
   const session = sessions.get(id);
   if (session === undefined) return refusal.sessionEnded();
@@ -49,14 +49,14 @@ export function applyPut(state: State, write: Write, put: Put, index: number): O
   const { sequence, sum = 0 } = write;
   const refused = checkPermission(put, write.user, state);
   if (refused !== null) return answerForbiddenWrite(state, write, refused);
-  if (write.session === 0) return alarmProblem(state.alarms, put) ?? executeSinglePut(put, state);
+  if (write.session === 0) return checkAlarms(state.alarms, put) ?? executeSinglePut(put, state);
   const session = sessions.getForUpdate(write.session);
   if (session === undefined) return refusal.sessionEnded();
   sessions.recordActivity(session, index, write.lowestAwaited);
   const obstacle = checkSequence(state, session, sequence, session.lowestAwaited, 0);
   if (obstacle === 'answered') return answerDuplicate(state, write);
   if (obstacle !== null) return obstacle;
-  const outcome = alarmProblem(state.alarms, put) ?? executeSinglePut(put, state);
+  const outcome = checkAlarms(state.alarms, put) ?? executeSinglePut(put, state);
   const answer = outcome.kind === 'refused' ? outcome.code : outcome.revision;
   sessions.remember(session, sequence, { sum, answer });
   return outcome;
@@ -102,7 +102,7 @@ function checkSequence(
   return refusal.sessionFull(session.answers.size);
 }
 
-/** The answer that the session has for this number and checksum. */
+/** Returns the answer that the session has for this number and checksum. */
 export function findStoredAnswer(
   { sessions }: State,
   { session, sequence, sum = 0 }: Write,

@@ -241,7 +241,7 @@ test('a snapshot keeps the owner of a session, and the request of each answer', 
   const write = { kind: 'write', session: 1, sequence: 1, lowestAwaited: 1 } as const;
   driver.apply({ ...write, sum: 7, operation: put('a', '1') });
   const restored = storeFrom(driver.lines(), 2);
-  expect([restored.sessionOf(1)?.owner, restored.sessionsOf('user:"ada"')]).toEqual([
+  expect([restored.sessionOf(1)?.owner, restored.countSessions('user:"ada"')]).toEqual([
     'user:"ada"',
     1,
   ]);

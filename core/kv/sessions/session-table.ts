@@ -7,7 +7,7 @@ import { upperBound } from '../../collections/binary-search.js';
 import { memoryOfAnswer, type StoredAnswer } from './stored-answer.js';
 import type { SessionView } from '../types.js';
 
-/** Maximum number of unconfirmed answers per session, so that one blocked request cannot fill the memory. */
+/** The maximum number of unconfirmed answers per session, so that one blocked request cannot fill the memory. */
 export const OUTSTANDING_MAX = 4096;
 const MIB = 1024 * 1024;
 /** How much memory the answers of one session may take. This also limits its line in a snapshot. */
@@ -24,9 +24,10 @@ const BUDGET_MAX = 32 * MIB;
 export const PROXY_OWNER = 'proxy';
 
 /**
- * Until the sessions take this much memory together, each one may use its maximum. Above it, each one gets an equal share.
- * A session keeps what it got while there were fewer, so n sessions can reach about ln(n) times the budget. The sessions of
- * proxies share a second budget, so that a client with many sessions can't take the room of all clients of etcd's API.
+ * Until the sessions take this much memory together, each one may use its maximum. Above it, each one gets an equal
+ * share. A session keeps what it got while there were fewer, so n sessions can reach about ln(n) times the budget. The
+ * sessions of proxies share a second budget, so that a client with many sessions can't take the room of all clients of
+ * etcd's API.
  */
 function computeBudget(quota: number): number {
   return Math.max(BUDGET_MIN, Math.min(BUDGET_MAX, quota * BUDGET_SHARE));
@@ -53,7 +54,7 @@ export type SessionState = Readonly<Omit<Session, 'answers' | 'bytes'>> & {
   readonly answers: readonly (readonly [number, StoredAnswer])[];
 };
 
-/** The number and the memory of the answers that remain if those below `lowest` are removed. */
+/** Returns the number and the memory of the answers that remain if those below `lowest` are removed. */
 function measureOutstanding(
   { answers }: Session,
   lowest: number,
@@ -138,7 +139,7 @@ export class SessionTable {
     this.#order = this.#order.filter((each) => this.#sessions.has(each));
   }
 
-  /** The number of open sessions with this owner. */
+  /** Returns the number of open sessions with this owner. */
   countOf(owner: string): number {
     return this.#countByOwner.get(owner) ?? 0;
   }
@@ -160,8 +161,8 @@ export class SessionTable {
   }
 
   /**
-   * Records a write in entry `index`. Removes the answers below `lowest`, because the client has received them. The session
-   * must come from `getForUpdate`.
+   * Records a write in entry `index`. Removes the answers below `lowest`, because the client has received them. The
+   * session must come from `getForUpdate`.
    */
   recordActivity(session: Session, index: number, lowest: number): void {
     const { lowestAwaited: from, answers } = session;
@@ -184,12 +185,14 @@ export class SessionTable {
     this.#answerBytes -= bytes;
   }
 
-  /** True if `hasRoom` is true at any quota. This is the usual case, and needs no look at the rest of the state. */
+  /**
+   * Returns true if `hasRoom` is true at any quota. This is the usual case, and needs no look at the rest of the state.
+   */
   isFarFromLimits({ answers }: Session, bytes: number): boolean {
     return answers.size < OUTSTANDING_MAX && this.memory + bytes <= BUDGET_MIN;
   }
 
-  /** Whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
+  /** Returns whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
   hasRoom(session: Session, lowest: number, bytes: number, space: Space): boolean {
     // A proxy's session always has room for a small answer below the quota. Otherwise one user could block all users of
     // that proxy. `OUTSTANDING_MAX` limits these answers to 8 MiB.
@@ -202,7 +205,7 @@ export class SessionTable {
     return outstanding.count < OUTSTANDING_MAX && outstanding.bytes <= room;
   }
 
-  /** How much memory the answers of a session may take, if it adds one of `bytes`. */
+  /** Returns how much memory the answers of a session may take, if it adds one of `bytes`. */
   #allowance({ owner }: Session, bytes: number, { memory, quota }: Space): number {
     const budget = computeBudget(quota);
     if (this.memory + bytes <= budget) return SESSION_BYTES_MAX;
@@ -216,7 +219,7 @@ export class SessionTable {
     return memory < quota || this.memory < computeBudget(quota);
   }
 
-  /** Up to `max` sessions that were opened after the entry `after`. */
+  /** Returns up to `max` sessions that were opened after the entry `after`. */
   following(after: number, max: number): Session[] {
     const found: Session[] = [];
     for (let at = upperBound(this.#order, after); at < this.#order.length; at++) {
@@ -236,7 +239,10 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** A view of the present sessions, which can be read in slices while they change. Close it when you stop early. */
+  /**
+   * Returns a view of the present sessions, which can be read in slices while they change. Close it when you stop
+   * early.
+   */
   view(): SessionsView {
     const view: SessionsView = new SessionsView(this.#sessions, this.#order, () =>
       this.#views.delete(view),
@@ -247,8 +253,8 @@ export class SessionTable {
 }
 
 /**
- * The sessions at one moment, in the order in which they were opened. A session that changes before the view has read it is copied first, once.
- * So neither the creation of a view nor a later change takes long.
+ * The sessions at one moment, in the order in which they were opened. A session that changes before the view has read
+ * it is copied first, once. So neither the creation of a view nor a later change takes long.
  */
 export class SessionsView {
   /** The number of sessions at that moment. */
@@ -273,7 +279,7 @@ export class SessionsView {
     this.size = sessions.size;
   }
 
-  /** The next session, or undefined after the last one. */
+  /** Returns the next session, or undefined after the last one. */
   next(): Session | undefined {
     while (this.#at < this.#length) {
       const session = this.#find(this.#at++);

@@ -84,7 +84,7 @@ test('of a whole state, history, sessions and members stay behind', () => {
 test.each([
   [[], /the head comes first/],
   [['{"key":"a","value":"1","create":2,"mod":2,"version":1}'], /line 1 .*before the head/],
-  [backupLines(6, PAIRS).slice(0, 2), /tells of 2 keys, not 1/],
+  [backupLines(6, PAIRS).slice(0, 2), /announces 2 keys, not 1/],
   [backupLines(6, [...PAIRS].reverse()), /line 3 .*out of order/],
   [backupLines(3, PAIRS), /newer than the state/],
 ])('what is no state is refused: %j', (lines, why) => {
@@ -93,7 +93,7 @@ test.each([
 
 test('a revision at the end of numbers is refused', () => {
   const lines = backupLines(Number.MAX_SAFE_INTEGER, []);
-  expect(() => restoredState(lines)).toThrow(/can't go on from one above/);
+  expect(() => restoredState(lines)).toThrow(/can't continue from one above/);
 });
 
 describe('the epoch of a restored cluster', () => {

@@ -12,9 +12,9 @@ import { Malformed } from '../text/json-members.js';
 import { MEMORY_OF_KEY } from '../data/keyspace.js';
 import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
 import {
-  headLine,
+  encodeHead,
   keyLine,
-  leaseLine,
+  encodeLease,
   parseStateLine,
   type StateHead,
   type StateLine,
@@ -35,7 +35,7 @@ const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
  * Returns the head of a backup. A backup of a running cluster passes no `tables`, because it reads them after the keys.
  */
 export function backupHead(revision: number, keys: number | null, tables = NO_TABLES): string {
-  return headLine({ ...createHead(revision, keys, tables), epochs: NO_EPOCHS });
+  return encodeHead({ ...createHead(revision, keys, tables), epochs: NO_EPOCHS });
 }
 
 /** Returns the head for a restored cluster, whose first leader skips to a higher revision (`epoch.ts`). */
@@ -46,7 +46,7 @@ export function restoredHead(
   highestMember = 0,
 ): string {
   const epochs = { ...NO_EPOCHS, source: 'restored' } as const;
-  return headLine({ ...createHead(revision, keys, tables), epochs, highestMember });
+  return encodeHead({ ...createHead(revision, keys, tables), epochs, highestMember });
 }
 
 /** Returns the head for a new cluster that continues at the revision of a stopped one, with its history. */
@@ -55,7 +55,7 @@ export function movedHead(
   tables: BackupTables,
 ): string {
   const epochs = { ...NO_EPOCHS, source: 'moved' } as const;
-  return headLine({ ...createHead(revision, keys, tables), compacted, epochs });
+  return encodeHead({ ...createHead(revision, keys, tables), compacted, epochs });
 }
 
 function createHead(
@@ -81,7 +81,7 @@ const GRANT_INDEX = 1;
 export function tableLines({ leases, auth }: BackupTables): string[] {
   const lines = [...leases]
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([lease, ttl]) => leaseLine({ lease, ttl, granted: GRANT_INDEX }));
+    .map(([lease, ttl]) => encodeLease({ lease, ttl, granted: GRANT_INDEX }));
   return [...lines, ...authLines(auth.withoutLogins())];
 }
 
@@ -132,22 +132,22 @@ export class BackupCheck {
     }
   }
 
-  /** The head of the new state. Call it after the last line. Throws SnapshotMalformed. */
+  /** Returns the head of the new state. Call it after the last line. Throws SnapshotMalformed. */
   restored(): RestoredHead {
     if (this.#fault !== null) throw new SnapshotMalformed(this.#lines, this.#fault);
     const head = this.#head;
     if (head === null) throw new SnapshotMalformed(1, 'is missing: the head comes first');
     if (head.keys !== null && this.#keys !== head.keys) {
-      const problem = `is missing: the head tells of ${head.keys} keys, not ${this.#keys}`;
+      const problem = `is missing: the first line announces ${head.keys} keys, not ${this.#keys}`;
       throw new SnapshotMalformed(this.#lines + 1, problem);
     }
     const { revision } = head;
     if (revision > RESTORED_REVISION_MAX) {
-      const problem = `has revision ${revision}; a cluster can't go on from one above ${RESTORED_REVISION_MAX}`;
+      const problem = `has revision ${revision}; a cluster can't continue from one above ${RESTORED_REVISION_MAX}`;
       throw new SnapshotMalformed(1, problem);
     }
     if (head.leases !== 0 && head.leases !== this.#leases.size) {
-      const problem = `is missing: the head tells of ${head.leases} leases, not ${this.#leases.size}`;
+      const problem = `is missing: the first line announces ${head.leases} leases, not ${this.#leases.size}`;
       throw new SnapshotMalformed(this.#lines + 1, problem);
     }
     let keys = this.#keys;

@@ -10,13 +10,13 @@ import { isTombstone, type Item } from '../data/item.js';
 import { Malformed } from '../text/json-members.js';
 import type { Keyspace } from '../data/keyspace.js';
 import {
-  changedKeyLine,
-  headLine,
-  leaseLine,
-  memberLine,
-  oldLine,
+  encodeChangedKey,
+  encodeHead,
+  encodeLease,
+  encodeMemberLine,
+  encodeOldVersion,
   parseStateLine,
-  sessionLine,
+  encodeSession,
 } from './state-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
 import type { ByteString, Pair } from '../types.js';
@@ -67,11 +67,11 @@ type CapturedState = ReturnType<typeof captureState>;
 
 function* tableLines({ sessions, leases, auth, members }: CapturedState): Generator<string, void> {
   for (let each = sessions.next(); each !== undefined; each = sessions.next()) {
-    yield sessionLine(each);
+    yield encodeSession(each);
   }
-  for (let each = leases.next(); each !== undefined; each = leases.next()) yield leaseLine(each);
+  for (let each = leases.next(); each !== undefined; each = leases.next()) yield encodeLease(each);
   yield* authLines(auth);
-  for (const member of members) yield memberLine(...member);
+  for (const member of members) yield encodeMemberLine(...member);
 }
 
 export class SnapshotCursor {
@@ -99,9 +99,9 @@ export class SnapshotCursor {
   }
 
   /**
-   * The next lines, or null at the end. The result may be empty before the end. It has at most `linesMax` lines, and
-   * ends with the line that makes its length reach `charsMax` characters. Throws `SnapshotMalformed` instead of
-   * returning a line that cannot be read.
+   * Returns the next lines, or null at the end. The result may be empty before the end. It has at most `linesMax`
+   * lines, and ends with the line that makes its length reach `charsMax` characters. Throws `SnapshotMalformed` instead
+   * of returning a line that cannot be read.
    */
   next(linesMax: number, charsMax = Infinity): string[] | null {
     const slice: Slice = { lines: [], linesMax, charsMax, chars: 0 };
@@ -150,7 +150,7 @@ export class SnapshotCursor {
 
   #head(): string {
     const { sessions, leases, auth, members } = this.#state;
-    return headLine({
+    return encodeHead({
       ...this.#state,
       sessions: sessions.size,
       leases: leases.size,
@@ -195,7 +195,7 @@ export class SnapshotCursor {
       if (isFull(slice) || visited++ === slice.linesMax * VISITED_KEYS_PER_LINE) return false;
       if (this.#section === 'keys') {
         const pair = item.asOf(this.#state.revision);
-        if (pair !== undefined) add(slice, changedKeyLine(pair, this.#subRevision(item, pair)));
+        if (pair !== undefined) add(slice, encodeChangedKey(pair, this.#subRevision(item, pair)));
       } else if (!this.#addOldVersions(item, slice)) return false;
     }
     return true;
@@ -207,11 +207,11 @@ export class SnapshotCursor {
    */
   #addOldVersions(item: Item, slice: Slice): boolean {
     const last = item.findVersion(this.#state.revision);
-    for (let place = this.#firstOldPosition(item); place <= last; place++) {
-      const version: Pair = item.versionAt(place);
-      if (place === last && !isTombstone(version)) break;
+    for (let position = this.#firstOldPosition(item); position <= last; position++) {
+      const version: Pair = item.versionAt(position);
+      if (position === last && !isTombstone(version)) break;
       if (isFull(slice)) return false;
-      add(slice, oldLine(version, this.#subRevision(item, version)));
+      add(slice, encodeOldVersion(version, this.#subRevision(item, version)));
       this.#after = version.modRevision;
     }
     return true;

@@ -31,31 +31,6 @@ export class SnapshotMalformed extends Error {
   }
 }
 
-/** What was read so far. */
-class RestoreProgress {
-  lines = 0;
-  /** The problem of the last line that was read, or null. All lines after it are ignored. */
-  fault: string | null = null;
-  head: StateHead | null = null;
-  lastKey: ByteString = '';
-  lastOld: Pair | null = null;
-  lastSession = 0;
-  lastLease = BEFORE_ALL_LEASES;
-  lastMember = 0;
-  /** The size of the current keys and values. */
-  bytes = 0;
-  readonly items = new Items();
-  readonly live = new KeyIndex(this.items);
-  /** Deleted keys that have older versions. */
-  readonly deleted = new KeyIndex(this.items);
-  readonly leases = new LeaseTable(this.items);
-  readonly sessions = new SessionTable();
-  readonly members = new Map<number, Member>();
-  readonly auth = new AuthReader();
-  steps: Steps<StateContents> | null = null;
-  restored: StateContents | null = null;
-}
-
 /**
  * Restores a state from its lines, which arrive one by one while a file is read or received. Only the end of the file
  * shows whether the file is complete. So an invalid line is reported by `end`, and not earlier.
@@ -64,7 +39,12 @@ export class SnapshotRestorer {
   /** Counts the work of the restoration, and later the work on the restored state. */
   readonly work: WorkCounter;
   readonly #sliceUnits: number;
-  #progress = new RestoreProgress();
+  #builder = new StateBuilder();
+  #lines = 0;
+  /** The problem of the last line that was read, or null. All lines after it are ignored. */
+  #fault: string | null = null;
+  #steps: Steps<StateContents> | null = null;
+  #restored: StateContents | null = null;
 
   /** `sliceUnits` is the amount of work that one call of `finish` does (see `work.ts`). */
   constructor(work = new WorkCounter(), sliceUnits: number = Infinity) {
@@ -74,47 +54,48 @@ export class SnapshotRestorer {
 
   /** Removes all lines and starts again. */
   begin(): void {
-    this.#progress = new RestoreProgress();
+    this.#builder = new StateBuilder();
+    this.#lines = 0;
+    this.#fault = this.#steps = this.#restored = null;
   }
 
   get isEmpty(): boolean {
-    return this.#progress.lines === 0;
+    return this.#lines === 0;
   }
 
   /** The format level of the snapshot, or the initial level if its first line was not read. */
   get formatLevel(): number {
-    return this.#progress.head?.formatLevel ?? INITIAL_FORMAT;
+    return this.#builder.head?.formatLevel ?? INITIAL_FORMAT;
   }
 
   /** The first problem that was found in the lines, or null. */
   get fault(): string | null {
-    const { lines, fault } = this.#progress;
-    return fault === null ? null : `line ${lines} of its state ${fault}`;
+    return this.#fault === null ? null : `line ${this.#lines} of its state ${this.#fault}`;
   }
 
   add(line: string): void {
-    if (this.#progress.fault !== null) return;
-    this.#progress.lines += 1;
+    if (this.#fault !== null) return;
+    this.#lines += 1;
     this.work.total += 1 + unitsOf(line.length);
     try {
-      this.#addLine(line);
+      this.#builder.add(line);
     } catch (error) {
-      this.#progress.fault = describeMalformed(error);
+      this.#fault = describeMalformed(error);
     }
   }
 
   /** Does a slice of the remaining work after the last line, before `end`. Returns true if nothing remains. */
   finish(): boolean {
-    if (this.#progress.fault !== null || this.#progress.restored !== null) return true;
-    this.#progress.steps ??= this.#buildState();
+    if (this.#fault !== null || this.#restored !== null) return true;
+    this.#steps ??= this.#builder.build(this.work);
     this.work.beginSlice(this.#sliceUnits);
     try {
-      const step = this.#progress.steps.next();
-      if (step.done === true) this.#progress.restored = step.value;
+      const step = this.#steps.next();
+      if (step.done === true) this.#restored = step.value;
       return step.done === true;
     } catch (error) {
-      this.#progress.fault = describeMalformed(error);
-      this.#progress.lines += 1;
+      this.#fault = describeMalformed(error);
+      this.#lines += 1;
       return true;
     }
   }
@@ -122,18 +103,37 @@ export class SnapshotRestorer {
   /** Returns the restored state and resets this object. Throws `SnapshotMalformed`. */
   end(): StateContents {
     while (!this.finish());
-    const restored = this.#progress.restored;
-    if (restored === null)
-      throw new SnapshotMalformed(this.#progress.lines, this.#progress.fault ?? '');
+    const restored = this.#restored;
+    if (restored === null) throw new SnapshotMalformed(this.#lines, this.#fault ?? '');
     this.begin();
     return restored;
   }
+}
 
-  #addLine(text: string): void {
+/** Collects the state line by line. Throws `Malformed` at a line that does not fit the earlier ones. */
+class StateBuilder {
+  head: StateHead | null = null;
+  private lastKey: ByteString = '';
+  private lastOld: Pair | null = null;
+  private lastSession = 0;
+  private lastLease = BEFORE_ALL_LEASES;
+  private lastMember = 0;
+  /** The size of the current keys and values. */
+  private bytes = 0;
+  private readonly items = new Items();
+  private readonly live = new KeyIndex(this.items);
+  /** Deleted keys that have older versions. */
+  private readonly deleted = new KeyIndex(this.items);
+  private readonly leases = new LeaseTable(this.items);
+  private readonly sessions = new SessionTable();
+  private readonly members = new Map<number, Member>();
+  private readonly auth = new AuthReader();
+
+  add(text: string): void {
     const line = parseStateLine(text);
     if (line.kind === 'head') {
-      if (this.#progress.head !== null) throw new Malformed('is a second head');
-      this.#progress.head = line.head;
+      if (this.head !== null) throw new Malformed('is a second head');
+      this.head = line.head;
       return;
     }
     const head = this.#requireHead();
@@ -145,21 +145,21 @@ export class SnapshotRestorer {
         this.#addOld(line.version, checkSubRevision(line.sub), head);
         return;
       case 'session': {
-        const { sessions, lastSession } = this.#progress;
+        const { sessions, lastSession } = this;
         checkOrder(lastSession, line.session.opened);
         if (sessions.get(line.session.session) !== undefined)
           throw new Malformed('is a second line of a session');
-        this.#progress.lastSession = line.session.opened;
+        this.lastSession = line.session.opened;
         sessions.add(line.session);
         return;
       }
       case 'lease': {
         const { lease } = line;
-        const { leases, lastLease } = this.#progress;
+        const { leases, lastLease } = this;
         if (!isGrantedBefore(lastLease, lease)) throw new Malformed('is out of order');
         if (leases.get(lease.lease) !== undefined)
           throw new Malformed('is a second line of a lease');
-        this.#progress.lastLease = lease;
+        this.lastLease = lease;
         leases.add(lease);
         return;
       }
@@ -167,32 +167,32 @@ export class SnapshotRestorer {
       case 'user':
       case 'role':
       case 'login':
-        this.#progress.auth.add(line);
+        this.auth.add(line);
         return;
       case 'member':
-        checkOrder(this.#progress.lastMember, line.node);
-        this.#progress.lastMember = line.node;
-        this.#progress.members.set(line.node, line.member);
+        checkOrder(this.lastMember, line.node);
+        this.lastMember = line.node;
+        this.members.set(line.node, line.member);
     }
   }
 
-  *#buildState(): Steps<StateContents> {
+  /** Checks the counts, and builds the indexes in slices. */
+  *build(work: WorkCounter): Steps<StateContents> {
     const head = this.#requireHead();
     this.#checkLastOld();
-    const { items, live, deleted, leases, sessions, members, bytes } = this.#progress;
-    const { auth } = this.#progress;
+    const { items, live, deleted, leases, sessions, members, auth, bytes } = this;
     expectCount('keys', live.size, head.keys);
     expectCount('sessions', sessions.size, head.sessions);
     expectCount('leases', leases.size, head.leases);
     expectCount('lines about users and roles', auth.lines, head.auth);
     expectCount('members', members.size, head.members);
     for (const lease of leases.withKeys()) {
-      if (this.work.left <= 0) yield;
-      this.work.total++;
+      if (work.left <= 0) yield;
+      work.total++;
       if (leases.get(lease) === undefined)
-        throw new Malformed(`is missing: that of lease ${lease}`);
+        throw new Malformed(`is missing: the line of lease ${lease}`);
     }
-    const keyspace = yield* Keyspace.restored(items, live, deleted, { ...head, bytes }, this.work);
+    const keyspace = yield* Keyspace.restored(items, live, deleted, { ...head, bytes }, work);
     return {
       keyspace,
       leases,
@@ -208,25 +208,24 @@ export class SnapshotRestorer {
   }
 
   #requireHead(): StateHead {
-    if (this.#progress.head === null) throw new Malformed('comes before the head');
-    return this.#progress.head;
+    if (this.head === null) throw new Malformed('comes before the head');
+    return this.head;
   }
 
   #addKey(pair: Pair, sub: number, head: StateHead): void {
-    if (this.#progress.live.size > 0 && this.#progress.lastKey >= pair.key)
-      throw new Malformed('is out of order');
+    if (this.live.size > 0 && this.lastKey >= pair.key) throw new Malformed('is out of order');
     if (pair.key === '') throw new Malformed('has an empty key');
     if (pair.modRevision > head.revision) throw new Malformed('is newer than the state');
-    if (this.#progress.lastOld !== null) throw new Malformed('is a key after older versions');
-    const { id } = this.#progress.items.add(pair, checkSubRevision(sub));
-    if (pair.lease !== 0) this.#progress.leases.move(pair.key, id, 0, pair.lease);
-    this.#progress.live.append(pair.key, id);
-    this.#progress.bytes += pair.key.length + pair.value.length;
-    this.#progress.lastKey = pair.key;
+    if (this.lastOld !== null) throw new Malformed('is a key after older versions');
+    const { id } = this.items.add(pair, checkSubRevision(sub));
+    if (pair.lease !== 0) this.leases.move(pair.key, id, 0, pair.lease);
+    this.live.append(pair.key, id);
+    this.bytes += pair.key.length + pair.value.length;
+    this.lastKey = pair.key;
   }
 
   #addOld(version: Pair, sub: number, head: StateHead): void {
-    const last = this.#progress.lastOld;
+    const last = this.lastOld;
     const isSameKey = last?.key === version.key;
     if (version.key === '') throw new Malformed('has an empty key');
     if (version.modRevision > head.revision) throw new Malformed('is newer than the state');
@@ -239,32 +238,31 @@ export class SnapshotRestorer {
       throw new Malformed('deletes a key that was not there');
     }
     if (!isSameKey) this.#checkLastOld();
-    this.#progress.lastOld = version;
-    const id = this.#progress.live.get(version.key);
-    const live = id === undefined ? id : this.#progress.items.get(id);
+    this.lastOld = version;
+    const id = this.live.get(version.key);
+    const live = id === undefined ? id : this.items.get(id);
     if (live === undefined) this.#addToDeletedKey(version, sub);
     else if (version.modRevision < live.changedAt) live.addOldVersion(version, sub);
     else throw new Malformed('follows a version newer than its key');
   }
 
   #addToDeletedKey(version: Pair, sub: number): void {
-    const { items, deleted } = this.#progress;
+    const { items, deleted } = this;
     const id = deleted.get(version.key);
     if (id === undefined) deleted.set(version.key, items.add(version, sub).id);
     else if (isTombstone(version)) items.get(id).delete(version.modRevision, sub);
     else items.get(id).supersede(version, sub);
   }
 
-  /** Called after all older versions of a key: the key must exist now, or end with a deletion. */
+  /** This is called after all older versions of a key: the key must exist now, or end with a deletion. */
   #checkLastOld(): void {
-    const last = this.#progress.lastOld;
-    if (last === null || isTombstone(last) || this.#progress.live.get(last.key) !== undefined)
-      return;
-    throw new Malformed('follows a version of a key that is nowhere');
+    const last = this.lastOld;
+    if (last === null || isTombstone(last) || this.live.get(last.key) !== undefined) return;
+    throw new Malformed('follows a version of a key that neither exists nor was deleted');
   }
 }
 
-/** The problem, as a continuation of "line 12 of the state ". Throws any other error again. */
+/** Returns the message of a `Malformed`, and throws any other error again. */
 function describeMalformed(error: unknown): string {
   if (error instanceof Malformed) return error.message;
   throw error;
@@ -281,5 +279,5 @@ function checkOrder(last: number, next: number): void {
 
 function expectCount(what: string, actual: number, expected: number | null): void {
   if (actual !== expected)
-    throw new Malformed(`is missing: the head tells of ${expected} ${what}, not ${actual}`);
+    throw new Malformed(`is missing: the first line announces ${expected} ${what}, not ${actual}`);
 }

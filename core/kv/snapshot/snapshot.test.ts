@@ -216,7 +216,7 @@ describe('a state that does not fit together', () => {
     ['two heads', [head, head], 2, 'second head'],
     ['no JSON', [head, '{"key":'], 2, 'not JSON'],
     ['an unknown line', [head, '{"what":7}'], 2, '"store"'],
-    ['a missing key', [head], 2, 'tells of 1 keys'],
+    ['a missing key', [head], 2, 'announces 1 keys'],
     ['a key twice', [head, a, a], 3, 'out of order'],
     ['an empty key', [head, a.replace('"a"', '""')], 2, 'empty key'],
     ['a key from the future', [head, a.replace('"mod":5', '"mod":10')], 2, 'newer than the state'],

@@ -66,7 +66,7 @@ export type StateLine =
 export const nextCompactAfter = (compacted: number): number =>
   compacted === 0 ? 0 : compacted + 1;
 
-export function headLine(head: StateHead): string {
+export function encodeHead(head: StateHead): string {
   const { revision, compacted, keys, sessions, members, leases, auth, formatLevel } = head;
   const leasesText = leases === 0 ? '' : `,"leases":${leases}`;
   const authText = auth === 0 ? '' : `,"auth":${auth}`;
@@ -82,16 +82,16 @@ export function headLine(head: StateHead): string {
 }
 
 export function keyLine(pair: Pair): string {
-  return changedKeyLine(pair, 0);
+  return encodeChangedKey(pair, 0);
 }
 
 /** Returns the line of a current key whose last change, with the sub-revision `sub`, is part of the history. */
-export function changedKeyLine(pair: Pair, sub: number): string {
+export function encodeChangedKey(pair: Pair, sub: number): string {
   return `{${encodePair(pair)}${encodeSub(sub)}}`;
 }
 
-/** The line of an old version or of a deletion. */
-export function oldLine(version: Pair, sub: number): string {
+/** Returns the line of an old version or of a deletion. */
+export function encodeOldVersion(version: Pair, sub: number): string {
   if (!isTombstone(version)) return `{"old":{${encodePair(version)}${encodeSub(sub)}}}`;
   return `{"old":{${encodeBytesField('key', version.key)},"mod":${version.modRevision},"deleted":true${encodeSub(sub)}}}`;
 }
@@ -110,7 +110,7 @@ function encodePair(pair: Pair): string {
  * `Answer`: [12,7,40] has a revision, [13,7,"duplicate-key"] a refusal, and [14,7,41,[3],[true]] also counts and
  * branches.
  */
-export function sessionLine(session: Session): string {
+export function encodeSession(session: Session): string {
   const answers = [...session.answers].sort(([a], [b]) => a - b).map(encodeAnswer);
   const opened = session.opened === session.session ? '' : `"opened":${session.opened},`;
   const owner = session.owner === undefined ? '' : `"owner":${JSON.stringify(session.owner)},`;
@@ -128,11 +128,11 @@ function encodeAnswer([sequence, { sum, answer }]: readonly [number, StoredAnswe
   return `[${sequence},${sum},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
 }
 
-export function leaseLine({ lease, ttl, granted }: LeaseView): string {
+export function encodeLease({ lease, ttl, granted }: LeaseView): string {
   return `{"lease":${encodeInt64(lease)},"ttl":${ttl},"granted":${granted}}`;
 }
 
-export function memberLine(node: number, member: Member): string {
+export function encodeMemberLine(node: number, member: Member): string {
   return `{"member":${node},${encodeMember(member)}}`;
 }
 
@@ -176,7 +176,9 @@ const parsePair = createPairParser(
   `,"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}(?:,"lease":${COUNT})?(?:,"sub":${COUNT})?}`,
 );
 
-/** A fast path for a pair with an ASCII key, and a lease id from 0 to 2^53 - 1. Returns null for any other line. */
+/**
+ * This is a fast path for a pair with an ASCII key, and a lease id from 0 to 2^53 - 1. Returns null for any other line.
+ */
 function parsePlainKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | null {
   const found = parsePair(text);
   if (found === null) return null;
@@ -254,7 +256,7 @@ function decodeLease(json: JsonObject): LeaseView {
 }
 
 function decodeStoredAnswer(value: unknown): readonly [number, StoredAnswer] {
-  if (!Array.isArray(value)) throw new Malformed('has an answer that is no list');
+  if (!Array.isArray(value)) throw new Malformed('has an answer that is not a list');
   const [sequence, sum, ...answer] = value as readonly unknown[];
   return [
     asCount(sequence, 'sequence'),

@@ -13,7 +13,7 @@ export function toBase64(bytes: ByteString): string {
   return btoa(bytes);
 }
 
-/** The bytes, or null if `toBase64` cannot produce this text. */
+/** Returns the bytes, or null if `toBase64` cannot produce this text. */
 export function fromBase64(text: string): ByteString | null {
   if (text.length % 4 !== 0) return null;
   const bytes = tryDecode(text);

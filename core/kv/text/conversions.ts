@@ -16,12 +16,12 @@ export function isAscii(text: string): boolean {
   return true;
 }
 
-/** The UTF-8 bytes of the text. A lone surrogate becomes U+FFFD, as in TextEncoder. */
+/** Returns the UTF-8 bytes of the text. A lone surrogate becomes U+FFFD, as in TextEncoder. */
 export function fromText(text: string): ByteString {
   return isAscii(text) ? text : fromBytes(encoder.encode(text));
 }
 
-/** The text with these UTF-8 bytes, or null if they are not valid UTF-8. */
+/** Returns the text with these UTF-8 bytes, or null if they are not valid UTF-8. */
 export function toText(bytes: ByteString): string | null {
   if (isAscii(bytes)) return bytes;
   if (!looksLikeText(bytes)) return null;

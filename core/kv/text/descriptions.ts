@@ -44,7 +44,7 @@ export function describeKeys({ key, end }: KeyRange): string {
  * Describes a range for the audit log. Any caller can cause refusals, so their keys are truncated to keep the log
  * small.
  */
-export function auditedKeys({ key, end }: KeyRange, refused: Refused | null): string {
+export function describeForAudit({ key, end }: KeyRange, refused: Refused | null): string {
   const quote = refused === null ? quoteFullKey : quoteKey;
   if (end === null) return quote(key);
   return `${quote(key)} to ${end === '\0' ? 'the end' : quote(end)}`;

@@ -4,7 +4,12 @@ import { CommandMalformed, decodeAnyCommand, decodeCommand } from '../commands/c
 import { encodeCommand } from '../commands/command-encoding.js';
 import { Malformed } from './json-members.js';
 import { COUNT, parseCount, TEXT } from './fast-parser.js';
-import { keyLine, oldLine, parseAnyLine, parseStateLine } from '../snapshot/state-lines.js';
+import {
+  keyLine,
+  encodeOldVersion,
+  parseAnyLine,
+  parseStateLine,
+} from '../snapshot/state-lines.js';
 import { sized } from '../../../testing/jest/size.js';
 
 /** What a reader makes of a text: a value, or that it is refused, and why. */
@@ -72,7 +77,7 @@ describe('the plain form', () => {
         spoilt(
           fc.oneof(
             pair.map(keyLine),
-            fc.tuple(pair, fc.nat(2)).map(([version, sub]) => oldLine(version, sub)),
+            fc.tuple(pair, fc.nat(2)).map(([version, sub]) => encodeOldVersion(version, sub)),
           ),
         ),
         (text) => {

@@ -22,8 +22,8 @@ export interface PlainPair {
 }
 
 /**
- * Makes a parser for whole texts with a key and a value, between two regular expressions. `before` has no groups. The parser
- * returns null for any other text.
+ * Makes a parser for whole texts with a key and a value, between two regular expressions. `before` has no groups. The
+ * parser returns null for any other text.
  */
 export function createPairParser(
   before: string,

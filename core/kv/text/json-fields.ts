@@ -84,8 +84,8 @@ const UNESCAPED = /^[ !#-[\]-~]*$/;
 const ESCAPES_LENGTH_MAX = 64;
 
 /**
- * `"name":"text"`, or `"name64":"base64"` if the bytes are not valid UTF-8, or are mostly control characters. So the text is never
- * much more than twice as long as the bytes.
+ * `"name":"text"`, or `"name64":"base64"` if the bytes are not valid UTF-8, or are mostly control characters. So the
+ * text is never much more than twice as long as the bytes.
  */
 export function encodeBytesField(name: string, value: ByteString): string {
   if (UNESCAPED.test(value)) return `"${name}":"${value}"`;
@@ -126,19 +126,19 @@ export const flag = (name: string): FieldCodec<boolean> => ({
   read: (json) => readFlag(json, name),
 });
 
-/** A property that is either true or absent. */
+/** Creates the codec for a property that is either true or absent. */
 export const optionalFlag = (name: string): FieldCodec<true | undefined> => ({
   write: () => `"${name}":true`,
   read: (json) => readFlag(json, name) || undefined,
 });
 
-/** An integer from 0 to 2^53 - 1. */
+/** Creates the codec for an integer from 0 to 2^53 - 1. */
 export const count = (name: string): FieldCodec<number> => ({
   write: (value) => (value === 0 ? '' : `"${name}":${value}`),
   read: (json) => readOptionalCount(json, name, 0),
 });
 
-/** An integer from 1 to 2^53 - 1. */
+/** Creates the codec for an integer from 1 to 2^53 - 1. */
 export const positive = (name: string): FieldCodec<number> => ({
   write: (value) => `"${name}":${value}`,
   read(json) {
@@ -148,7 +148,7 @@ export const positive = (name: string): FieldCodec<number> => ({
   },
 });
 
-/** An integer with a sign, within ±(2^53 - 1). */
+/** Creates the codec for an integer with a sign, within ±(2^53 - 1). */
 export const integer = (name: string): FieldCodec<number> => ({
   write: (value) => (value === 0 ? '' : `"${name}":${value}`),
   read(json) {
@@ -158,7 +158,7 @@ export const integer = (name: string): FieldCodec<number> => ({
   },
 });
 
-/** Any integer of 64 bits, with a sign. */
+/** Creates the codec for any integer of 64 bits, with a sign. */
 export const int64 = (name: string): FieldCodec<Int64> => ({
   write: (value) => (value === 0 ? '' : `"${name}":${encodeInt64(value)}`),
   read: (json) => (json[name] === undefined ? 0 : asInt64(json[name], name)),
@@ -172,7 +172,7 @@ export const choice = <const Value extends string>(
   read(json) {
     const value = json[name] as Value;
     if (values.includes(value)) return value;
-    throw new Malformed(`has a "${name}" that is not known here`);
+    throw new Malformed(`has a "${name}" that is unknown`);
   },
 });
 

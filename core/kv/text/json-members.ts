@@ -28,7 +28,7 @@ export function parseObject(text: string): JsonObject {
 
 export function asObject(value: unknown, what: string): JsonObject {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new Malformed(`has ${what} that is no object`);
+    throw new Malformed(`has ${what} that is not an object`);
   }
   return value as JsonObject;
 }
@@ -37,14 +37,14 @@ export function asObject(value: unknown, what: string): JsonObject {
 export function readList(json: JsonObject, name: string): readonly unknown[] {
   const value = json[name];
   if (value === undefined) return [];
-  if (!Array.isArray(value)) throw new Malformed(`has "${name}" that is no list`);
+  if (!Array.isArray(value)) throw new Malformed(`has "${name}" that is not a list`);
   return value;
 }
 
 /** Checks that the value is a count: an integer from 0 to 2^53 - 1. */
 export function asCount(value: unknown, name: string): number {
   if (typeof value === 'number' && value >= 0 && Number.isSafeInteger(value)) return value;
-  throw new Malformed(`has "${name}" that is no integer from 0 to 2^53 - 1`);
+  throw new Malformed(`has "${name}" that is not an integer from 0 to 2^53 - 1`);
 }
 
 /** Writes a 64-bit integer as JSON. One above 2^53 - 1 becomes a string, because a JSON parser would round it. */
@@ -59,7 +59,7 @@ export function asInt64(value: unknown, name: string): Int64 {
     const long = int64Of(BigInt(value));
     if (typeof long === 'bigint' && long === BigInt.asIntN(64, long)) return long;
   }
-  throw new Malformed(`has "${name}" that is no integer of 64 bits`);
+  throw new Malformed(`has "${name}" that is not an integer of 64 bits`);
 }
 
 export function readCount(json: JsonObject, name: string): number {
@@ -82,7 +82,7 @@ export function readFlag(json: JsonObject, name: string): boolean {
 
 export function readString(json: JsonObject, name: string): string {
   const value = json[name];
-  if (typeof value !== 'string') throw new Malformed(`has "${name}" that is no text`);
+  if (typeof value !== 'string') throw new Malformed(`has "${name}" that is not a string`);
   return value;
 }
 
@@ -100,13 +100,13 @@ export function readOptionalBytes(json: JsonObject, name: string): ByteString | 
     // A fast path: most texts are ASCII.
     if (isAscii(text)) return text;
     // A lone surrogate has no UTF-8 form.
-    if (!text.isWellFormed()) throw new Malformed(`has "${name}" with half a character`);
+    if (!text.isWellFormed()) throw new Malformed(`has "${name}" with an unpaired surrogate`);
     return fromText(text);
   }
-  if (text !== undefined) throw new Malformed(`has "${name}" that is no text`);
+  if (text !== undefined) throw new Malformed(`has "${name}" that is not a string`);
   const base64 = json[`${name}64`];
   if (base64 === undefined) return null;
   const bytes = typeof base64 === 'string' ? fromBase64(base64) : null;
-  if (bytes === null) throw new Malformed(`has "${name}64" that is no base64`);
+  if (bytes === null) throw new Malformed(`has "${name}64" that is not base64`);
   return bytes;
 }

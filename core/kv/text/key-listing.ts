@@ -44,7 +44,7 @@ export class KeyListing {
     return this.#keys;
   }
 
-  /** The next lines as UTF-8, or null at the end. They may be empty, and are valid until the next call. */
+  /** Returns the next lines as UTF-8, or null at the end. They may be empty, and are valid until the next call. */
   next(keysAtOnce = KEYS_AT_ONCE): Uint8Array | null {
     if (!this.#cursor.isOpen) return null;
     const text = this.#text;

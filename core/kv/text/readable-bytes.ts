@@ -22,9 +22,9 @@ for (const [byte, letter] of Object.entries({ '\\': '\\', '\n': 'n', '\r': 'r', 
 }
 
 /**
- * Characters beyond ASCII that control a terminal, break a line, change the direction of text, or are invisible. The two
- * joiners (U+200C, U+200D) are not among them, because Persian, Indic scripts and emoji need them. This is a fixed list
- * and not a Unicode category, so that all versions of Node write the same bytes.
+ * Characters beyond ASCII that control a terminal, break a line, change the direction of text, or are invisible. The
+ * two joiners (U+200C, U+200D) are not among them, because Persian, Indic scripts and emoji need them. This is a fixed
+ * list and not a Unicode category, so that all versions of Node write the same bytes.
  */
 function isHidden(code: number): boolean {
   // C1 controls, the soft hyphen, and the Arabic letter mark.
@@ -76,7 +76,10 @@ export class ReadableBytes {
     return taken;
   }
 
-  /** A fast path for ASCII and for binary data, without a branch for each byte. Returns false, and adds nothing, for other text. */
+  /**
+   * This is a fast path for ASCII and for binary data, without a branch for each byte. Returns false, and adds nothing,
+   * for other text.
+   */
   #addByTable(source: Uint8Array): boolean {
     this.#reserve(source.length * ESCAPE_BYTES);
     const [words, escaped, lengths] = [this.#words, ESCAPED, ESCAPED_LENGTHS];
@@ -99,7 +102,7 @@ export class ReadableBytes {
     const last = source.length - 1;
     let length = this.#length;
     let isText: boolean | null = null;
-    /** The bytes before this place belong to a character that is escaped. */
+    /** The bytes before this position belong to a character that is escaped. */
     let hiddenEnd = 0;
     for (let at = 0; at <= last; at++) {
       const byte = source[at] as number;
@@ -131,7 +134,10 @@ export class ReadableBytes {
   }
 }
 
-/** Whether the bytes from `from` on are valid UTF-8 (Unicode standard, table 3-7). Unlike a decoder, it copies nothing. */
+/**
+ * Returns whether the bytes from `from` on are valid UTF-8 (Unicode standard, table 3-7). Unlike a decoder, it copies
+ * nothing.
+ */
 function isUtf8(bytes: Uint8Array, from: number): boolean {
   for (let at = from; at < bytes.length; at++) {
     const first = bytes[at] as number;
@@ -151,7 +157,7 @@ function mayFollow(first: number, second: number): boolean {
   return first !== 0xf4 || second < 0x90;
 }
 
-/** The number of bytes of the UTF-8 character at `at` if it is hidden; otherwise 0. */
+/** Returns the number of bytes of the UTF-8 character at `at` if it is hidden, and otherwise 0. */
 function hiddenLength(text: Uint8Array, at: number): number {
   const first = text[at] as number;
   if (first >= 0xf0) return 0;
@@ -161,7 +167,7 @@ function hiddenLength(text: Uint8Array, at: number): number {
   return isHidden(((first & 0x0f) << 12) | (second << 6) | third) ? 3 : 0;
 }
 
-/** Returns the place after the escape. */
+/** Returns the position after the escape. */
 function writeEscape(bytes: Uint8Array, at: number, byte: number): number {
   const letter = SHORT_ESCAPES[byte] ?? 0;
   bytes[at] = BACKSLASH;
@@ -174,14 +180,14 @@ function writeEscape(bytes: Uint8Array, at: number, byte: number): number {
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** The key as it appears in keys.txt. */
+/** Returns the key as it appears in keys.txt. */
 export function readableKey(key: ByteString): string {
   const text = new ReadableBytes();
   text.addKey(toBytes(key));
   return decoder.decode(text.take());
 }
 
-/** The value as it appears in keys.txt. */
+/** Returns the value as it appears in keys.txt. */
 export function readableValue(value: ByteString): string {
   const text = new ReadableBytes();
   text.addValue(toBytes(value));

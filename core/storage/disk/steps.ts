@@ -17,7 +17,7 @@ export class Refused extends Error {
 
 /** The advice at the end of each message about damage. */
 export const RESTORE_ADVICE =
-  'Nothing was changed. Restore the file from a copy of this very node, or remove the directory and let the node join as a new member with a new id.';
+  'Nothing was changed. Restore the file from a copy of the same node, or remove the directory and let the node join as a new member with a new id.';
 
 export const damaged = (what: string): Refused =>
   new Refused({ code: 'damaged', message: `${what}. ${RESTORE_ADVICE}` });
@@ -32,10 +32,10 @@ export function* perform(operation: DiskOperation): Steps<DiskResult & { ok: tru
   const result = yield operation;
   if (result.ok) return result;
   const remedy =
-    result.code === 'full' ? 'Make room on this disk' : 'Mend the disk or its permissions';
+    result.code === 'full' ? 'Make room on this disk' : 'Repair the disk or its permissions';
   throw new Refused({
     code: 'disk-failed',
-    message: `${result.message}. ${remedy}, then start again; nothing that was kept is lost.`,
+    message: `${result.message}. ${remedy}, then start again; no stored data is lost.`,
   });
 }
 

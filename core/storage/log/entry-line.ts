@@ -27,7 +27,7 @@ export class LinesMalformed extends Error {
     readonly line: number,
     readonly reason: string,
   ) {
-    super(`line ${line} is no log line that continues the one before: ${reason}`);
+    super(`line ${line} does not continue the log: ${reason}`);
     this.name = 'LinesMalformed';
   }
 }
@@ -48,7 +48,9 @@ const TERM = ',"term":';
 const emptyBody: EntryBody = Object.freeze({ kind: 'empty' });
 const snapshotBody: EntryBody = Object.freeze({ kind: 'snapshot' });
 
-/** Returns the JSON fields between the term and the checksum. Throws if a command looks like an entry of another kind. */
+/**
+ * Returns the JSON fields between the term and the checksum. Throws if a command looks like an entry of another kind.
+ */
 function encodeBody(body: EntryBody): string {
   switch (body.kind) {
     case 'empty':
@@ -79,13 +81,13 @@ export const membershipText = (membership: Membership): string =>
   `${MEMBERSHIP}{"voters":[${membership.voters.join()}],"learners":[${membership.learners.join()}]}`;
 
 /** Returns the JSON fields between the term and the checksum of a line that has no line feed. */
-export function contentOf(line: string): string {
+export function extractContent(line: string): string {
   const start = line.indexOf(',', line.indexOf(TERM) + TERM.length) + 1;
   return line.slice(start, -TAIL_BYTES);
 }
 
 /** Reverses `encodeBody`. Returns null for an invalid text. */
-export function bodyOf(text: string): EntryBody | null {
+export function parseBody(text: string): EntryBody | null {
   if (!isReserved(text)) return { kind: 'command', text };
   if (text === EMPTY) return emptyBody;
   if (text === SNAPSHOT) return snapshotBody;
@@ -115,8 +117,8 @@ export function formatLines(entries: readonly Entry[], from: number, to: number)
 }
 
 /**
- * Writes the checksums of `count` lines from `formatLines` in bytes [from, to). Adds the end of each line to `starts`, which
- * must already end with `from`. Returns the checksum of the last line.
+ * Writes the checksums of `count` lines from `formatLines` in bytes [from, to). Adds the end of each line to `starts`,
+ * which must already end with `from`. Returns the checksum of the last line.
  */
 export function writeChecksums(
   bytes: Uint8Array,
@@ -136,13 +138,13 @@ export function writeChecksums(
     start = feed + 1;
     starts.push(start);
   }
-  if (start !== to) throw new Error('a command text holds a line feed: it has to be escaped');
+  if (start !== to) throw new Error('a command text contains a line feed, which must be escaped');
   return chain;
 }
 
 const previousDigits = new Uint8Array(CHECKSUM_DIGITS);
 
-/** The checksum of a line. Its bytes before the checksum are [start, tail). */
+/** Returns the checksum of a line. Its bytes before the checksum are [start, tail). */
 export function computeChain(
   previousChain: number,
   bytes: Uint8Array,
@@ -200,13 +202,13 @@ export interface EntryLine {
   readonly body: EntryBody;
 }
 
-/** A place between two lines. `text` is the decoded `bytes`. */
+/** A position between two lines. `text` is the decoded `bytes`. */
 export interface LineCursor {
   readonly bytes: Uint8Array;
   readonly text: string;
-  /** Start of the next line, as an offset in `bytes`. */
+  /** The start of the next line, as an offset in `bytes`. */
   at: number;
-  /** Start of the next line, as an offset in `text`. */
+  /** The start of the next line, as an offset in `text`. */
   textAt: number;
   /** The checksum of the entry before it. */
   chain: number;
@@ -250,10 +252,9 @@ function parseEntry(text: string, start: number, end: number): EntryLine | strin
   const entryTerm = parsePositive(text, termAt, termEnd);
   if (index < 0 || entryTerm < 0)
     return 'its index or term is not a whole number from 1 to 2^53 - 1';
-  if (text.charCodeAt(termEnd) !== COMMA || termEnd + 1 >= end)
-    return 'it does not say what it does';
-  const body = bodyOf(text.slice(termEnd + 1, end));
-  if (body === null) return 'it does not say what it does in the way that it would be written';
+  if (text.charCodeAt(termEnd) !== COMMA || termEnd + 1 >= end) return 'it has no content';
+  const body = parseBody(text.slice(termEnd + 1, end));
+  if (body === null) return 'its content has an invalid format';
   return { index, term: entryTerm, body };
 }
 

@@ -46,7 +46,7 @@ export function readPiece(
     chain = feed < 0 ? NaN : computeChain(chain, file, start, feed - TAIL_BYTES);
     if (chain !== checksumAt(file, start, feed)) {
       throw new Error(
-        `${path}: the checksum of entry ${segment.first + line} does not hold any more; the disk is damaged`,
+        `${path}: the checksum of entry ${segment.first + line} is wrong; the disk is damaged`,
       );
     }
     bytes.set(file.subarray(start, feed + 1), filled);
@@ -73,7 +73,10 @@ export class PieceReader {
   }
 }
 
-/** Lines that recovery has read. The log may be larger than the free memory, so committed ones are read again when they are applied. */
+/**
+ * Lines that recovery has read. The log may be larger than the free memory, so committed ones are read again when they
+ * are applied.
+ */
 export class RecoveredPiece implements Piece {
   readonly starts = [0];
   readonly #segment: Segment;

@@ -28,7 +28,7 @@ const hasLine = (piece: Piece, index: number): boolean =>
 export interface EvictedLines {
   /** Reads a piece that begins with this entry. Throws if the entry is not in the log. */
   pieceAt(index: number): Piece;
-  /** The position of this entry, if it is the one before a segment. */
+  /** Returns the position of this entry, if it is the one before a segment. */
   positionBefore(index: number): ChainPosition | undefined;
 }
 
@@ -98,7 +98,9 @@ export class LogCache {
   #checkIndexes(entries: readonly Entry[], from: number, to: number): void {
     for (let at = from, expected = this.last.index + 1; at < to; at++, expected++) {
       if (entries[at]?.index !== expected) {
-        throw new Error(`entry ${entries[at]?.index} was appended where ${expected} has to stand`);
+        throw new Error(
+          `entry ${entries[at]?.index} was appended, but entry ${expected} was expected`,
+        );
       }
     }
   }
@@ -138,7 +140,7 @@ export class LogCache {
     const first = this.last.index + 1;
     if (chain !== readChain(run.bytes, second)) {
       throw new InvariantBroken(
-        `entry ${first} came with the chain value of another log, though entry ${first - 1} is of the same term in ` +
+        `entry ${first} came with the chain value of another log, though entry ${first - 1} has the same term in ` +
           'both: one of the two disks was altered. Compare them with `relevo inspect`',
       );
     }
@@ -157,7 +159,7 @@ export class LogCache {
     };
   }
 
-  /** The last piece if the bytes at `start` continue it, otherwise a new piece. */
+  /** Returns the last piece if the bytes at `start` continue it, otherwise a new piece. */
   #extendOrAddPiece(first: number, bytes: Uint8Array, start: number): Piece {
     const last = this.#pieces[this.#pieces.length - 1];
     if (last !== undefined && last.bytes === bytes && endOffset(last) === start) return last;
@@ -166,7 +168,7 @@ export class LogCache {
     return piece;
   }
 
-  /** The position of the last line of the last piece. */
+  /** Returns the position of the last line of the last piece. */
   #findLastPosition(): ChainPosition {
     const last = this.#pieces.at(-1);
     return last === undefined ? this.#base : positionIn(last, countLines(last) - 1);
@@ -174,7 +176,8 @@ export class LogCache {
 
   /** Removes the lines from `from` on. */
   truncate(from: number): void {
-    if (from <= this.#base.index) throw new Error(`entry ${from} is no longer in memory to be cut`);
+    if (from <= this.#base.index)
+      throw new Error(`entry ${from} cannot be truncated, because it is no longer in memory`);
     for (let last = this.#pieces.at(-1); last !== undefined; last = this.#pieces.at(-1)) {
       const keep = from - last.first;
       this.#bytes -= countBytes(last);
@@ -218,7 +221,10 @@ export class LogCache {
     this.#recentlyRead = [];
   }
 
-  /** Goes back from `last` through the lines in memory while they fit into `bytesMax`. Returns the entry before them, and the bytes left. */
+  /**
+   * Goes back from `last` through the lines in memory while they fit into `bytesMax`. Returns the entry before them,
+   * and the bytes left.
+   */
   reach(last: number, bytesMax: number): [index: number, left: number] {
     let index = last;
     let left = bytesMax;
@@ -232,7 +238,7 @@ export class LogCache {
     return [index, left];
   }
 
-  /** A source that decodes this command from its line. It keeps no line in memory. */
+  /** Returns a source that decodes this command from its line. It keeps no line in memory. */
   sourceOf({ term }: Entry): EntrySource {
     if (this.#source?.term !== term) {
       this.#source = {
@@ -253,7 +259,7 @@ export class LogCache {
     return read;
   }
 
-  /** The position of the piece with the line of the entry, or -1. */
+  /** Returns the position of the piece with the line of the entry, or -1. */
   #find(index: number): number {
     if (index > this.last.index) return -1;
     const pieces = this.#pieces;
@@ -262,7 +268,7 @@ export class LogCache {
     return binarySearch(0, pieces.length, (at) => (pieces[at] as Piece).first > index) - 1;
   }
 
-  /** The position of the entry, with its term and chain value. Throws if it is not in the log. */
+  /** Returns the position of the entry, with its term and chain value. Throws if it is not in the log. */
   position(index: number): ChainPosition {
     if (index === this.#base.index) return this.#base;
     const known = index < this.#base.index ? this.#evictedLines.positionBefore(index) : undefined;
@@ -272,8 +278,8 @@ export class LogCache {
   }
 
   /**
-   * The lines of the entries [first, last], after the bytes in `prefix`. Throws if one of them is not in the log. Do not
-   * change the bytes.
+   * Returns the lines of the entries [first, last], after the bytes in `prefix`. Throws if one of them is not in the
+   * log. Do not change the bytes.
    */
   lines(first: number, last: number, prefix: readonly Uint8Array[] = []): Uint8Array {
     const parts = [...prefix];
@@ -311,7 +317,7 @@ export class LogCache {
   }
 }
 
-/** The position of a line, with its term and chain value. */
+/** Returns the position of a line, with its term and chain value. */
 function positionIn({ first, bytes, starts }: Piece, line: number): ChainPosition {
   const chain = readChain(bytes, starts[line + 1] ?? 0);
   return { index: first + line, term: readTerm(bytes, starts[line] ?? 0), chain };

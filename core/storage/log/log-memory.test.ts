@@ -201,7 +201,7 @@ describe('lines that are no longer in memory', () => {
     bench.storage.evictLog(3, 0);
     bench.disk.spoil(segmentPath(1), 1_000, Uint8Array.of(0x79));
     expect(() => bench.storage.linesBetween(logIndex(1), logIndex(2))).toThrow(
-      'the checksum of entry 1 does not hold',
+      'the checksum of entry 1 is wrong',
     );
   });
 });

@@ -32,7 +32,7 @@ export interface BadLine {
   readonly file: number;
   /** The number of the line in its file, from 1. */
   readonly line: number;
-  /** Start of the line in its file, in bytes. */
+  /** The start of the line in its file, in bytes. */
   readonly offset: number;
   /** The index of the entry that should be here, or that should come next. */
   readonly expected: number;
@@ -67,7 +67,7 @@ export const isDamaged = ({ bad, confirmed }: Scan, rules: StorageRules): boolea
 const BLOCK_BYTES = 256 * 1024;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** The header of a segment, or null if it is not a valid header of this format. */
+/** Returns the header of a segment, or null if it is not a valid header of this format. */
 export function readFirstLine(bytes: Uint8Array): SegmentHeader | null {
   const feed = bytes.indexOf(LINE_FEED);
   return feed < 0 ? null : readHeader(bytes, 0, feed);
@@ -109,9 +109,9 @@ export class LogScanner {
   }
 
   /**
-   * True if the invalid line belongs to a log that a snapshot had replaced, and a crash interrupted the removal of its
-   * files. Then `file` begins the new log, directly after the snapshot. The end of the old log may be incomplete, if
-   * none of its notes confirms it.
+   * Returns true if the invalid line belongs to a log that a snapshot had replaced, and a crash interrupted the removal
+   * of its files. Then `file` begins the new log, directly after the snapshot. The end of the old log may be
+   * incomplete, if none of its notes confirms it.
    */
   #isReplacedBy(file: SegmentFile): boolean {
     const [after, snapshot] = [readFirstLine(file.bytes)?.after ?? null, this.#snapshot];
@@ -141,15 +141,15 @@ export class LogScanner {
   #checkHeader(file: SegmentFile, feed: number, after: ChainPosition | null): string | null {
     if (after === null) {
       return isOtherFormat(file.bytes, 0, feed)
-        ? 'its format is of another version of this program'
-        : 'it is no segment header whose checksum holds';
+        ? 'another version of Relevo wrote it, in another format'
+        : 'it is not a segment header with a correct checksum';
     }
     if (after.index + 1 !== file.first) return `it begins with entry ${after.index + 1}`;
     const last = this.scan.last;
     if (this.#isFirst || samePosition(after, last) || this.#supersedes(after)) return null;
     if (after.index > last.index) return `entries ${last.index + 1} to ${after.index} are missing`;
-    if (after.index < last.index) return `entry ${file.first} stands in the segment before too`;
-    return `it continues another entry ${last.index} than the segment before ends with`;
+    if (after.index < last.index) return `entry ${file.first} is also in the previous segment`;
+    return `its header does not match entry ${last.index} at the end of the previous segment`;
   }
 
   /**
@@ -216,7 +216,14 @@ export class LogScanner {
       }
       if (isNoteAt(bytes, start)) {
         if (!this.#readNote(bytes, start, cursor)) {
-          this.#reject(fileNumber, file, start, line, 'it is no note whose checksum holds', false);
+          this.#reject(
+            fileNumber,
+            file,
+            start,
+            line,
+            'it is not a note with a correct checksum',
+            false,
+          );
           break;
         }
       } else {
@@ -270,7 +277,7 @@ export class LogScanner {
 
   #checkIndex(index: number): string | null {
     const expected = this.scan.last.index + 1;
-    return index === expected ? null : `it is entry ${index}, and entry ${expected} has to follow`;
+    return index === expected ? null : `it is entry ${index}, but entry ${expected} was expected`;
   }
 
   #readNote(bytes: Uint8Array, start: number, cursor: LineCursor): boolean {
@@ -315,7 +322,7 @@ export class LogScanner {
   }
 }
 
-/** The end of the last line that fits completely into a block. A longer line forms its own block. */
+/** Returns the end of the last line that fits completely into a block. A longer line forms its own block. */
 function endOfBlock(bytes: Uint8Array, from: number): number {
   const within = bytes.lastIndexOf(LINE_FEED, from + BLOCK_BYTES - 1);
   const feed = within >= from ? within : bytes.indexOf(LINE_FEED, from + BLOCK_BYTES);
@@ -323,13 +330,13 @@ function endOfBlock(bytes: Uint8Array, from: number): number {
 }
 
 const describeTruncation = (from: number): string =>
-  `a cut of the entries from ${from} on was under way`;
+  `the removal of the entries from ${from} on was interrupted`;
 
 const BRACE = '{'.charCodeAt(0);
 const encoder = new TextEncoder();
 const NOTE_START = encoder.encode('{"note":');
 const HEADER_START = encoder.encode('{"log":');
-/** More than the size of any note or header, in bytes. */
+/** No note or header is larger than this. */
 const SEALED_BYTES_MAX = 512;
 
 function startsWith(bytes: Uint8Array, at: number, start: Uint8Array): boolean {
@@ -342,7 +349,7 @@ function startsWith(bytes: Uint8Array, at: number, start: Uint8Array): boolean {
 const isNoteAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, NOTE_START);
 const isHeaderAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, HEADER_START);
 
-/** The end of a sealed line that starts at `at`, without its line feed. */
+/** Returns the end of a sealed line that starts at `at`, without its line feed. */
 function endOfSealed(bytes: Uint8Array, at: number): number {
   const limit = Math.min(bytes.length, at + SEALED_BYTES_MAX);
   for (let offset = at; offset < limit; offset++) {
@@ -351,5 +358,5 @@ function endOfSealed(bytes: Uint8Array, at: number): number {
   return at;
 }
 
-const samePosition = (one: ChainPosition, other: ChainPosition): boolean =>
-  one.index === other.index && one.term === other.term && one.chain === other.chain;
+const samePosition = (a: ChainPosition, b: ChainPosition): boolean =>
+  a.index === b.index && a.term === b.term && a.chain === b.chain;

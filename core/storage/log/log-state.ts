@@ -7,7 +7,7 @@
 export interface Note {
   /** All entries up to here are synced. */
   readonly synced: number;
-  /** All entries up to here are known to be committed, and are synced here. At most `synced`. */
+  /** All entries up to here are known to be committed, and are synced here. It is at most `synced`. */
   readonly committed: number;
 }
 
@@ -37,7 +37,7 @@ export interface Segment {
   readonly first: number;
   /** The entry before that one, as in its header. */
   readonly after: ChainPosition;
-  /** Size of the file, in bytes. */
+  /** The size of the file, in bytes. */
   size: number;
   /** The offset of each entry's line, in bytes. */
   readonly positions: number[];

@@ -3,7 +3,7 @@
  * changes nothing, and verifies no checksums: that is the job of `inspect.ts`.
  */
 import { LOG, segmentPath, parseFileNumbers } from '../paths.js';
-import { contentOf } from './entry-line.js';
+import { extractContent } from './entry-line.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { listDirectory, perform, type Steps } from '../disk/steps.js';
 
@@ -40,7 +40,7 @@ interface ReadPosition {
 const startOf = (segment: number): ReadPosition => ({ segment, offset: 0, mark: '' });
 
 export class LogTail {
-  #place: ReadPosition | null = null;
+  #position: ReadPosition | null = null;
   #lastIndex = 0;
   /** The first entry of each term that was read. Index and term identify an entry (Raft paper, section 5.3). */
   #terms: { readonly index: number; readonly term: number }[] = [];
@@ -54,15 +54,15 @@ export class LogTail {
     const segments = parseFileNumbers(yield* listDirectory(LOG));
     const [oldest] = segments;
     if (oldest === undefined) return;
-    const place = this.#place ?? startOf(segments.at(-2) ?? oldest);
-    const continues = yield* this.#readFrom(place, onEvent);
+    const position = this.#position ?? startOf(segments.at(-2) ?? oldest);
+    const continues = yield* this.#readFrom(position, onEvent);
     for (const segment of segments) {
-      if (continues && segment <= place.segment) continue;
+      if (continues && segment <= position.segment) continue;
       if (!(yield* this.#readFrom(startOf(segment), onEvent))) return;
     }
   }
 
-  /** Returns false if the place no longer exists. */
+  /** Returns false if the position no longer exists. */
   *#readFrom(
     { segment, offset, mark }: ReadPosition,
     onEvent: (event: LogEvent) => void,
@@ -77,8 +77,8 @@ export class LogTail {
       start = end + 1;
       const [, index, term] = ENTRY.exec(line) ?? [];
       if (index === undefined) continue;
-      this.#place = { segment, offset: from + start, mark: `${line.slice(1 - MARK_BYTES)}\n` };
-      const content = contentOf(line);
+      this.#position = { segment, offset: from + start, mark: `${line.slice(1 - MARK_BYTES)}\n` };
+      const content = extractContent(line);
       this.#add({ type: 'entry', index: Number(index), term: Number(term), content }, onEvent);
     }
     return true;

@@ -9,7 +9,7 @@
 import type { Entry } from '../../raft/index.js';
 import type { ChainPosition, LogProgress, LogState, Note, Piece, Segment } from './log-state.js';
 import { LogCache } from './log-cache.js';
-import { noteLine } from './notes-and-headers.js';
+import { encodeNote } from './notes-and-headers.js';
 import { readPiece } from './evicted-lines.js';
 import { LOG, segmentPath } from '../paths.js';
 import type { DiskRequests } from '../disk/requests.js';
@@ -135,7 +135,7 @@ export class LogWriter {
     const note = this.#nextNote();
     const active = this.#segments.at(-1);
     if (note === null || active === undefined) return;
-    const data = noteLine(note);
+    const data = encodeNote(note);
     // The note of synced entries must survive a power failure. The commit index in it is not essential.
     const op = note.synced > progress.noted.synced ? 'append-sync' : 'append';
     const path = segmentPath(active.first);
@@ -207,7 +207,10 @@ export class LogWriter {
     this.cache.evict(Math.min(applied, this.#progress.durable - 1), bytesMax);
   }
 
-  /** The lowest index for which the lines after it, up to `last`, have at most `bytesMax` bytes. On disk, their notes count too. */
+  /**
+   * Returns the lowest index for which the lines after it, up to `last`, have at most `bytesMax` bytes. On disk, their
+   * notes count too.
+   */
   reach(last: number, bytesMax: number): number {
     let [index, left] = this.cache.reach(last, bytesMax);
     if (index > this.cache.evicted || this.#requests.disk.readNow === undefined) return index;
@@ -253,7 +256,7 @@ export class LogWriter {
     const operations: DiskOperation[] = [];
     let prefix: Uint8Array[] = [];
     if (note !== null) {
-      prefix = [noteLine(note)];
+      prefix = [encodeNote(note)];
       progress.noted = note;
     }
     progress.noteAt = null;

@@ -12,7 +12,7 @@ import type { Owner } from '../types.js';
 /** The position before the first entry of a new cluster. */
 export const BEGINNING: ChainPosition = Object.freeze({ index: 0, term: 0, chain: 0 });
 
-export const noteLine = (note: Note): Uint8Array =>
+export const encodeNote = (note: Note): Uint8Array =>
   seal('note', { synced: note.synced, committed: note.committed });
 
 /** The owner of the segment, and the position before its first entry. */
@@ -21,7 +21,7 @@ export interface SegmentHeader {
   readonly after: ChainPosition;
 }
 
-export const headerLine = ({ owner, after }: SegmentHeader): Uint8Array =>
+export const encodeHeader = ({ owner, after }: SegmentHeader): Uint8Array =>
   seal('log', {
     format: FORMAT,
     clusterId: owner.clusterId,
@@ -49,7 +49,7 @@ export function readHeader(bytes: Uint8Array, start: number, end: number): Segme
   return { owner: { clusterId, storeId }, after };
 }
 
-/** True if the bytes are a valid header of another format version. */
+/** Returns true if the bytes are a valid header of another format version. */
 export function isOtherFormat(bytes: Uint8Array, start: number, end: number): boolean {
   const { format } = asObject(unseal('log', bytes, start, end));
   return isCount(format) && format !== FORMAT;

@@ -3,8 +3,8 @@
  * recovery execute them. Their order matters: a crash between any two of them must not leave a gap in the log.
  */
 import type { ChainPosition, Segment } from './log-state.js';
-import { cutFile } from '../metadata-files.js';
-import { headerLine } from './notes-and-headers.js';
+import { encodeCut } from '../metadata-files.js';
+import { encodeHeader } from './notes-and-headers.js';
 import { CUT, LOG, segmentPath } from '../paths.js';
 import type { StorageRules } from '../rules.js';
 import type { DiskOperation, Owner } from '../types.js';
@@ -20,7 +20,7 @@ export function newSegment(
   owner: Owner,
   after: ChainPosition,
 ): { segment: Segment; header: Uint8Array } {
-  const header = headerLine({ owner, after });
+  const header = encodeHeader({ owner, after });
   return { segment: { first: after.index + 1, after, size: header.length, positions: [] }, header };
 }
 
@@ -61,7 +61,7 @@ function truncateSegment(
   const operations: DiskOperation[] = [{ op: 'truncate', path, size: position }];
   if (rules.syncsTruncation()) operations.push({ op: 'sync', path });
   if (!rules.announcesCut()) return operations;
-  const announcement = replaceFile(CUT, cutFile({ owner, from }), LOG, rules);
+  const announcement = replaceFile(CUT, encodeCut({ owner, from }), LOG, rules);
   return [...announcement, ...operations, ...finishTruncation(rules)];
 }
 

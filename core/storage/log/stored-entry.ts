@@ -1,6 +1,6 @@
 /**
- * Raft entries that refer to the bytes of their log line. With them, a follower writes the leader's lines without encoding
- * them again. A long command is also in memory only once, as bytes, and is decoded when it is applied.
+ * Raft entries that refer to the bytes of their log line. With them, a follower writes the leader's lines without
+ * encoding them again. A long command is also in memory only once, as bytes, and is decoded when it is applied.
  */
 import type { Entry, EntryBody } from '../../raft/index.js';
 import { TAIL_BYTES, decodeUtf8 } from '../sealed-line.js';
@@ -27,12 +27,12 @@ export class StoredEntry implements Entry {
     this.#at = at;
   }
 
-  /** The run with the line of the entry, or null if it has none. */
+  /** Returns the run with the line of the entry, or null if it has none. */
   static runOf(entry: Entry | undefined): LineRun | null {
     return entry !== undefined && #run in entry ? entry.#run : null;
   }
 
-  /** The number of the entry's line in its run, or -1. */
+  /** Returns the number of the entry's line in its run, or -1. */
   static lineInRun(entry: Entry | undefined): number {
     return entry !== undefined && #at in entry ? entry.#at : -1;
   }
@@ -44,8 +44,9 @@ const OPENING_BYTES = 400;
 export const COMMA = ','.charCodeAt(0);
 
 /**
- * Returns an equal entry whose text is decoded from its line when it is needed, so that it is in memory only once. Short texts
- * stay, because the objects that replace them need as much. `run` has its line, and begins with the entry `first`.
+ * Returns an equal entry whose text is decoded from its line when it is needed, so that it is in memory only once.
+ * Short texts stay, because the objects that replace them need as much. `run` has its line, and begins with the entry
+ * `first`.
  */
 export function withLazyText(entry: Entry, run: LineRun & { readonly first: number }): Entry {
   const { index, term: entryTerm, body } = entry;
@@ -69,7 +70,7 @@ export function createLazyEntry(
   return new StoredEntry(index, entryTerm, new StoredCommand(length, run, at), run, at);
 }
 
-/** Where the text of line `at` begins: after the index and the term. */
+/** Returns where the text of line `at` begins: after the index and the term. */
 function textStart({ bytes, starts }: LineRun, at: number): number {
   return bytes.indexOf(COMMA, bytes.indexOf(COMMA, starts[at]) + 1) + 1;
 }

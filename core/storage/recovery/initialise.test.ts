@@ -1,8 +1,8 @@
 /** R38: whose directory it is, and whether it is one yet. */
 import { nodeId, term } from '../../raft/index.js';
 import { BENCH_EXPECTATION, StorageHarness } from '../../../simulator/cluster/index.js';
-import { snapshotHeader } from '../snapshot/snapshot-file.js';
-import { footerOf } from '../snapshot/line-file.js';
+import { encodeSnapshotHeader } from '../snapshot/snapshot-file.js';
+import { encodeFooter } from '../snapshot/line-file.js';
 import { crc32 } from '../crc32.js';
 import { snapshotPath, segmentPath } from '../paths.js';
 import { Storage } from '../storage.js';
@@ -109,10 +109,10 @@ function madeFor(owner: Partial<Owner>): StorageHarness {
 }
 
 function snapshotOf(clusterId: string, index: number): Uint8Array {
-  const header = snapshotHeader({
+  const header = encodeSnapshotHeader({
     clusterId,
     at: { index, term: 1, chain: 1 },
     membership: MEMBERSHIP,
   });
-  return concatenate([header, footerOf(0, crc32(header))]);
+  return concatenate([header, encodeFooter(0, crc32(header))]);
 }

@@ -3,7 +3,7 @@
  * without it counts as blank, so a first start that crashes can simply be repeated.
  */
 import { term, type Vote } from '../../raft/index.js';
-import { identityFile, voteFile } from '../metadata-files.js';
+import { encodeIdentity, encodeVote } from '../metadata-files.js';
 import { BEGINNING } from '../log/notes-and-headers.js';
 import { DATA, IDENTITY, LOG, QUARANTINE, README, segmentPath, VOTE } from '../paths.js';
 import { RULES } from '../rules.js';
@@ -73,25 +73,25 @@ export function* initialise(
   yield* performAll([
     { op: 'sync-directory', path: LOG },
     { op: 'sync-directory', path: DATA },
-    ...replaceFile(VOTE, voteFile({ owner: identity, vote }), '.', RULES),
-    ...replaceFile(IDENTITY, identityFile(identity), '.', RULES),
+    ...replaceFile(VOTE, encodeVote({ owner: identity, vote }), '.', RULES),
+    ...replaceFile(IDENTITY, encodeIdentity(identity), '.', RULES),
   ]);
 }
 
 /**
- * Makes the directory of a node without data blank, so that it can be initialised for another cluster. The vote goes first,
- * because a directory with a vote is not blank.
+ * Makes the directory of a node without data blank, so that it can be initialised for another cluster. The vote goes
+ * first, because a directory with a vote is not blank.
  */
 export function* forget(identity: Identity): Steps<void> {
   const vote = { term: term(0), votedFor: null };
   yield* performAll([
-    ...replaceFile(VOTE, voteFile({ owner: identity, vote }), '.', RULES),
+    ...replaceFile(VOTE, encodeVote({ owner: identity, vote }), '.', RULES),
     { op: 'remove', path: IDENTITY },
     { op: 'sync-directory', path: '.' },
   ]);
 }
 
-/** The operations that create a log whose first entry follows `after`. */
+/** Returns the operations that create a log whose first entry follows `after`. */
 export function emptyLog(identity: Identity, after: ChainPosition): readonly DiskOperation[] {
   const { header, segment } = newSegment(identity, after);
   return newFile(segmentPath(segment.first), header);

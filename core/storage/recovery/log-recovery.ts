@@ -33,7 +33,8 @@ export function* readSegments(
   identity: Identity,
 ): Steps<SegmentFile[]> {
   const found = parseFileNumbers(names);
-  if (found.length === 0) throw damaged(`${LOG}/ holds no segment, and a node always has one`);
+  if (found.length === 0)
+    throw damaged(`${LOG}/ has no log file, but a node always has at least one`);
   const files: SegmentFile[] = [];
   for (const first of found) {
     const bytes = (yield* readFile(segmentPath(first))) ?? NOTHING;
@@ -53,8 +54,8 @@ export function validateLog(scan: Scan, rules: StorageRules): void {
   const location = `${bad.path}, line ${bad.line}: ${bad.why}`;
   const explanation =
     confirmed >= bad.expected
-      ? `Entry ${bad.expected} belongs there or behind, and entries up to ${confirmed} were synced: this is damage, not a write that a crash cut short`
-      : 'This is damage: no crash leaves it so';
+      ? `Entry ${bad.expected} should be at or after that line, and entries up to ${confirmed} were synced: this is damage, not a write that a crash interrupted`
+      : 'This is damage: a crash cannot cause it';
   throw damaged(`${location}. ${explanation}`);
 }
 
@@ -67,7 +68,7 @@ export function* repairLog(
 ): Steps<void> {
   const { bad, superseded } = scan;
   for (const { first } of files.slice(0, superseded)) {
-    remarks.push(`removed ${segmentPath(first)}: the snapshot stands for it`);
+    remarks.push(`removed ${segmentPath(first)}: the snapshot replaces it`);
     yield* perform({ op: 'remove', path: segmentPath(first) });
   }
   if (superseded > 0) yield* performAll(syncDirectory(LOG, rules));
@@ -90,7 +91,7 @@ function* truncateFile(
 ): Steps<void> {
   const path = segmentPath(first);
   const explanation = bad.isCut
-    ? 'They contradicted their leader, and had to go.'
+    ? 'These entries conflicted with the log of the leader.'
     : `No note confirms entry ${bad.expected}: this was never synced, so nothing was acknowledged from it.`;
   const reason = `Cut from ${path} at byte ${offset} when the node started. ${bad.path}, line ${bad.line}: ${bad.why}. ${explanation}`;
   yield* copyToQuarantine(path, bytes.subarray(offset), reason, rules);
@@ -119,7 +120,9 @@ export function* reconcileWithSnapshot(
   if (snapshot !== null && !containsPosition(scan, snapshot, rules)) {
     const replaced = planReplacement(owner, segments, snapshot, rules);
     yield* performAll(replaced.operations);
-    remarks.push(`the log ended at ${last.index}: the snapshot of ${snapshot.index} replaces it`);
+    remarks.push(
+      `the log ended at ${last.index}: the snapshot at entry ${snapshot.index} replaces it`,
+    );
     const { index } = snapshot;
     const progress = initialProgress(index, index, index);
     return {

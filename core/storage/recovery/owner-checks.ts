@@ -33,7 +33,7 @@ export function checkOwner(path: string, { clusterId, storeId }: Owner, identity
 /** No header is larger than this. */
 const HEADER_BYTES_MAX = 64 * 1024;
 
-/** The header of a snapshot, or null if it is not valid. */
+/** Returns the header of a snapshot, or null if it is not valid. */
 export function* loadSnapshotHeader(path: string): Steps<SnapshotHeader | null> {
   const { data } = yield* perform({ op: 'read', path, offset: 0, length: HEADER_BYTES_MAX });
   const feed = data?.indexOf(LINE_FEED) ?? -1;
@@ -42,4 +42,4 @@ export function* loadSnapshotHeader(path: string): Steps<SnapshotHeader | null> 
 
 /** Returns the id for a message. A foreign file may contain control characters, so an invalid id is not printed. */
 export const printableId = (id: string): string =>
-  /^[\p{L}\p{N}._-]{1,64}$/u.test(id) ? id : 'whose id is no id';
+  /^[\p{L}\p{N}._-]{1,64}$/u.test(id) ? id : '(invalid id)';

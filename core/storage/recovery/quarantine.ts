@@ -42,7 +42,7 @@ export function* prepareQuarantine(path: string, reason: string): Steps<string> 
   yield* performAll([{ op: 'make-directory', path: QUARANTINE }]);
   const names = (yield* listDirectory(QUARANTINE)).filter((name) => /^[0-9]{4,}-/.test(name));
   const numbers = [...new Set(names.map((name) => Number.parseInt(name, 10)))];
-  numbers.sort((one, other) => one - other);
+  numbers.sort((a, b) => a - b);
   const expired = new Set(numbers.slice(0, Math.max(0, numbers.length - KEPT_MAX + 1)));
   for (const name of names) {
     if (!expired.has(Number.parseInt(name, 10))) continue;

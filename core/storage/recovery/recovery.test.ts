@@ -6,7 +6,7 @@ import {
   type RecoveredWithLines,
 } from '../../../simulator/cluster/index.js';
 import { segmentPath } from '../paths.js';
-import { noteLine } from '../log/notes-and-headers.js';
+import { encodeNote } from '../log/notes-and-headers.js';
 import {
   withSnapshot,
   isRefusal,
@@ -126,7 +126,7 @@ describe('rule 41: lines that are not where they were', () => {
 
     expect(found).toMatchObject({
       message: expect.stringMatching(
-        /^log\/0{19}1\.jsonl, line 8: its checksum is [0-9a-f]{8}, and [0-9a-f]{8} was expected\. Entry 5 belongs there or behind, and entries up to 9 were synced: this is damage, not a write that a crash cut short\. Nothing was changed\. Restore/,
+        /^log\/0{19}1\.jsonl, line 8: its checksum is [0-9a-f]{8}, and [0-9a-f]{8} was expected\. Entry 5 should be at or after that line, and entries up to 9 were synced: this is damage, not a write that a crash interrupted\. Nothing was changed\. Restore/,
       ) as unknown,
     });
     expect(untouched).toBe(true);
@@ -199,7 +199,7 @@ test('a torn tail of the log that a snapshot has replaced is no damage', () => {
   const { found } = withFile(bench, segmentPath(1), torn);
 
   expect(found).toMatchObject({ base: { index: 10 }, commitIndex: 12 });
-  expect(JSON.stringify(found)).toContain('the snapshot stands for it');
+  expect(JSON.stringify(found)).toContain('the snapshot replaces it');
   // Without its snapshot, the same is a hole.
   bench.disk.plant('data/00000000000000000010.jsonl', null);
   expect(withFile(bench, segmentPath(1), torn).found).toMatchObject({ code: 'damaged' });
@@ -240,7 +240,7 @@ test('a disk that fails while recovery reads or syncs is named', () => {
 test('a note that confirms more than the log holds is not believed', () => {
   const bench = written();
   const file = bench.file(LOG);
-  const note = noteLine({ synced: 12, committed: 12 });
+  const note = encodeNote({ synced: 12, committed: 12 });
   const longer = new Uint8Array(file.length + note.length);
   longer.set(file);
   longer.set(note, file.length);

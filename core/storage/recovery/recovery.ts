@@ -4,9 +4,8 @@
  */
 import { isOfCluster } from '../../session/cluster-id.js';
 import { logIndex, term, type SnapshotMeta } from '../../raft/index.js';
-import { checkCommitted } from '../committed.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from '../snapshot/snapshot-file.js';
-import { readCut, readIdentity, readVote, type Cut } from '../metadata-files.js';
+import { readCut, readIdentity, readVote, type Cut, checkCommitted } from '../metadata-files.js';
 import { checkCluster, checkOwner, loadSnapshotHeader, printableId } from './owner-checks.js';
 import {
   snapshotPath,
@@ -147,12 +146,12 @@ function* checkBlank(log: readonly string[], data: readonly string[]): Steps<Bla
   const vote = yield* readFile(VOTE);
   if (vote !== null && readVote(vote)?.vote.term !== 0) usedFile ??= VOTE;
   if (usedFile !== null) throw damaged(`${IDENTITY} is missing beside ${usedFile}`);
-  return { code: 'blank', message: 'the directory holds no node yet' };
+  return { code: 'blank', message: 'the directory has no data of a node yet' };
 }
 
 /**
- * True if a line after the first one begins like an entry or a note. Other bytes there may remain from the longer
- * header of an earlier attempt: after a crash, a file may have its length, but not its content.
+ * Returns true if a line after the first one begins like an entry or a note. Other bytes there may remain from the
+ * longer header of an earlier attempt: after a crash, a file may have its length, but not its content.
  */
 function holdsMoreThanHeader(bytes: Uint8Array): boolean {
   for (let feed = bytes.indexOf(LINE_FEED); feed >= 0; feed = bytes.indexOf(LINE_FEED, feed + 1)) {
@@ -164,7 +163,7 @@ function holdsMoreThanHeader(bytes: Uint8Array): boolean {
 function checkIdentity(bytes: Uint8Array, expected: ExpectedIdentity, remarks: string[]): Identity {
   const identity = readIdentity(bytes);
   if (identity === null) {
-    throw damaged(`${IDENTITY}, line 1: it is no identity whose checksum holds`);
+    throw damaged(`${IDENTITY}, line 1: it is not an identity with a correct checksum`);
   }
   if (typeof identity === 'number') {
     throw new Refused({
@@ -207,7 +206,7 @@ function* recoverVote(
     });
   }
   const found = readVote(bytes);
-  if (found === null) throw damaged(`${VOTE}, line 1: it is no vote whose checksum holds`);
+  if (found === null) throw damaged(`${VOTE}, line 1: it is not a vote with a correct checksum`);
   checkOwner(VOTE, found.owner, identity);
   return found.vote;
 }
@@ -240,12 +239,13 @@ function* readSnapshot(index: number, state: StateReader): Steps<SnapshotContent
   yield* readParts(snapshotPath(index), (part) => reader.feed(part));
   const contents = reader.finish();
   if (typeof contents === 'string' || contents.header.at.index === index) return contents;
-  return `line 1 says that it is of index ${contents.header.at.index}`;
+  return `line 1 says that it has index ${contents.header.at.index}`;
 }
 
 function checkCut(bytes: Uint8Array, identity: Identity): Cut {
   const cut = readCut(bytes);
-  if (cut === null) throw damaged(`${CUT}, line 1: it is no cut whose checksum holds`);
+  if (cut === null)
+    throw damaged(`${CUT}, line 1: it is not a truncation record with a correct checksum`);
   checkOwner(CUT, cut.owner, identity);
   return cut;
 }
@@ -268,9 +268,10 @@ function checkSnapshotFitsLog({ newest, bad }: FoundSnapshots, scan: Scan): void
   }
   const index = newest?.header.at.index ?? 0;
   if (base.index > index) {
-    const has = newest === null ? 'there is no snapshot' : `the newest snapshot is of ${index}`;
+    const has =
+      newest === null ? 'there is no snapshot' : `the newest snapshot ends at entry ${index}`;
     throw damaged(
-      `${segmentPath(base.index + 1)}, line 1: the log begins behind entry ${base.index}, and ${has}`,
+      `${segmentPath(base.index + 1)}, line 1: the log begins after entry ${base.index}, and ${has}`,
     );
   }
 }
@@ -294,7 +295,7 @@ function* clearSnapshots(
 ): Steps<void> {
   if (bad !== null) {
     const path = snapshotPath(bad.index);
-    const reason = `${path}: ${bad.why}. An older snapshot and the whole log behind it were there, so it was not needed.`;
+    const reason = `${path}: ${bad.why}. An older snapshot and the whole log after it exist, so it was not needed.`;
     yield* moveToQuarantine(path, DATA, reason, rules);
     remarks.push(`set ${path} aside in ${QUARANTINE}/: ${bad.why}`);
   }

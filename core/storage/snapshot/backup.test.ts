@@ -2,9 +2,9 @@ import zlib from 'node:zlib';
 import fc from 'fast-check';
 import { LINE_BYTES_MAX } from './line-file.js';
 import { backupReader, backupWriter, type BackupHeader } from './backup.js';
-import { snapshotHeader } from './snapshot-file.js';
+import { encodeSnapshotHeader } from './snapshot-file.js';
 import { crc32, useNativeCrc32 } from '../crc32.js';
-import { footerOf } from './line-file.js';
+import { encodeFooter } from './line-file.js';
 
 const LINES = [
   '{"state":{"revision":6}}',
@@ -64,13 +64,13 @@ test('what goes in comes out, and every line of it is text', () => {
 
 test("a node's own data file is a backup too", () => {
   const at = { index: 9, term: 2, chain: 77 };
-  const header = snapshotHeader({
+  const header = encodeSnapshotHeader({
     clusterId: 'c0ffee',
     at,
     membership: { voters: [], learners: [] },
   });
   const body = Buffer.concat([header, ...LINES.map((line) => Buffer.from(`${line}\n`))]);
-  const footer = footerOf(LINES.length, crc32(body, 0, body.length, 0));
+  const footer = encodeFooter(LINES.length, crc32(body, 0, body.length, 0));
   const expected: Backup = { clusterId: 'c0ffee', takenAt: null, stateLines: LINES };
   expect(readBackup(Buffer.concat([body, footer]))).toEqual(expected);
 });
@@ -89,7 +89,7 @@ test('a file that ends too soon, or goes on, is noticed', () => {
   for (let length = 0; length < whole.length; length++) {
     expect([length, typeof readBackup(whole.subarray(0, length))]).toEqual([length, 'string']);
   }
-  expect(readBackup(Buffer.concat([whole, Buffer.from('x\n')]))).toMatch(/is no footer/);
+  expect(readBackup(Buffer.concat([whole, Buffer.from('x\n')]))).toMatch(/is not a footer/);
 });
 
 test('a line that is lost, doubled or moved is noticed', () => {

@@ -4,7 +4,7 @@
  * backup too.
  */
 import { logIndex, nodeId, term, type Vote } from '../../raft/index.js';
-import { snapshotHeader, readSnapshotHeader } from './snapshot-file.js';
+import { encodeSnapshotHeader, readSnapshotHeader } from './snapshot-file.js';
 import { emptyLog, initialise } from '../recovery/initialise.js';
 import { lineFile, LineFileReader, LineFileWriter, type HeaderParser } from './line-file.js';
 import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
@@ -17,7 +17,7 @@ import { writePart, finishFile } from '../disk/file-operations.js';
 export interface BackupHeader {
   /** The cluster that the backup was taken from. */
   readonly clusterId: string;
-  /** Time of the backup in ISO 8601. Null for a node's snapshot file, which does not contain it. */
+  /** The time of the backup in ISO 8601. It is null for a node's snapshot file, which does not contain it. */
   readonly takenAt: string | null;
 }
 
@@ -61,7 +61,7 @@ export function* restoreDirectory(
     voters: membership.voters,
     askedToLead: false,
   };
-  const snapshot = snapshotHeader({ clusterId, at: BASE, membership });
+  const snapshot = encodeSnapshotHeader({ clusterId, at: BASE, membership });
   const vote: Vote = { term: term(BASE.term), votedFor: null };
   yield* initialise(identity, vote, function* () {
     yield* performAll(writeSnapshot(snapshotPath(index), lineFile(snapshot, stateLines)));

@@ -14,7 +14,10 @@ const encoder = new TextEncoder();
 const FIRST_STATE_LINE = 2;
 /** Lines are collected up to about this number of characters before they are encoded. */
 const PART_CHARS = 64 * 1024;
-/** Limit for one line with its line feed, in bytes. The largest key and value take 64 MiB. V8 does not support strings of 512 MiB. */
+/**
+ * The limit for one line with its line feed, in bytes. The largest key and value take 64 MiB. V8 does not support
+ * strings of 512 MiB.
+ */
 export const LINE_BYTES_MAX = 72 * 1024 * 1024;
 /** The reader holds the last complete line, and the beginning of the next one. */
 const REST_BYTES_MAX = 2 * LINE_BYTES_MAX;
@@ -24,7 +27,7 @@ export class LineTooLong extends Error {
   override readonly name = 'LineTooLong';
 }
 
-export const footerOf = (lines: number, crc: number): Uint8Array =>
+export const encodeFooter = (lines: number, crc: number): Uint8Array =>
   encoder.encode(`{"end":{"lines":${lines},"crc":"${hex(crc)}"}}\n`);
 
 /** Writes such a file line by line, and returns its parts as they become full. */
@@ -63,7 +66,7 @@ export class LineFileWriter {
 
   /** Returns the rest of the file. */
   end(): Uint8Array {
-    return concatenate([this.#takePart(), footerOf(this.#lines, this.#crc)]);
+    return concatenate([this.#takePart(), encodeFooter(this.#lines, this.#crc)]);
   }
 
   #takePart(): Uint8Array {
@@ -76,7 +79,7 @@ export class LineFileWriter {
   }
 }
 
-/** The bytes of a file, in parts. */
+/** Returns the bytes of a file, in parts. */
 export function* lineFile(
   header: Uint8Array,
   stateLines: Iterable<string>,
@@ -114,7 +117,7 @@ class ReadProgress {
 
 export interface LineFile<Header> {
   readonly header: Header;
-  /** Size of the whole file, in bytes. */
+  /** The size of the whole file, in bytes. */
   readonly size: number;
   /** The checksum in the footer. */
   readonly crc: number;
@@ -175,7 +178,7 @@ export class LineFileReader<Header> {
       this.#header = this.#headerParser.read(bytes, 0, from - 1);
       if (this.#header === null) {
         this.#fail(
-          `line 1 is no ${this.#headerParser.name} header of this format whose checksum holds`,
+          `line 1 is not the header of a Relevo ${this.#headerParser.name}: its format or its checksum is wrong`,
         );
         return;
       }
@@ -201,12 +204,13 @@ export class LineFileReader<Header> {
     if (fault !== null) return fault;
     if (header === null) return 'it has no footer: its end is missing';
     const footer = decodeUtf8(concatenate(rest));
-    if (footer !== decodeUtf8(footerOf(lines, crc))) return describeBadFooter(footer, lines, crc);
+    if (footer !== decodeUtf8(encodeFooter(lines, crc)))
+      return describeBadFooter(footer, lines, crc);
     return { header, size, crc };
   }
 }
 
-/** The number of lines before the first one that is not UTF-8. */
+/** Returns the number of lines before the first one that is not UTF-8. */
 function linesBeforeFault(bytes: Uint8Array): number {
   let lines = 0;
   for (let start = 0; start < bytes.length; lines++) {
@@ -220,10 +224,10 @@ function linesBeforeFault(bytes: Uint8Array): number {
 function describeBadFooter(footer: string | null, lines: number, crc: number): string {
   const match = /^\{"end":\{"lines":([0-9]+),"crc":"([0-9a-f]{8})"\}\}\n$/.exec(footer ?? '');
   if (match === null)
-    return `line ${lines + FIRST_STATE_LINE} is no footer: the end of the file is missing`;
+    return `line ${lines + FIRST_STATE_LINE} is not a footer: the end of the file is missing`;
   if (Number(match[1]) !== lines) return `its footer counts ${match[1]} lines, and it has ${lines}`;
   const written = match[2] ?? '';
   if (fromHex(written) === crc)
-    return `its footer (line ${lines + FIRST_STATE_LINE}) is not written as it has to be`;
+    return `its footer (line ${lines + FIRST_STATE_LINE}) has the wrong format`;
   return `its checksum is ${hex(crc)}, and its footer (line ${lines + FIRST_STATE_LINE}) says ${written}`;
 }

@@ -28,7 +28,7 @@ export interface SnapshotContents {
 /** Ignores the lines, for callers that only check whether a snapshot is valid. */
 export const NO_READER: StateReader = Object.freeze({ add: () => undefined });
 
-export const snapshotHeader = (header: SnapshotHeader): Uint8Array => {
+export const encodeSnapshotHeader = (header: SnapshotHeader): Uint8Array => {
   const { clusterId, at, membership } = header;
   return seal('snapshot', {
     format: FORMAT,

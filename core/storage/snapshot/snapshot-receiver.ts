@@ -18,7 +18,7 @@ interface Incoming {
   /** How many bytes the disk has written, and how many it was given. */
   stored: number;
   submitted: number;
-  /** Set when the file is complete and verified. */
+  /** This is set when the file is complete and verified. */
   contents: SnapshotContents | null;
   /** True when the `StateReader` is finished with the lines. Then the file is renamed. */
   finished: boolean;
@@ -137,8 +137,8 @@ const storedEvent = ({ index }: SnapshotMeta, offset: number): StorageEvent => (
   offset,
 });
 
-const isSame = (one: SnapshotMeta, other: SnapshotMeta): boolean =>
-  one.index === other.index && one.term === other.term && one.size === other.size;
+const isSame = (a: SnapshotMeta, b: SnapshotMeta): boolean =>
+  a.index === b.index && a.term === b.term && a.size === b.size;
 
 function findMismatch(
   { header, meta }: SnapshotContents,
@@ -149,7 +149,7 @@ function findMismatch(
     return `it belongs to cluster ${header.clusterId}, and this node belongs to cluster ${owner.clusterId}`;
   }
   if (!isSame(meta, announced)) {
-    return `it is of index ${meta.index}, term ${meta.term}, and ${announced.index}, term ${announced.term} was announced`;
+    return `it has index ${meta.index}, term ${meta.term}, and ${announced.index}, term ${announced.term} was announced`;
   }
   const members = membershipText(meta.membership);
   return members === membershipText(announced.membership)

@@ -4,7 +4,7 @@
  * with one write at a time.
  */
 import type { SnapshotMeta, LogIndex } from '../../raft/index.js';
-import { snapshotHeader, type SnapshotContents } from './snapshot-file.js';
+import { encodeSnapshotHeader, type SnapshotContents } from './snapshot-file.js';
 import { LineFileWriter } from './line-file.js';
 import type { ChainPosition } from '../log/log-state.js';
 import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
@@ -24,7 +24,7 @@ export interface SnapshotSource {
    * end.
    */
   next(linesMax: number, charsMax: number): readonly string[] | null;
-  /** Called when no more lines are needed. */
+  /** This is called when no more lines are needed. */
   close(): void;
 }
 
@@ -34,7 +34,7 @@ interface SnapshotInProgress {
   /** Parts of the file that are not submitted yet, and their size in bytes. */
   parts: Uint8Array[];
   pendingBytes: number;
-  /** Size of the submitted part of the file, in bytes. */
+  /** The size of the submitted part of the file, in bytes. */
   size: number;
   /** True while a write is in progress. */
   busy: boolean;
@@ -55,7 +55,7 @@ const WRITE_BYTES = 256 * 1024;
  * because both use the same disk.
  */
 const SYNC_BYTES = 8 * 1024 * 1024;
-/** Limits for the lines that are encoded at once. */
+/** The limits for the lines that are encoded at once. */
 const BATCH_LINES_MAX = 128;
 const BATCH_CHARS_MAX = 64 * 1024;
 /** A replaced snapshot is kept for this time after it was last read, so that a transfer can finish. */
@@ -75,7 +75,7 @@ export class Snapshots {
   #source: SnapshotSource | null = null;
   /** Snapshots that are being sent to other nodes. */
   #kept: readonly number[] = [];
-  /** A complete snapshot that is reported when the ones that it replaces are removed. Null if there is none. */
+  /** A complete snapshot that is reported when the ones that it replaces are removed. It is null if there is none. */
   #saving: SnapshotMeta | null = null;
   /** When `sweep` is due, or Infinity. */
   deadline = Infinity;
@@ -109,7 +109,7 @@ export class Snapshots {
     this.abandon();
     const { clusterId } = this.#owner;
     const file = new LineFileWriter(
-      snapshotHeader({ clusterId, at, membership: marker.membership }),
+      encodeSnapshotHeader({ clusterId, at, membership: marker.membership }),
     );
     this.#writing = {
       marker,

@@ -562,6 +562,6 @@ const MESSAGE_MISSING = 'a part of the answer is missing; try again';
 const NOT_YOUR_SESSION: Settlement = {
   outcome: 'refused',
   code: 'session-expired',
-  message: 'the session has ended, never was, or belongs to somebody else; open a new one.',
+  message: 'the session has ended, never existed, or belongs to another user; open a new one.',
   requestId: null,
 };

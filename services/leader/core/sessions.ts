@@ -103,7 +103,7 @@ export class Sessions {
     }
     if (owner === undefined) return null;
     // A user may have only as many sessions as remain free, so that it cannot lock out the others.
-    const own = store.sessionsOf(owner);
+    const own = store.countSessions(owner);
     if (own < sessionsMax - open) return null;
     return `this user has ${own} sessions open, its share of MAX_SESSIONS ${sessionsMax}`;
   }

@@ -208,7 +208,7 @@ export class Writes {
     // The store checks the rights when it applies the write. An early check only saves an entry, and is skipped while an
     // unapplied entry may change the rights, or be an earlier attempt of this write. But a password is never hashed
     // without the right: it may wait for minutes, and meanwhile the session of a proxy runs out of sequence numbers.
-    if (context.unapplied === 0 || password !== null) denial ??= store.denialOf(write);
+    if (context.unapplied === 0 || password !== null) denial ??= store.authorizeWrite(write);
     if (denial !== null) {
       auditWrite(this.#ports, write, caller?.address, denial);
       this.#replies.refused(origin, denial);

@@ -29,7 +29,7 @@ export class BoundedLoad implements Property {
       throw new PropertyBroken('bounded load', text);
     };
     // A proxy gets its own session even if the clients have used up all others.
-    check('sessions', sessions - replica.store.sessionsOf(PROXY_OWNER), BOUNDS.sessionsMax);
+    check('sessions', sessions - replica.store.countSessions(PROXY_OWNER), BOUNDS.sessionsMax);
     check('reads waiting', waitingReads, BOUNDS.waitingReadsMax);
     check('watches open', watches, BOUNDS.watchesMax);
     check('ranges open', openRanges, OPEN_RANGES_MAX);

@@ -1,11 +1,11 @@
 /** Valid files of data directories, and functions that give changed files valid checksums again. */
 import { logIndex, nodeId, term, type Entry, type EntryBody } from '../../../core/raft/index.js';
 import { encodeEntries, type Identity } from '../../../core/storage/index.js';
-import { snapshotHeader } from '../../../core/storage/snapshot/snapshot-file.js';
-import { footerOf } from '../../../core/storage/snapshot/line-file.js';
+import { encodeSnapshotHeader } from '../../../core/storage/snapshot/snapshot-file.js';
+import { encodeFooter } from '../../../core/storage/snapshot/line-file.js';
 import { crc32, hex } from '../../../core/storage/crc32.js';
-import { cutFile, identityFile, voteFile } from '../../../core/storage/metadata-files.js';
-import { headerLine, noteLine } from '../../../core/storage/log/notes-and-headers.js';
+import { encodeCut, encodeIdentity, encodeVote } from '../../../core/storage/metadata-files.js';
+import { encodeHeader, encodeNote } from '../../../core/storage/log/notes-and-headers.js';
 import { TAIL_BYTES } from '../../../core/storage/sealed-line.js';
 import { Store } from '../../../core/kv/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
@@ -59,12 +59,12 @@ export const someSealedLine = pooled((random): Uint8Array => {
   };
   const vote = { term: term(random.below(9)), votedFor: random.chance(0.5) ? null : nodeId(id) };
   return random.pick([
-    identityFile(identity),
-    voteFile({ owner: OWNER, vote: random.chance(0.2) ? { ...vote, muted: true } : vote }),
-    cutFile({ owner: OWNER, from: random.integer(1, 99) }),
-    noteLine({ synced: 9, committed: random.below(10) }),
-    headerLine({ owner: OWNER, after: position }),
-    snapshotHeader({
+    encodeIdentity(identity),
+    encodeVote({ owner: OWNER, vote: random.chance(0.2) ? { ...vote, muted: true } : vote }),
+    encodeCut({ owner: OWNER, from: random.integer(1, 99) }),
+    encodeNote({ synced: 9, committed: random.below(10) }),
+    encodeHeader({ owner: OWNER, after: position }),
+    encodeSnapshotHeader({
       clusterId: OWNER.clusterId,
       at: { ...position, index: position.index + 1 },
       membership: { voters: [nodeId(1)], learners: [nodeId(2)] },
@@ -85,9 +85,9 @@ export const someStateLines = pooled((random): readonly string[] => {
 export function snapshotOf(random: Random, stateLines: readonly string[]): Uint8Array {
   const at = { index: random.integer(1, 99), term: 1, chain: random.bits() };
   const membership = { voters: [1, 2, 3].map(nodeId), learners: [] };
-  const header = snapshotHeader({ clusterId: OWNER.clusterId, at, membership });
+  const header = encodeSnapshotHeader({ clusterId: OWNER.clusterId, at, membership });
   const body = joined(header, bytesOf(stateLines.map((line) => `${line}\n`).join('')));
-  return joined(body, footerOf(stateLines.length, crc32(body)));
+  return joined(body, encodeFooter(stateLines.length, crc32(body)));
 }
 
 /** Changes the content of a sealed line (with its line feed), and corrects its checksum. */

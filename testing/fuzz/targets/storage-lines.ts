@@ -2,21 +2,21 @@
 import { decodeLines, encodeEntries, LinesMalformed } from '../../../core/storage/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import {
-  snapshotHeader,
+  encodeSnapshotHeader,
   readSnapshotHeader,
 } from '../../../core/storage/snapshot/snapshot-file.js';
 import {
-  cutFile,
-  identityFile,
+  encodeCut,
+  encodeIdentity,
   readCut,
   readIdentity,
   readVote,
-  voteFile,
+  encodeVote,
 } from '../../../core/storage/metadata-files.js';
 import {
-  headerLine,
+  encodeHeader,
   isOtherFormat,
-  noteLine,
+  encodeNote,
   readHeader,
   readNote,
 } from '../../../core/storage/log/notes-and-headers.js';
@@ -83,13 +83,13 @@ export const logLines: Target = {
 const SEALED: readonly ((line: Uint8Array) => Uint8Array | null)[] = [
   (line) => {
     const identity = readIdentity(line);
-    return identity === null || typeof identity === 'number' ? null : identityFile(identity);
+    return identity === null || typeof identity === 'number' ? null : encodeIdentity(identity);
   },
-  (line) => written(readVote(line), voteFile),
-  (line) => written(readCut(line), cutFile),
-  (line) => written(readNote(line, 0, line.length - 1), noteLine),
-  (line) => written(readHeader(line, 0, line.length - 1), headerLine),
-  (line) => written(readSnapshotHeader(line, 0, line.length - 1), snapshotHeader),
+  (line) => written(readVote(line), encodeVote),
+  (line) => written(readCut(line), encodeCut),
+  (line) => written(readNote(line, 0, line.length - 1), encodeNote),
+  (line) => written(readHeader(line, 0, line.length - 1), encodeHeader),
+  (line) => written(readSnapshotHeader(line, 0, line.length - 1), encodeSnapshotHeader),
 ];
 
 const written = <T>(value: T | null, write: (value: T) => Uint8Array): Uint8Array | null =>

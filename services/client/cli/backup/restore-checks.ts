@@ -3,7 +3,12 @@
  * nodes start whether the data fits, and which parts of an etcd snapshot are left out.
  */
 import { REQUEST_BYTES_CEILING } from '../../../../core/api/sizes.js';
-import { BCRYPT_COST_MAX, costOf, quoteText, type EtcdImport } from '../../../../core/kv/index.js';
+import {
+  BCRYPT_COST_MAX,
+  parseCost,
+  quoteText,
+  type EtcdImport,
+} from '../../../../core/kv/index.js';
 import { capacityOfHost, memoryFor, type NodeConfig } from '../../../../runtime/config/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Printer } from '../output/printer.js';
@@ -80,7 +85,7 @@ function historyNote({ revision, compacted, counts }: EtcdImport, limits: Limits
 
 function passwordNotes({ auth }: EtcdImport): string[] {
   return [...auth.tables.users]
-    .filter(([, { verifier }]) => verifier !== '' && costOf(verifier) === null)
+    .filter(([, { verifier }]) => verifier !== '' && parseCost(verifier) === null)
     .map(
       ([name]) =>
         `user ${quoteText(name)} can't log in until root sets a new password: the old one is not a bcrypt hash with a cost of at most ${BCRYPT_COST_MAX}`,

@@ -14,8 +14,8 @@ import {
   type Range,
 } from '../../../../core/kv/index.js';
 import {
-  bodyOf,
-  contentOf,
+  parseBody,
+  extractContent,
   readState,
   type Identity,
   type Inspection,
@@ -73,7 +73,7 @@ export function readSurvivor(directory: string, progress: Progress): Survivor {
 }
 
 function listMemberIds({ kind, text }: Inspection['entries'][number]): readonly number[] {
-  const body = kind === 'membership' ? bodyOf(contentOf(text)) : null;
+  const body = kind === 'membership' ? parseBody(extractContent(text)) : null;
   return body?.kind === 'membership'
     ? [...body.membership.voters, ...body.membership.learners]
     : [];
@@ -101,7 +101,7 @@ function isUpToDate({ index }: SnapshotFile, { entries }: Inspection): boolean {
 /** Throws a UsageError if the entry cannot be decoded, because skipping it would silently lose a write. */
 function decodeEntry({ index, text }: Inspection['entries'][number]): Command {
   try {
-    return decodeCommand(contentOf(text));
+    return decodeCommand(extractContent(text));
   } catch (error) {
     if (!(error instanceof CommandMalformed)) throw error;
     throw new UsageError(

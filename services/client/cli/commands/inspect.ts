@@ -7,7 +7,7 @@ import { Option } from 'commander';
 import { escapeControl, escapeLines } from '../../../../core/text/safe-text.js';
 import {
   compare,
-  contentOf,
+  extractContent,
   KEYS,
   readState,
   type Comparison,
@@ -190,15 +190,15 @@ function snapshotRows({ snapshots }: Inspection): readonly Row[] {
 function printEntries(print: Printer, { entries }: Inspection, count: number): void {
   const newest = count === 0 ? [] : entries.slice(-count);
   if (newest.length === 0) return;
-  const rows = newest.map(({ index, term, standing, text }) => {
-    return [String(index), String(term), standing, describeEntry(contentOf(text))];
+  const rows = newest.map(({ index, term, status, text }) => {
+    return [String(index), String(term), status, describeEntry(extractContent(text))];
   });
   for (const line of formatTable(['INDEX', 'TERM', 'STATE', 'ENTRY'], rows)) {
     print.line(`  ${line}`);
   }
-  for (const standing of ['confirmed', 'unconfirmed'] as const) {
-    if (newest.some((entry) => entry.standing === standing)) {
-      print.line(`  ${print.colors.dim(`${standing}: ${STATE_LEGEND[standing]}`)}`);
+  for (const status of ['confirmed', 'unconfirmed'] as const) {
+    if (newest.some((entry) => entry.status === status)) {
+      print.line(`  ${print.colors.dim(`${status}: ${STATE_LEGEND[status]}`)}`);
     }
   }
 }

@@ -1,6 +1,6 @@
 /** Describes a Raft log entry in one readable line, for the tables of `relevo inspect`. */
 import { CommandMalformed, describeCommand, decodeCommand } from '../../../../core/kv/index.js';
-import { bodyOf } from '../../../../core/storage/index.js';
+import { parseBody } from '../../../../core/storage/index.js';
 import { printableLine } from '../../../../core/text/safe-text.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
@@ -10,7 +10,7 @@ const UNREADABLE = 'an entry that this release cannot read';
  * index, term and checksum.
  */
 export function describeEntry(content: string): string {
-  const body = bodyOf(content);
+  const body = parseBody(content);
   if (body === null) return UNREADABLE;
   switch (body.kind) {
     case 'empty':

@@ -38,7 +38,7 @@ export function auditRecord(
   if (refusal === null && isWrite(operation) && !writeDefinition(operation).isAudited(operation))
     return null;
   const definition = guardedDefinition(operation);
-  const act = definition.act?.(operation) ?? operation.kind;
+  const act = definition.action?.(operation) ?? operation.kind;
   const subject = definition.subject(operation, refusal);
   const userName = user === LOGIN_ENDED ? undefined : user;
   return { act, subject, user: userName, address, refusal: refusal?.code };

@@ -407,7 +407,7 @@ export class ReadHandler {
   #checkRights({ operation, caller }: WaitingRead, store: Store): Refused | null {
     if (!store.auth.enabled) return null;
     const unknownUser = caller.token === undefined ? undefined : LOGIN_ENDED;
-    return store.denialOfRead(operation, findUser(caller, store.auth, this.#ports) ?? unknownUser);
+    return store.authorizeRead(operation, findUser(caller, store.auth, this.#ports) ?? unknownUser);
   }
 
   #answer(read: WaitingRead, context: AnswerContext, now: number): void {

@@ -7,7 +7,7 @@ import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { COMMITTED, committedFile, type Owner } from '../../../../core/storage/index.js';
+import { COMMITTED, encodeCommitted, type Owner } from '../../../../core/storage/index.js';
 import { FILE_MODE } from '../../../../runtime/config/index.js';
 import type { DirectoryLease } from '../../../../runtime/lifecycle/index.js';
 import type { NodeDisk } from '../environment.js';
@@ -78,7 +78,7 @@ export class FileChecks {
     const { signal } = this.#closing;
     for (let index = 0; index < this.#committed;) {
       index = this.#committed;
-      const line = committedFile(owner, index);
+      const line = encodeCommitted(owner, index);
       if (lease.isValid())
         await writeFile(join(directory, COMMITTED), line, inPlace).catch(() => undefined);
       await pause(RECORD_MS, undefined, { signal }).catch(() => undefined);

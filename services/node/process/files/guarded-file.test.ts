@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { logIndex, nodeId, term, type Entry } from '../../../../core/raft/index.js';
 import {
-  committedFile,
+  encodeCommitted,
   inspect,
   Storage,
   type StorageEvent,
@@ -206,9 +206,9 @@ afterEach(async () => {
       fs.writeFileSync(at(COMMITTED), file);
       return (await inspected()).verdict.code;
     };
-    expect(await verdictWith(committedFile(IDENTITY, 5))).toBe('sound');
-    expect(await verdictWith(committedFile(IDENTITY, 6))).toBe('refused');
-    expect(await verdictWith(committedFile(IDENTITY, 6).subarray(0, 40))).toBe('sound');
-    expect(await verdictWith(committedFile({ ...IDENTITY, storeId: '78' }, 6))).toBe('sound');
+    expect(await verdictWith(encodeCommitted(IDENTITY, 5))).toBe('sound');
+    expect(await verdictWith(encodeCommitted(IDENTITY, 6))).toBe('refused');
+    expect(await verdictWith(encodeCommitted(IDENTITY, 6).subarray(0, 40))).toBe('sound');
+    expect(await verdictWith(encodeCommitted({ ...IDENTITY, storeId: '78' }, 6))).toBe('sound');
   });
 });

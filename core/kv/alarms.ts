@@ -3,7 +3,7 @@
  * the replicated state, and refuse the same writes as in etcd.
  */
 import { AlarmType } from '../../proto/generated/messages.js';
-import { Malformed, readString } from './text/json-members.js';
+import { Malformed, readString } from './text/json-readers.js';
 import * as text from './text/json-fields.js';
 import { refused } from './refusal.js';
 import type { Operation, Refused } from './types.js';

@@ -12,7 +12,7 @@ import {
   Malformed,
   readOptionalCount,
   type JsonObject,
-} from './text/json-members.js';
+} from './text/json-readers.js';
 
 export interface Epochs {
   /** The id of the cluster's first epoch, or 0 before it begins. */

@@ -9,7 +9,7 @@ import {
   readOptionalCount,
   readString,
   type JsonObject,
-} from './text/json-members.js';
+} from './text/json-readers.js';
 /** What the cluster records about a member. A removed member is forgotten. */
 export interface Member {
   /** The id of its data directory, which changes if the disk is wiped. It is empty until the node first connects. */

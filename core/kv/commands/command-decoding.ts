@@ -14,7 +14,7 @@ import {
   parseObject,
   readString,
   type JsonObject,
-} from '../text/json-members.js';
+} from '../text/json-readers.js';
 import { decodeMember } from '../members.js';
 import type { WriteOperation } from '../operations/index.js';
 import { WRITES } from '../operations/table.js';

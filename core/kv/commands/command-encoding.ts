@@ -4,7 +4,7 @@
  * Each command has exactly one text, and `command-decoding.ts` parses it.
  */
 import type { Command } from './command.js';
-import { encodeInt64 } from '../text/json-members.js';
+import { encodeInt64 } from '../text/json-readers.js';
 import { encodeMember } from '../members.js';
 import { writeDefinition } from '../operations/index.js';
 

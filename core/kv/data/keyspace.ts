@@ -6,7 +6,7 @@
 import { ChangeLog } from './change-log.js';
 import { DeletedKeys } from './deleted-keys.js';
 import { Items, type Item } from './item.js';
-import { ItemIterator } from './item-walk.js';
+import { ItemIterator } from './item-iterator.js';
 import { KeyIndex } from './key-index.js';
 import { restoreChanges } from './restored-changes.js';
 import type { Handle } from './slabs.js';

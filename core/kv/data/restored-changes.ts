@@ -4,7 +4,7 @@
  */
 import type { ChangeLog } from './change-log.js';
 import { Column } from './column.js';
-import type { ItemIterator } from './item-walk.js';
+import type { ItemIterator } from './item-iterator.js';
 import { isTombstone } from './item.js';
 import { dataBytesOf } from './stored-pair.js';
 import type { Steps, WorkCounter } from '../work.js';

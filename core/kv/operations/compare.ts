@@ -5,7 +5,7 @@
 import type { Compare as CompareRequest } from '../../../proto/generated/messages.js';
 import { describeKeys, describeValue } from '../text/descriptions.js';
 import { checkKey } from './limits.js';
-import { asInt64, encodeInt64 } from '../text/json-members.js';
+import { asInt64, encodeInt64 } from '../text/json-readers.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
 import type { Compare, Refused } from '../types.js';

@@ -6,7 +6,7 @@
 import type { RequestOp, TxnRequest } from '../../../proto/generated/messages.js';
 import { describeForAudit } from '../text/descriptions.js';
 import { transact } from '../execution.js';
-import { Malformed } from '../text/json-members.js';
+import { Malformed } from '../text/json-readers.js';
 import type { RequestLimits } from './limits.js';
 import * as text from '../text/json-fields.js';
 import { buildOutline } from '../sessions/outline.js';

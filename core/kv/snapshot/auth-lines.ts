@@ -14,7 +14,7 @@ import {
   readOptionalCount,
   readString,
   type JsonObject,
-} from '../text/json-members.js';
+} from '../text/json-readers.js';
 import { LoginTable, type Login } from '../auth/login-table.js';
 import type { Permission } from '../types.js';
 

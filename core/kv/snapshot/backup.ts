@@ -8,7 +8,7 @@ import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-line
 import { SnapshotMalformed } from './snapshot-restorer.js';
 import { NO_EPOCHS, RESTORED_REVISION_MAX } from '../epoch.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
-import { Malformed } from '../text/json-members.js';
+import { Malformed } from '../text/json-readers.js';
 import { MEMORY_OF_KEY } from '../data/keyspace.js';
 import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
 import {

@@ -7,7 +7,7 @@
  */
 import { authLineCount, authLines } from './auth-lines.js';
 import { isTombstone, type Item } from '../data/item.js';
-import { Malformed } from '../text/json-members.js';
+import { Malformed } from '../text/json-readers.js';
 import type { Keyspace } from '../data/keyspace.js';
 import {
   encodeChangedKey,

@@ -6,7 +6,7 @@
 import { AuthReader } from './auth-lines.js';
 import { INITIAL_FORMAT } from '../format-level.js';
 import { isTombstone, Items } from '../data/item.js';
-import { Malformed } from '../text/json-members.js';
+import { Malformed } from '../text/json-readers.js';
 import { Keyspace } from '../data/keyspace.js';
 import { isGrantedBefore, LeaseTable, BEFORE_ALL_LEASES } from '../lease-table.js';
 import { KeyIndex } from '../data/key-index.js';

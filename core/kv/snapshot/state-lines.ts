@@ -27,7 +27,7 @@ import {
   parseObject,
   readString,
   type JsonObject,
-} from '../text/json-members.js';
+} from '../text/json-readers.js';
 import { COUNT, parseCount, createPairParser, POSITIVE } from '../text/fast-parser.js';
 import type { Answer, StoredAnswer } from '../sessions/stored-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from '../sessions/session-table.js';

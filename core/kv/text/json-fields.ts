@@ -22,7 +22,7 @@ import {
   readOptionalCount,
   readString,
   type JsonObject,
-} from './json-members.js';
+} from './json-readers.js';
 import type { ByteString } from '../types.js';
 
 /** Converts between a value and one or more fields of a JSON object. */

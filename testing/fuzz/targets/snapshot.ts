@@ -6,7 +6,7 @@ import {
   type SnapshotContents,
 } from '../../../core/storage/snapshot/snapshot-file.js';
 import { parseAnyLine, parseStateLine } from '../../../core/kv/snapshot/state-lines.js';
-import { Malformed } from '../../../core/kv/text/json-members.js';
+import { Malformed } from '../../../core/kv/text/json-readers.js';
 import { mutateBytes, splice } from '../mutations/bytes.js';
 import { mutateJson } from '../mutations/json.js';
 import { mutateLines } from '../mutations/text.js';

@@ -14,6 +14,6 @@ export const FIRST_LEASE = 0xe1e70 * 2 ** 32;
 export const LEASES = 2 ** 32;
 
 /** Whether the lease belongs to a proxy. */
-export function isOurLease(id: Int64): boolean {
+export function isReservedLease(id: Int64): boolean {
   return id >= FIRST_LEASE && id < FIRST_LEASE + LEASES;
 }

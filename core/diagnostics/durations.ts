@@ -14,7 +14,7 @@ export interface Durations {
 }
 
 /** Creates an empty histogram. `boundsMs` must be ascending. */
-export function noDurations(boundsMs: readonly number[]): Durations {
+export function newDurations(boundsMs: readonly number[]): Durations {
   return { boundsMs, buckets: [...boundsMs, 0].fill(0), count: 0, sumMs: 0, maxMs: 0 };
 }
 

@@ -9,7 +9,7 @@ import * as rpc from '../../testing/generated/etcd/rpc.js';
 import * as storage from '../../testing/generated/etcd/storage.js';
 import * as messages from '../../proto/generated/messages.js';
 import * as extensions from '../../testing/generated/relevo/v1/extensions.js';
-import { decode, decodeViews, encode, fieldsOf, MalformedMessage } from './index.js';
+import { decode, decodeViews, encode, splitFields, MalformedMessage } from './index.js';
 import type { Field, MessageType } from './index.js';
 import { anyMessage } from './testing/arbitraries.js';
 
@@ -170,7 +170,7 @@ test('a message stays as it is while others of any size are encoded, also after 
 });
 
 test('a message is split into its fields', () => {
-  expect(fieldsOf(bytes('0a0161 1807'))).toEqual([
+  expect(splitFields(bytes('0a0161 1807'))).toEqual([
     { number: 1, whole: bytes('0a0161'), content: bytes('61') },
     { number: 3, whole: bytes('1807'), content: bytes('07') },
   ]);

@@ -54,12 +54,12 @@ export interface EncodedField {
 }
 
 /** Splits a message into its fields, and decodes none. Throws only `MalformedMessage`. */
-export function fieldsOf(bytes: Uint8Array): EncodedField[] {
-  return [...eachFieldOf(bytes)];
+export function splitFields(bytes: Uint8Array): EncodedField[] {
+  return [...iterateFields(bytes)];
 }
 
 /** Yields the fields one at a time, which saves memory if there are very many. */
-export function* eachFieldOf(bytes: Uint8Array): Iterable<EncodedField> {
+export function* iterateFields(bytes: Uint8Array): Iterable<EncodedField> {
   const reader = new MessageReader(bytes);
   while (reader.at < bytes.length) {
     const start = reader.at;

@@ -145,7 +145,7 @@ describe('messages that no peer can have meant', () => {
       node
         .from(1, { type: 'timeout-now', term: term(4) })
         .map((effect) => effect.type === 'decision' && toEnglish(effect.phrase)),
-    ).toEqual([expect.stringContaining('my own')]);
+    ).toEqual([expect.stringContaining('the id of this node as its sender')]);
     expect(node.raft.dump()).toEqual(before);
   });
 });

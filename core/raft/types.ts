@@ -326,12 +326,12 @@ export type Effect =
       readonly confirmed: LogIndex;
     }
   | { readonly type: 'transfer-ended'; readonly done: boolean }
-  /** What the core has decided and why, for the log and the dashboard. */
+  /** What Raft has decided and why, for the log and the dashboard. */
   | { readonly type: 'decision'; readonly phrase: Phrase; readonly vote?: VoteAnswer };
 
 export type EffectOf<Type extends Effect['type']> = Effect & { readonly type: Type };
 
-/** How a node answers a candidate. It is for people: the core never reads it. */
+/** How a node answers a candidate. It is for people: Raft never reads it. */
 export interface VoteAnswer {
   readonly candidate: NodeId;
   /** The term in which the candidate wants to lead. */

@@ -12,6 +12,6 @@ export function clusterNameOf(clusterId: string): string {
 }
 
 /** Whether `clusterId` is the expected cluster. `expected` is an id or a name. If it is empty, any cluster matches. */
-export function isOfCluster(clusterId: string, expected: string): boolean {
+export function matchesCluster(clusterId: string, expected: string): boolean {
   return expected === '' || clusterId === expected || clusterNameOf(clusterId) === expected;
 }

@@ -90,7 +90,7 @@ export interface Request {
 }
 
 /** The bytes of a request that its client chooses. They count for the limits on requests in flight. */
-export function sizeOf({
+export function countedRequestBytes({
   payload,
   caller,
   position,
@@ -209,7 +209,7 @@ export const TIMEOUT_MS_MAX = 600_000;
 export const SNAPSHOT_MS_MAX = 24 * 3_600_000;
 
 /** The timeout of a request, in milliseconds. `ownMs` applies if the request has none. */
-export function timeoutOf({ timeoutMs, method }: Request, ownMs: number): number {
+export function effectiveTimeoutMs({ timeoutMs, method }: Request, ownMs: number): number {
   const max = method === METHODS.Snapshot.number ? SNAPSHOT_MS_MAX : TIMEOUT_MS_MAX;
   return Math.min(timeoutMs > 0 ? timeoutMs : ownMs, max);
 }

@@ -62,8 +62,8 @@ export interface NamedNodeVersions extends NamedVersions {
 export function protocolProblem(first: NamedVersions, second: NamedVersions): string | null {
   if (commonProtocol(first.versions, second.versions) !== null) return null;
   return (
-    `${first.who} (${releaseOf(first.versions)}) speaks ${formatProtocols(first.versions)} of the protocol, ` +
-    `${second.who} (${releaseOf(second.versions)}) ${formatProtocols(second.versions)}: upgrade by way of a release that ` +
+    `${first.who} (${formatRelease(first.versions)}) speaks ${formatProtocols(first.versions)} of the protocol, ` +
+    `${second.who} (${formatRelease(second.versions)}) ${formatProtocols(second.versions)}: upgrade by way of a release that ` +
     'speaks a version of each, or run the same release on both'
   );
 }
@@ -73,7 +73,7 @@ export function formatProblem({ who, versions }: NamedVersions, level: number): 
   const { formatMax } = versions;
   if (level <= formatMax) return null;
   return (
-    `${who} (${releaseOf(versions)}) reads formats up to level ${formatMax}, and the cluster writes level ${level}, ` +
+    `${who} (${formatRelease(versions)}) reads formats up to level ${formatMax}, and the cluster writes level ${level}, ` +
     `which does not go back: start a release there that reads level ${level}`
   );
 }
@@ -88,7 +88,7 @@ export function nodesProblem(first: NamedNodeVersions, second: NamedNodeVersions
 }
 
 /** Names the release in a message, for example `release 0.1.0`. */
-export function releaseOf(versions: Versions): string {
+export function formatRelease(versions: Versions): string {
   return `release ${printableRelease(versions)}`;
 }
 

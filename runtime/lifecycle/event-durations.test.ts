@@ -1,4 +1,4 @@
-import { addDuration, noDurations } from '../../core/diagnostics/durations.js';
+import { addDuration, newDurations } from '../../core/diagnostics/durations.js';
 import { EventDurations, EVENT_BOUNDS_MS } from './event-durations.js';
 import { EventLoop } from './event-loop.js';
 
@@ -15,7 +15,7 @@ function toldBy(durations: EventDurations): Record<string, unknown> {
 test('events are counted by how long they took, for each type', () => {
   const durations = new EventDurations();
   const add = (type: string, ms: number): void => {
-    const ofType = durations.byType.get(type) ?? noDurations(EVENT_BOUNDS_MS);
+    const ofType = durations.byType.get(type) ?? newDurations(EVENT_BOUNDS_MS);
     durations.byType.set(type, ofType);
     addDuration(ofType, ms);
   };

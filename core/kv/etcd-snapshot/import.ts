@@ -2,7 +2,7 @@
  * Converts etcd's database file (`schema.ts`) into the snapshot lines with which a new cluster starts. `relevo restore`
  * uses it. The same file always gives the same lines, so each node can be restored separately.
  */
-import { isOurLease } from '../../api/reserved.js';
+import { isReservedLease } from '../../api/reserved.js';
 import { DatabaseDamaged, DatabaseReader, type FileBytes } from '../../bbolt/index.js';
 import type { Auth } from '../auth/auth.js';
 import { movedHead, restoredHead, tableLines } from '../snapshot/backup.js';
@@ -102,7 +102,7 @@ export class EtcdImport {
   /** Computes the statistics, and removes from `leases` those that only a proxy has used. */
   #count(leases: Map<LeaseId, number>): ImportCounts {
     const counts = { ...NO_COUNTS };
-    const proxyLeases = new Set([...leases.keys()].filter(isOurLease));
+    const proxyLeases = new Set([...leases.keys()].filter(isReservedLease));
     for (const [{ key, revision, fields }, status] of this.#classifyVersions()) {
       const bytes = key.length + fields.value.length;
       if (status === 'replaced') counts.replacedChanges++;

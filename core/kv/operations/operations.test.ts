@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../api/methods.js';
 import { mayOmitPairs } from '../../api/omitted-pairs.js';
-import { encode, fieldsOf, type MessageType } from '../../protobuf/index.js';
+import { encode, splitFields, type MessageType } from '../../protobuf/index.js';
 import { anyMessage } from '../../protobuf/testing/arbitraries.js';
 import { memoryOfAnswer, memoryOfDetails } from '../sessions/stored-answer.js';
 import { checkedText } from '../commands/checked-command.js';
@@ -206,7 +206,7 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
     const encoded = responses.filter((response) => typeof response !== 'string');
     expect(encoded).not.toEqual([]);
     for (const response of encoded)
-      expect(fieldsOf(response)[0]?.whole.slice(0, 3)).toEqual(Uint8Array.of(10, 2, 0x18));
+      expect(splitFields(response)[0]?.whole.slice(0, 3)).toEqual(Uint8Array.of(10, 2, 0x18));
   });
 
   test('reads back from the log, and is described in one line', () => {
@@ -398,7 +398,7 @@ describe.each(CASES.filter(({ queries }) => queries.length > 0))('$name', ({ que
         );
         for (const other of others) expect(other).toEqual(answer);
         if (!(answer instanceof Uint8Array)) continue;
-        const texts = fieldsOf(answer).map(({ content }) => String.fromCharCode(...content));
+        const texts = splitFields(answer).map(({ content }) => String.fromCharCode(...content));
         expect(texts.filter((text) => /^c$|reader|writer/.test(text))).toEqual([]);
       }
     }

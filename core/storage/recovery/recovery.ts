@@ -2,7 +2,7 @@
  * Recovers a data directory at the start of a node. It reads and checks all files before it changes anything.
  * Everything that it keeps is synced before the node sends messages. FORMAT.md describes the cases.
  */
-import { isOfCluster } from '../../session/cluster-id.js';
+import { matchesCluster } from '../../session/cluster-id.js';
 import { logIndex, term, type SnapshotMeta } from '../../raft/index.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from '../snapshot/snapshot-file.js';
 import { readCut, readIdentity, readVote, type Cut, checkCommitted } from '../metadata-files.js';
@@ -171,7 +171,7 @@ function checkIdentity(bytes: Uint8Array, expected: ExpectedIdentity, remarks: s
       message: `${IDENTITY}: the directory has format ${identity}, and this program reads format 1. Use the version of Relevo that wrote it.`,
     });
   }
-  if (!isOfCluster(identity.clusterId, expected.clusterId)) {
+  if (!matchesCluster(identity.clusterId, expected.clusterId)) {
     throw new Refused({
       code: 'other-cluster',
       message: `${IDENTITY}: the directory belongs to cluster ${printableId(identity.clusterId)}, and this node is configured for cluster ${expected.clusterId}. Correct CLUSTER_NAME, or point the node at its own directory.`,

@@ -28,12 +28,12 @@ import {
   type Reply,
   type Request,
   failure,
-  sizeOf,
+  countedRequestBytes,
 } from '../../../core/session/frames.js';
 
 export const SESSION_PATH = '/relevo.v1.Session/Connect';
 
-/** An upper bound for the fields of a request that `sizeOf` does not count. */
+/** An upper bound for the fields of a request that `countedRequestBytes` does not count. */
 const ENVELOPE_BYTES_MAX = 4 * 1024;
 
 /** Events in the order in which they happened: `connected` comes first, `lost` last. */
@@ -79,7 +79,7 @@ export function dialSession(
   const security = dialSecurity(identity, address);
   let requestBytesMax = REQUEST_BYTES_DEFAULT;
   const fits = (request: Request): boolean =>
-    sizeOf(request) + ENVELOPE_BYTES_MAX <= messageBytesMaxFor(requestBytesMax);
+    countedRequestBytes(request) + ENVELOPE_BYTES_MAX <= messageBytesMaxFor(requestBytesMax);
   const connected = (welcome: Welcome): void => {
     requestBytesMax = welcome.requestBytesMax ?? requestBytesMax;
     events.connected(welcome);

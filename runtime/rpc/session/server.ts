@@ -32,7 +32,7 @@ import {
   encodeWelcome,
   type RequestsMessage,
 } from './codec.js';
-import { isOfCluster } from '../../../core/session/cluster-id.js';
+import { matchesCluster } from '../../../core/session/cluster-id.js';
 import { isLimited, type Reply, type Request } from '../../../core/session/frames.js';
 import { SESSION_PATH } from './dial.js';
 
@@ -239,7 +239,7 @@ function checkCluster(
   { clusterId }: Greeting,
   ours: Pick<Welcome, 'name' | 'clusterId'>,
 ): string | null {
-  if (isOfCluster(ours.clusterId, clusterId)) return null;
+  if (matchesCluster(ours.clusterId, clusterId)) return null;
   return (
     `you expect cluster ${clusterId.slice(0, QUOTED_LENGTH_MAX)}, but ${ours.name} belongs to cluster ${ours.clusterId}; ` +
     'check the address and CLUSTER_NAME'

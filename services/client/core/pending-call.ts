@@ -6,7 +6,7 @@
 import {
   NO_BYTES,
   RequestKind,
-  sizeOf,
+  countedRequestBytes,
   type Caller,
   type Reply,
   type Request,
@@ -77,7 +77,7 @@ export class PendingCall implements OutgoingCall {
     this.payload = payload;
     this.caller = caller;
     this.position = request.position;
-    this.bytes = sizeOf(request);
+    this.bytes = countedRequestBytes(request);
     this.isWatch = kind === RequestKind.watch;
     this.minRevision = minRevision;
     this.hasFixedRequestId = requestId !== null;

@@ -6,7 +6,7 @@
  * session and sequence number, and the cluster deduplicates the write.
  */
 import type { NodeId } from '../../../core/raft/index.js';
-import { timeoutOf, type Reply, type Request } from '../../../core/session/frames.js';
+import { effectiveTimeoutMs, type Reply, type Request } from '../../../core/session/frames.js';
 import { isFromPeer, type Network } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
@@ -66,7 +66,7 @@ export class Forwarding {
       this.#replies.notDone(origin, 'no-leader', message);
       return false;
     }
-    const dueAt = now + timeoutOf(request, readTimeoutMs);
+    const dueAt = now + effectiveTimeoutMs(request, readTimeoutMs);
     this.#pending.set(this.#nextId++, { origin, to: leader, dueAt });
     return true;
   }

@@ -13,7 +13,7 @@ import {
   type Refused,
 } from '../../../core/kv/index.js';
 import { encode } from '../../../core/protobuf/index.js';
-import { timeoutOf, type Request } from '../../../core/session/frames.js';
+import { effectiveTimeoutMs, type Request } from '../../../core/session/frames.js';
 import { PasswordQueue } from '../../../core/session/password-queue.js';
 import { AuthenticateResponse } from '../../../proto/generated/messages.js';
 import { loginRecord } from '../../node/core/auth/audit.js';
@@ -174,7 +174,7 @@ export class PasswordChecks {
       return;
     }
     const { address = '', certificate } = request.caller ?? {};
-    const dueAt = now + timeoutOf(request, config.readTimeoutMs);
+    const dueAt = now + effectiveTimeoutMs(request, config.readTimeoutMs);
     const rejected = this.#queue.add({
       origin,
       address,

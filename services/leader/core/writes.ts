@@ -20,7 +20,12 @@ import {
   type WriteOperation,
 } from '../../../core/kv/index.js';
 import type { NodeId } from '../../../core/raft/index.js';
-import { ANONYMOUS, RequestKind, sizeOf, type Request } from '../../../core/session/frames.js';
+import {
+  ANONYMOUS,
+  RequestKind,
+  countedRequestBytes,
+  type Request,
+} from '../../../core/session/frames.js';
 import { auditWrite } from '../../node/core/auth/audit.js';
 import { findUser } from '../../node/core/auth/users.js';
 import type { Ports } from '../../node/core/ports.js';
@@ -250,7 +255,7 @@ export class Writes {
   }
 
   #postpone(origin: Origin, request: Request): void {
-    const bytes = this.#postponedBytes + sizeOf(request) + POSTPONED_OVERHEAD_BYTES;
+    const bytes = this.#postponedBytes + countedRequestBytes(request) + POSTPONED_OVERHEAD_BYTES;
     if (bytes <= POSTPONED_BYTES_MAX || !this.hasPostponed) {
       this.#postponedBytes = bytes;
       this.#postponed.push({ origin, request });

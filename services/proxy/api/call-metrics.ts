@@ -1,7 +1,7 @@
 /** Counts the calls of the API under the names of etcd's metrics. As in etcd, calls through the JSON gateway count too. */
 import { Status } from '../../../core/api/errors.js';
 import type { Method } from '../../../core/api/methods.js';
-import { addDuration, noDurations } from '../../../core/diagnostics/durations.js';
+import { addDuration, newDurations } from '../../../core/diagnostics/durations.js';
 import { bucketReading } from '../../../runtime/lifecycle/index.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
 import type { Endpoint } from './dispatch.js';
@@ -50,7 +50,7 @@ class MethodCounters {
   readonly byVersion = new Map<string, number>();
   /** By gRPC status. */
   readonly handled = CODES.map(() => 0);
-  readonly durations = noDurations(BOUNDS_MS);
+  readonly durations = newDurations(BOUNDS_MS);
   messagesReceived = 0;
   messagesSent = 0;
   bytesReceived = 0;

@@ -1,5 +1,5 @@
 /** What etcd refuses in a RangeStream, and how it splits the response. */
-import { decodeViews, fieldsOf } from '../../../core/protobuf/index.js';
+import { decodeViews, splitFields } from '../../../core/protobuf/index.js';
 import { RangeRequest, SortOrder, SortTarget } from '../../../proto/generated/messages.js';
 import { apiError } from './errors.js';
 
@@ -32,13 +32,13 @@ const FIRST_PAIRS = 10;
 
 /** A RangeResponse with only the pairs of this one. */
 export function pairsOf(response: Uint8Array): Uint8Array {
-  const pairs = fieldsOf(response).filter(({ number }) => number === PAIRS_FIELD);
+  const pairs = splitFields(response).filter(({ number }) => number === PAIRS_FIELD);
   return Buffer.concat(pairs.map(({ whole }) => whole));
 }
 
 /** A RangeResponse with more than ten pairs becomes two: one with only the first ten, and one with the rest. */
 export function splitPairs(response: Uint8Array): Uint8Array[] {
-  const fields = fieldsOf(response);
+  const fields = splitFields(response);
   const pairs = fields.filter(({ number }) => number === PAIRS_FIELD);
   if (pairs.length <= FIRST_PAIRS) return [response];
   const first = pairs.slice(0, FIRST_PAIRS);

@@ -47,7 +47,7 @@ export interface ResponseHeader {
 
 export interface RangeRequest {
   key: Uint8Array;
-  /** Empty: only `key`. A single zero byte: all keys from `key` on. Otherwise: the first key after the range. */
+  /** The first key after the range. If it is empty, the range is only `key`. A single zero byte means all keys from `key` on. */
   rangeEnd: Uint8Array;
   limit: number;
   revision: number;
@@ -229,7 +229,7 @@ export interface WatchRequest {
 export interface WatchCreateRequest {
   key: Uint8Array;
   rangeEnd: Uint8Array;
-  /** The first revision to report; 0: from now on. */
+  /** The first revision to report. With 0, the watch begins after the current revision. */
   startRevision: number;
   progressNotify: boolean;
   filters: WatchCreateRequest_FilterType[];

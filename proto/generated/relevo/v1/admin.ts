@@ -83,7 +83,7 @@ export interface ClusterResponse {
 }
 
 export interface TransferLeadershipRequest {
-  /** The id of the new leader; 0: the current leader chooses. */
+  /** The id of the new leader. With 0, the current leader chooses. */
   to: number;
 }
 
@@ -103,7 +103,7 @@ export interface Member {
   id: number;
   /** Empty until the node has connected for the first time. */
   name: string;
-  /** As in NODES: `host:port`, or `host:port/peerPort`. Empty: unknown. */
+  /** As in NODES: `host:port`, or `host:port/peerPort`. It is empty if it is unknown. */
   address: string;
   /** It receives the log and answers reads, but does not vote. */
   learner: boolean;
@@ -146,7 +146,7 @@ export interface HashKeysRequest {
   /** The id of the node. */
   node: number;
   /**
-   * The revision whose keys are hashed. A node that is behind waits up to two seconds for it. 0: the node only
+   * The revision whose keys are hashed. A node that is behind waits up to two seconds for it. With 0, the node only
    * reports its revision.
    */
   revision: number;

@@ -27,7 +27,7 @@ export const protobufPackage = 'relevo.v1';
 export const protobufFileName = 'relevo/v1/observe.proto';
 
 export interface ObserveRequest {
-  /** The maximum number of log entries in each report, newest first; 0: the default of the node. */
+  /** The maximum number of log entries in each report, newest first. With 0, the node chooses. */
   logCells: number;
 }
 
@@ -59,7 +59,7 @@ export interface DataFile {
   path: string;
   bytes: number;
   /**
-   * For snapshot files: the log index of the state; 0: another file. Files with the same index are
+   * The log index of a snapshot, or 0 for other files. Files with the same index are
    * identical on all nodes.
    */
   stateIndex: number;
@@ -94,7 +94,7 @@ export interface InflictRequest {
     /** Removes all faults. */
     | { $case: 'heal'; value: Heal }
     | undefined;
-  /** The fault ends after this time, in ms; 0: after one minute. */
+  /** The fault ends after this time, in ms. With 0, it ends after one minute. */
   lastsMs: number;
 }
 
@@ -103,7 +103,7 @@ export interface ExpireTimer {}
 export interface CutLink {
   /** The peer that no longer gets messages from this node. */
   to: number;
-  /** False: the link works again. */
+  /** True cuts the link, and false restores it. */
   cut: boolean;
 }
 

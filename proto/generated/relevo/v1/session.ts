@@ -117,7 +117,7 @@ export interface Greeting {
   /** The lowest protocol version that the caller supports. */
   protocolMin: number;
   kind: PeerKind;
-  /** The id of the cluster that the caller expects; empty: any. */
+  /** The id of the cluster that the caller expects. If it is empty, any cluster is accepted. */
   clusterId: string;
   /** A name for logs. */
   name: string;
@@ -157,7 +157,7 @@ export interface Request {
   /** The encoded request of `method`, as a gRPC client of that method sends it. */
   payload: Uint8Array;
   /**
-   * How many messages may come before the result, until GRANT allows more. 0: any number; a caller that reads them
+   * How many messages may come before the result, until GRANT allows more. 0 means no limit, and a caller that reads them
    * too slowly then loses its connection. Proxies pass it on, so it limits what is on the way from node to caller.
    */
   credit: number;
@@ -201,7 +201,7 @@ export interface Welcome {
   clusterId: string;
   /** The name of the node or proxy that answers. */
   name: string;
-  /** The id of the node; 0: a proxy. */
+  /** The id of the node, or 0 for a proxy. */
   nodeId: number;
   /** The maximum number of unanswered requests, and the maximum size of their payloads in bytes. */
   requestsMax: number;
@@ -212,7 +212,7 @@ export interface Welcome {
   release: string;
   /**
    * MAX_REQUEST_BYTES of the program that answers. It ends the stream if a message has more than 4 MiB, and more than twice the
-   * sum of this and 512 KiB. Absent: 1.5 MiB.
+   * sum of this and 512 KiB. The default is 1.5 MiB.
    */
   requestBytesMax?: number | undefined;
 }

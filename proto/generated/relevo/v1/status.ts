@@ -204,7 +204,7 @@ export interface ClusterStatus {
   proxies: ProxyStatus[];
   /** The first violated property, with the reason, or absent if all properties hold. */
   broken?: Phrase | undefined;
-  /** How often the properties were checked; 0: never. */
+  /** How often the properties were checked. */
   examined: number;
   /** Descriptions of the active faults, except cut links. */
   faults: Phrase[];

@@ -28,7 +28,7 @@ import type {
   MemberList,
   TransferLeadershipResponse,
 } from '../../../../proto/generated/relevo/v1/admin.js';
-import { isOfCluster } from '../../../../core/session/cluster-id.js';
+import { matchesCluster } from '../../../../core/session/cluster-id.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { printable } from '../../../../core/text/safe-text.js';
 
@@ -94,7 +94,7 @@ export class StatusClient {
       (client, options, done) => client.cluster({}, new Metadata(), options, done),
     );
     const view = toClusterView(response);
-    if (isOfCluster(response.clusterId, this.#clusterId ?? '')) return view;
+    if (matchesCluster(response.clusterId, this.#clusterId ?? '')) return view;
     throw new WrongCluster(
       `${this.#endpoints[this.#preferred] ?? ''} belongs to cluster ${view.clusterId}, but the cluster of this directory ` +
         `is ${this.#clusterId}; choose one with --endpoints HOST:PORT`,

@@ -2,7 +2,7 @@
  * The cluster checks of `relevo doctor`. They read the status of each process, and find clock skew, settings that name
  * another cluster, unhealthy nodes, a full quota and mixed releases.
  */
-import { isOfCluster } from '../../../../core/session/cluster-id.js';
+import { matchesCluster } from '../../../../core/session/cluster-id.js';
 import {
   listsConflict,
   parseNodeList,
@@ -17,7 +17,7 @@ import {
   type ClusterView,
 } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { releaseOf, printableRelease } from '../../../../core/session/versions.js';
+import { formatRelease, printableRelease } from '../../../../core/session/versions.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeForHealth } from '../exit-code.js';
 import { findVersionConflict } from '../cluster/compatibility.js';
@@ -94,7 +94,7 @@ export function checkIdentity(
   if (views.length === 0) return [];
   const configured = formatNodeList(expected.nodes);
   const joinIds = (list: readonly NodeAddress[]): string => list.map(({ id }) => id).join();
-  const other = views.find(({ clusterId }) => !isOfCluster(clusterId, expected.clusterName));
+  const other = views.find(({ clusterId }) => !matchesCluster(clusterId, expected.clusterName));
   const otherList = views
     .flatMap(({ nodes }) => nodes.map(({ state }) => parseNodeList(state?.members ?? '')))
     .filter((list) => list !== null)
@@ -171,5 +171,5 @@ function checkReleases(states: readonly NodeState[]): Finding {
   const format = first?.formatLevel ? `, format level ${first.formatLevel}` : '';
   return first === undefined
     ? warnFinding('releases', 'no node reports its release', 'check the logs of the nodes')
-    : okFinding('releases', releaseOf(first) + format);
+    : okFinding('releases', formatRelease(first) + format);
 }

@@ -27,8 +27,8 @@ import type { NodeId } from '../../../../core/raft/index.js';
 import {
   ANONYMOUS,
   NO_BYTES,
-  sizeOf,
-  timeoutOf,
+  countedRequestBytes,
+  effectiveTimeoutMs,
   type Request,
 } from '../../../../core/session/frames.js';
 import { leaseDeadlines } from '../../../leader/core/lease-deadlines.js';
@@ -195,8 +195,8 @@ export class ReadHandler {
     minRevision = 0,
   ): WaitingRead {
     const { id, credit, caller = ANONYMOUS } = request;
-    const dueAt = now + timeoutOf(request, this.#config.readTimeoutMs);
-    const bytes = sizeOf(request);
+    const dueAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
+    const bytes = countedRequestBytes(request);
     return { connection, id, operation, caller, bytes, linearizable, minRevision, dueAt, credit };
   }
 

@@ -2,7 +2,7 @@
  * Counts the bytes that a node exchanges with one peer, and measures round trips. `Peers` updates it, and the
  * metrics `etcd_network_peer_*` read it.
  */
-import { addDuration, noDurations } from '../../../../core/diagnostics/durations.js';
+import { addDuration, newDurations } from '../../../../core/diagnostics/durations.js';
 import type { PeerMessage } from '../ports.js';
 
 /** etcd's buckets: 0.1 ms to 3.3 s. */
@@ -13,7 +13,7 @@ export class PeerTraffic {
   receivedBytes = 0;
   sendFailures = 0;
   /** The times from a heartbeat to its reply, which needs no disk. Only a leader measures them. */
-  readonly roundTrips = noDurations(ROUND_TRIP_BOUNDS_MS);
+  readonly roundTrips = newDurations(ROUND_TRIP_BOUNDS_MS);
   /** The newest heartbeat that was sent. */
   #last = { term: 0, round: 0 };
   /** The number of unanswered heartbeats that were sent after the last measured one. */

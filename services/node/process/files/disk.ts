@@ -12,7 +12,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import zlib from 'node:zlib';
 import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
-import { addDuration, noDurations } from '../../../../core/diagnostics/durations.js';
+import { addDuration, newDurations } from '../../../../core/diagnostics/durations.js';
 import {
   isOutOfDescriptors,
   NO_DESCRIPTOR_PAUSE_MS,
@@ -64,7 +64,7 @@ class Lane {
 const SYNC_BOUNDS_MS = Array.from({ length: 17 }, (_, at) => 2 ** (at - 3));
 
 export class FileDisk implements Disk {
-  readonly syncs = noDurations(SYNC_BOUNDS_MS);
+  readonly syncs = newDurations(SYNC_BOUNDS_MS);
   readonly #root: string;
   readonly #deliver: (completions: DiskCompletion[]) => void;
   readonly #lease: DirectoryLease;

@@ -1,8 +1,8 @@
 /** Converts an encoded response to the JSON of etcd's gateway. Source: "ProtoJSON Format" in the documentation of Protocol Buffers. */
 import {
   decodeViews,
-  eachFieldOf,
-  fieldsOf,
+  iterateFields,
+  splitFields,
   type Field,
   type MessageType,
 } from '../../../../core/protobuf/index.js';
@@ -33,7 +33,7 @@ export function* jsonPiecesOf(
     return;
   }
   // The result of an operation in a transaction has one field, which may have a list.
-  const [only, other] = isLong ? fieldsOf(message) : [];
+  const [only, other] = isLong ? splitFields(message) : [];
   const field = only && other === undefined ? type.byNumber[only.number] : undefined;
   if (only && field?.type) {
     yield `{"${field.protoName}":`;
@@ -50,7 +50,7 @@ function* piecesWithList(
 ): Iterable<string> {
   const others: Uint8Array[] = [];
   let isEmpty = true;
-  for (const { number, whole, content } of eachFieldOf(message)) {
+  for (const { number, whole, content } of iterateFields(message)) {
     if (number !== list.number) {
       others.push(whole);
       continue;

@@ -1,6 +1,6 @@
 /** The methods that the proxy does not simply pass on to etcd. One of etcd's that has no route for etcd must be here. */
 import { METHODS, type Method, type MethodName } from '../../../../core/api/methods.js';
-import { isOurLease } from '../../../../core/api/reserved.js';
+import { isReservedLease } from '../../../../core/api/reserved.js';
 import { NO_BYTES } from '../../../../core/session/frames.js';
 import { decodeViews, encode, type MessageType } from '../../../../core/protobuf/index.js';
 import {
@@ -45,7 +45,7 @@ export function etcdHandlers(
     LeaseLeases: async (request, call) => {
       const response = await cluster.send(METHODS.LeaseLeases, request, call);
       const { header, leases } = decodeViews(LeaseLeasesResponse, response);
-      const ofClients = leases.filter(({ ID }) => !isOurLease(ID));
+      const ofClients = leases.filter(({ ID }) => !isReservedLease(ID));
       return encode(LeaseLeasesResponse, { header, leases: ofClients });
     },
     Authenticate: loginHandler(cluster, members.logins.turns),

@@ -4,7 +4,7 @@
  * another to etcd.
  */
 import type { MethodName } from '../../../../core/api/methods.js';
-import { isOurLease, RECORDS_PREFIX } from '../../../../core/api/reserved.js';
+import { isReservedLease, RECORDS_PREFIX } from '../../../../core/api/reserved.js';
 import {
   decodeViews,
   encode,
@@ -93,7 +93,7 @@ function cutWatch(request: Uint8Array): Uint8Array {
 }
 
 function checkLease(type: MessageType<unknown, { ID: Int64 }>, request: Uint8Array): Uint8Array {
-  if (!isOurLease(decodeViews(type, request).ID)) return request;
+  if (!isReservedLease(decodeViews(type, request).ID)) return request;
   throw apiError('invalid', 'this lease is reserved for the proxies of Relevo');
 }
 

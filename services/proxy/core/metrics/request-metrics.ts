@@ -5,7 +5,7 @@
  */
 import {
   addDuration,
-  noDurations,
+  newDurations,
   type Durations,
 } from '../../../../core/diagnostics/durations.js';
 import { Outcome } from '../../../../core/session/frames.js';
@@ -46,5 +46,5 @@ export function noMetrics(): RequestMetrics {
 }
 
 function createCounters(): RequestTypeMetrics {
-  return { outcomes: [0, 0, 0, 0, 0], ...noDurations(LATENCY_BOUNDS_MS) };
+  return { outcomes: [0, 0, 0, 0, 0], ...newDurations(LATENCY_BOUNDS_MS) };
 }

@@ -10,7 +10,7 @@ import {
 import {
   Outcome,
   RequestKind,
-  sizeOf,
+  countedRequestBytes,
   type Reply,
   type Request,
 } from '../../../../core/session/frames.js';
@@ -106,7 +106,8 @@ export class ClientCalls {
     }
     if (
       client.requests >= config.requestsPerConnection ||
-      (client.requests > 0 && client.bytes + sizeOf(request) > config.bytesPerConnection)
+      (client.requests > 0 &&
+        client.bytes + countedRequestBytes(request) > config.bytesPerConnection)
     ) {
       return overloadedConnection(id, config);
     }

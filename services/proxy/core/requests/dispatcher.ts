@@ -9,8 +9,8 @@ import {
   hidesEarlierAttempt,
   Outcome,
   RequestKind,
-  sizeOf,
-  timeoutOf,
+  countedRequestBytes,
+  effectiveTimeoutMs,
   type Reply,
   type Request,
 } from '../../../../core/session/frames.js';
@@ -163,7 +163,7 @@ export class Dispatcher {
       return;
     }
     const { queue } = this.#duties;
-    const bytes = sizeOf(request);
+    const bytes = countedRequestBytes(request);
     // A new request must not overtake those that wait.
     const mustWait =
       queue.has(type) || (type === 'write' && !this.#clients.shares.allows(client, bytes, now));
@@ -179,7 +179,9 @@ export class Dispatcher {
     }
     this.#lastOrder += 1;
     const deadline =
-      type === 'watch' ? Infinity : now + timeoutOf(request, this.#config.requestTimeoutMs);
+      type === 'watch'
+        ? Infinity
+        : now + effectiveTimeoutMs(request, this.#config.requestTimeoutMs);
     const stored = node === null || wouldPinBuffer(request, type) ? copyRequest(request) : request;
     const pending = new PendingRequest(client, stored, type, this.#lastOrder, now, deadline);
     this.#clients.accept(pending);

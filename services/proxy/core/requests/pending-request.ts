@@ -6,7 +6,12 @@
  * the flow with *credit*, the number of messages that it will take. Times are milliseconds on the router's
  * clock.
  */
-import { RequestKind, sizeOf, type Reply, type Request } from '../../../../core/session/frames.js';
+import {
+  RequestKind,
+  countedRequestBytes,
+  type Reply,
+  type Request,
+} from '../../../../core/session/frames.js';
 import { IdMap } from '../../../../core/collections/id-map.js';
 import { SessionOwner } from '../../../../core/session/open-sessions.js';
 import type { OutgoingCall, OutgoingCalls } from '../../../../core/session/outgoing-calls.js';
@@ -114,7 +119,7 @@ export class PendingRequest implements OutgoingCall {
     readonly arrivedAt: number,
     readonly deadline: number,
   ) {
-    this.bytes = sizeOf(request);
+    this.bytes = countedRequestBytes(request);
     this.position = request.position;
     this.isWatch = type === 'watch';
     this.isPromptWrite = type === 'write' && request.kind !== RequestKind.login;

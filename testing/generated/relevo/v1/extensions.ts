@@ -45,7 +45,7 @@ export interface OpenSessionResponse {
 }
 
 export interface ListLeasesRequest {
-  /** The last lease that was listed; absent: begin with the first. */
+  /** The last lease that was listed. Without it, the list begins with the first one. */
   after?: LeaseDescription | undefined;
 }
 
@@ -58,7 +58,7 @@ export interface ListLeasesResponse {
 
 export interface ListLeaseKeysRequest {
   lease: string;
-  /** The last key that was listed; empty: begin with the first. */
+  /** The last key that was listed. Without it, the list begins with the first one. */
   after: Uint8Array;
 }
 

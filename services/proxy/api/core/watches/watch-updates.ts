@@ -1,5 +1,5 @@
 /** The messages of watches at the back end. Their events stay encoded: they are only split, joined and grouped into fragments. */
-import { decode, decodeViews, fieldsOf } from '../../../../../core/protobuf/index.js';
+import { decode, decodeViews, splitFields } from '../../../../../core/protobuf/index.js';
 import { Event, WatchDetails, WatchResponse } from '../../../../../proto/generated/messages.js';
 
 /** A field `events` of a WatchResponse, with its tag. So it is a WatchResponse with one event. */
@@ -31,7 +31,7 @@ const LARGE_BYTES = 64 * 1024;
 export function updateOf(payload: Uint8Array): WatchUpdate {
   const events: EncodedEvent[] = [];
   const others: number[] = [];
-  for (const { number, whole } of fieldsOf(payload)) {
+  for (const { number, whole } of splitFields(payload)) {
     if (number === EVENTS_FIELD) events.push(whole);
     else for (const byte of whole) others.push(byte);
   }
@@ -63,7 +63,7 @@ export function groupsOf(update: WatchUpdate): readonly EventGroup[] {
 }
 
 export function revisionOf(event: EncodedEvent): number {
-  const [field] = fieldsOf(event);
+  const [field] = splitFields(event);
   return field === undefined ? 0 : (decodeViews(Event, field.content).kv?.modRevision ?? 0);
 }
 

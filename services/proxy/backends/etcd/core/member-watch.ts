@@ -6,7 +6,7 @@ import {
   type Reply,
   type Request,
 } from '../../../../../core/session/frames.js';
-import { decode, encode, fieldsOf } from '../../../../../core/protobuf/index.js';
+import { decode, encode, splitFields } from '../../../../../core/protobuf/index.js';
 import {
   Position,
   WatchDetails,
@@ -154,7 +154,7 @@ export class MemberWatch {
     const response = encode(WatchResponse, {
       // etcd gives its newest revision, but the client must know up to where it has all events.
       header: { revision: this.#next - 1 },
-      events: events.flatMap((event) => fieldsOf(event).map(({ content }) => content)),
+      events: events.flatMap((event) => splitFields(event).map(({ content }) => content)),
     });
     const details = encode(WatchDetails, {
       newestRevision: created ? Math.max(revision, this.#options.newest) : revision,

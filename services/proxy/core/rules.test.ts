@@ -186,7 +186,7 @@ describe.each(CASES)('R50 the rule $rule', ({ rule, scenario, kept, planted, bro
 });
 
 test('every rule has a scenario here', () => {
-  expect(CASES.map(({ rule }) => rule)).toEqual(Object.keys(ROUTER_RULES));
+  expect(CASES.map(({ rule }) => rule).sort()).toEqual(Object.keys(ROUTER_RULES).sort());
 });
 
 describe('what the rules let pass', () => {

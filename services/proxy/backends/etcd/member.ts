@@ -43,9 +43,9 @@ import { ProgressRounds } from './core/progress-rounds.js';
 import type { NodeEvents } from '../backend.js';
 import { ElectionWatch } from './election-watch.js';
 import { isTimeout, notConnected, replyFor, textOf } from './failures.js';
-import type { EtcdHistory } from './history.js';
+import type { EtcdHistory } from './core/history.js';
 import { fieldsFor, metadataFor, remedyFor, tokenOf, type Ask, type OwnLogin } from './login.js';
-import { watchAtMember } from './member-watch.js';
+import { watchAtMember } from './member-watches.js';
 import { SESSION_TTL, SessionExpired, WriteTarget, type WriteSessions } from './write-sessions.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 

@@ -20,7 +20,7 @@ import type { RouterEvent } from '../../core/types.js';
 import { LoginQueue } from './login-queue.js';
 import { Arrivals } from './core/incoming-responses.js';
 import { errorForClient } from './failures.js';
-import { EtcdHistory } from './history.js';
+import { EtcdHistory } from './core/history.js';
 import { OwnLogin, tokenOf } from './login.js';
 import { EtcdMember } from './member.js';
 import { checksRightsWithinTransactions } from './routes.js';

@@ -2,12 +2,12 @@
  * Notices that the etcd cluster behind the proxy was wiped or restored. etcd has no epochs, and often keeps its id. But a linearizable
  * read never has a lower revision than an earlier response, whichever member answers it, and whoever leads.
  */
-import { RECORDS_PREFIX } from '../../../../core/api/reserved.js';
-import type { SeenRevision } from '../../../../core/kv/index.js';
-import { decode, encode } from '../../../../core/protobuf/index.js';
-import { RangeRequest, RangeResponse } from '../../../../proto/generated/messages.js';
-import { KnownRevisions } from '../../api/core/known-revisions.js';
-import type { Ask } from './login.js';
+import { RECORDS_PREFIX } from '../../../../../core/api/reserved.js';
+import type { SeenRevision } from '../../../../../core/kv/index.js';
+import { decode, encode } from '../../../../../core/protobuf/index.js';
+import { RangeRequest, RangeResponse } from '../../../../../proto/generated/messages.js';
+import { KnownRevisions } from '../../../api/core/known-revisions.js';
+import type { Ask } from '../login.js';
 
 export class EtcdHistory {
   readonly revisions = new KnownRevisions();

@@ -19,7 +19,7 @@ import type { ProxyConfig } from '../../runtime/config/index.js';
 import { readBeginning } from '../../runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
 import type { Transport } from '../../services/client/index.js';
-import { ONLY_ETCD } from '../../services/proxy/backends/backend.js';
+import { ONLY_ETCD } from '../../services/proxy/backends/etcd/failures.js';
 import {
   describeAction,
   parseAction,

@@ -1,4 +1,4 @@
-/** `npm run proxy`: runs a proxy until a signal stops it. */
+/** The entry point of `npm run proxy`. It runs a proxy until a signal stops it. */
 import process from 'node:process';
 import { runProxy } from './process/run.js';
 

@@ -17,7 +17,7 @@ import {
 } from '../generated/etcd/rpc.js';
 import { Position } from '../../proto/generated/messages.js';
 import { loadProxyConfig } from '../../runtime/config/index.js';
-import { hasOrderedProgress } from '../../services/proxy/backends/etcd/core/member-watch.js';
+import { hasOrderedProgress } from '../../services/proxy/backends/etcd/core/releases.js';
 import { startProxy, type Decorate } from '../../services/proxy/process/start.js';
 import { answers, EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
 import { EtcdConnection } from '../../tools/bench/etcd/etcd-connection.js';

@@ -3,13 +3,11 @@ import { performance } from 'node:perf_hooks';
 import { NO_BYTES } from '../../../core/session/frames.js';
 import { RelevoError, type Done, type OpenWatch } from '../../client/index.js';
 import {
-  LoginCall,
   machineFor,
   WatchUpdates,
   type CallEvent,
   type CallMachine,
   type CallPorts,
-  type LoginTurns,
   type MachineMethodName,
   type UnreadLimit,
   type WatchConfig,
@@ -73,7 +71,7 @@ export function machineHandlers(
     (requests: AsyncIterable<Uint8Array> | Uint8Array, call: ApiCall, responses: Responses) =>
       new RunningCall(cluster, call, responses, maker(method)).run(requests);
   const ownership = (method: MachineMethodName): UnaryHandler => {
-    const handle = unary(cluster, maker(method));
+    const handle = unaryMachineHandler(cluster, maker(method));
     return (request, call) => handle(request, call).catch(withUnknownStatus);
   };
   return {
@@ -96,12 +94,8 @@ function withUnknownStatus(error: unknown): never {
   throw new WithoutStatus(error);
 }
 
-/** Authenticate in front of etcd. */
-export function loginHandler(cluster: Cluster, turns: LoginTurns): UnaryHandler {
-  return unary(cluster, (ports, { caller }) => new LoginCall(ports, turns, caller));
-}
-
-function unary(cluster: Cluster, make: MakeMachine): UnaryHandler {
+/** Makes a unary handler from a state machine that writes one response. */
+export function unaryMachineHandler(cluster: Cluster, make: MakeMachine): UnaryHandler {
   return async (request, call) => {
     let response: Uint8Array = NO_BYTES;
     const write = (written: Uint8Array): boolean => {

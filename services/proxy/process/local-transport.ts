@@ -1,24 +1,27 @@
 /**
- * The proxy's own client, for callers without a session. It calls the same router directly, without a network. Its
- * connections have negative ids, because the ids of streams are positive.
+ * Connects the client library inside the proxy to the router, without a network. The API and the dashboard
+ * send their requests this way, so they get the same sessions and retries as any other client.
+ *
+ * Its connections have negative ids, because the ids of real streams are positive.
  */
 import process from 'node:process';
 import type { Link, LinkEvents, Transport } from '../../client/index.js';
 import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
 import type { RouterEvent } from '../core/types.js';
 
-export class OwnClient implements Transport {
+export class LocalTransport implements Transport {
   readonly #welcome: () => Welcome;
   readonly #handle: (event: RouterEvent) => void;
   readonly #links = new Map<number, LinkEvents>();
   #lastConnection = 0;
 
+  /** `welcome` returns the first message for a new connection. `handle` gives an event to the router. */
   constructor(welcome: () => Welcome, handle: (event: RouterEvent) => void) {
     this.#welcome = welcome;
     this.#handle = handle;
   }
 
-  /** Answers in a later turn of the event loop, as a network would. */
+  /** Delivers the router's replies in a later turn of the event loop, as a network would. */
   reply(connection: number, replies: readonly Reply[]): void {
     setImmediate(() => {
       this.#links.get(connection)?.replies(replies);

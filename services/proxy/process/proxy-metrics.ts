@@ -1,4 +1,7 @@
-/** The metrics of a proxy (/metrics). The router counts them anyway; they are read only when they are requested. */
+/**
+ * Exports the proxy's own metrics to Prometheus (/metrics). The router keeps the counts as plain numbers.
+ * They are read only when Prometheus asks, so the export costs a request nothing.
+ */
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import { bucketReading } from '../../../runtime/lifecycle/index.js';
 import { outcomeName } from '../../../runtime/rpc/errors.js';
@@ -8,6 +11,7 @@ import { REQUEST_TYPES } from '../core/requests/request-type.js';
 import { LATENCY_BOUNDS_MS } from '../core/metrics/request-metrics.js';
 import type { RouterNodeView, RouterView } from '../core/types.js';
 
+/** Registers all metrics. `view` and `cluster` return the current state, and `nameOf` the label of a node. */
 export function addProxyMetrics(
   metrics: Metrics,
   view: () => RouterView,
@@ -16,7 +20,7 @@ export function addProxyMetrics(
 ): void {
   addNodeMetrics(metrics, view, nameOf);
   addHealthMetrics(metrics, cluster);
-  addServedMetrics(metrics, view);
+  addRequestMetrics(metrics, view);
   addFailoverMetrics(metrics, view);
   const gauge = (name: string, help: string, read: (view: RouterView) => number): void =>
     metrics.gauge(`relevo_proxy_${name}`, help, () => read(view()));
@@ -33,14 +37,14 @@ export function addProxyMetrics(
     'Number of requests that wait for a node, or for their turn.',
     ({ queued }) => queued,
   );
-  gauge('queue_bytes', 'Size of these requests, in bytes.', ({ queuedBytes }) => queuedBytes);
+  gauge('queue_bytes', 'Size of the waiting requests, in bytes.', ({ queuedBytes }) => queuedBytes);
   gauge(
     'in_flight',
     'Number of requests that were sent to nodes and have no answer yet.',
     ({ inFlight }) => inFlight,
   );
   gauge('watches', 'Number of open watches.', ({ watches }) => watches);
-  // etcd has it on its client port. The nodes count the same watches.
+  // etcd has this metric on its client port, so the proxy has it too. The nodes count the same watches.
   metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => view().watches);
   counter(
     'resends',
@@ -69,9 +73,7 @@ function addHealthMetrics(metrics: Metrics, cluster: () => ClusterView): void {
   metrics.gauge(
     'relevo_cluster_voters',
     'Number of voting nodes, including nodes that are down.',
-    () => {
-      return cluster().health.voters;
-    },
+    () => cluster().health.voters,
   );
   metrics.gauge(
     'relevo_cluster_failures_tolerated',
@@ -111,11 +113,11 @@ function addFailoverMetrics(metrics: Metrics, view: () => RouterView): void {
   );
 }
 
-/** The types of requests as labels. */
+/** The value of the label `kind` for each type of request. */
 const KINDS = { write: 'write', read: 'read', stale: 'stale-read', watch: 'watch' } as const;
 const OUTCOMES = [Outcome.ok, Outcome.notDone, Outcome.refused, Outcome.unknown];
 
-function addServedMetrics(metrics: Metrics, view: () => RouterView): void {
+function addRequestMetrics(metrics: Metrics, view: () => RouterView): void {
   metrics.bucketed(
     'relevo_proxy_request_seconds',
     'Time from the arrival of an accepted request until its answer, for all outcomes.',

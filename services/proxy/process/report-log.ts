@@ -1,4 +1,8 @@
-/** Writes the router's reports, and the other events of a proxy, to the log. Each line has the current term. */
+/**
+ * Turns the router's reports into log lines, because the router is pure code and can't log. The rest of the
+ * proxy logs through it too, so that each line has the current term, and can be matched with the logs of the
+ * nodes.
+ */
 import { loggedRequestId } from '../../../core/diagnostics/request-log.js';
 import { outcomeName } from '../../../runtime/rpc/errors.js';
 import { Outcome } from '../../../core/session/frames.js';
@@ -8,7 +12,7 @@ import type { Log } from '../../../runtime/telemetry/index.js';
 export class ReportLog {
   readonly #log: Log;
   readonly #nameOf: (node: number) => string;
-  /** The term of the last known leader; 0: there was none yet. */
+  /** The term of the last known leader, or 0 before the first one. */
   #term = 0;
 
   constructor(log: Log, nameOf: (node: number) => string) {
@@ -16,6 +20,7 @@ export class ReportLog {
     this.#nameOf = nameOf;
   }
 
+  /** Writes one line, and adds the term. */
   readonly line: Log = (level, event, data) =>
     this.#log(level, event, this.#term === 0 ? data : { term: this.#term, ...data });
 
@@ -35,14 +40,14 @@ export class ReportLog {
       case 'no-leader':
         this.line('warn', 'no leader', { previous: this.#nameOf(report.previous) });
         return;
-      case 'cut-off':
-        if (report.reason === null) this.line('info', 'no longer cut off', {});
+      case 'cut-off': {
+        const { reason } = report;
         // A proxy may start before its nodes. If they can't be reached for another reason, that has its own warning.
-        else
-          this.line(this.#term === 0 && report.reason === 'no-node' ? 'info' : 'warn', 'cut off', {
-            reason: report.reason,
-          });
+        const isStarting = this.#term === 0 && reason === 'no-node';
+        if (reason === null) this.line('info', 'no longer cut off', {});
+        else this.line(isStarting ? 'info' : 'warn', 'cut off', { reason });
         return;
+      }
       case 'readers':
         this.line('info', 'nodes for reads', {
           nodes: report.nodes.map((node) => this.#nameOf(node)),
@@ -58,7 +63,7 @@ export class ReportLog {
         return;
       }
       case 'request':
-        this.#request(report);
+        this.#logRequest(report);
         return;
       case 'more-requests':
         this.line('warn', 'more requests', {
@@ -68,19 +73,24 @@ export class ReportLog {
     }
   }
 
-  #request({ requestType, session, sequence, outcome, code, node, ms }: RequestReport): void {
+  #logRequest({ requestType, session, sequence, outcome, code, node, ms }: RequestReport): void {
     const isSlow = outcome === Outcome.ok;
     const request = loggedRequestId(session, sequence);
-    this.line(outcome === Outcome.refused ? 'info' : 'warn', `request ${wordOf(outcome)}`, {
-      ...(request !== undefined && { request }),
-      kind: requestType,
-      ...(isSlow ? {} : { code }),
-      ...(node === 0 ? {} : { peer: this.#nameOf(node) }),
-      ms: Math.round(ms),
-    });
+    this.line(
+      outcome === Outcome.refused ? 'info' : 'warn',
+      `request ${describeOutcome(outcome)}`,
+      {
+        ...(request !== undefined && { request }),
+        kind: requestType,
+        ...(isSlow ? {} : { code }),
+        ...(node === 0 ? {} : { peer: this.#nameOf(node) }),
+        ms: Math.round(ms),
+      },
+    );
   }
 }
 
-function wordOf(outcome: number): string {
+/** The router reports a successful request only if it was slow. */
+function describeOutcome(outcome: number): string {
   return outcome === Outcome.ok ? 'slow' : outcomeName(outcome).replace('-', ' ');
 }

@@ -1,4 +1,7 @@
-/** Runs a proxy as a program. */
+/**
+ * Runs a proxy as a program: it reads the settings, starts the proxy, and stops it on a signal. It is
+ * separate from main.ts, so that tests can run the same program with injected faults.
+ */
 import process from 'node:process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,10 +18,7 @@ import { runService } from '../../../runtime/lifecycle/index.js';
 import { startProxy, type Decorate } from './start.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
-/**
- * Runs a proxy until a signal stops it. `argv`: the arguments without the name of the program. `decorate`: for the
- * entry points of tests.
- */
+/** Runs a proxy until a signal stops it. `argv` has the arguments without the name of the program. */
 export function runProxy(argv: readonly string[], decorate?: Decorate): Promise<void> {
   const directory = settingsDirectory(process.env, process.cwd());
   return runService(
@@ -28,7 +28,7 @@ export function runProxy(argv: readonly string[], decorate?: Decorate): Promise<
     async (config, { logger }) => {
       const log: Log = (level, event, data) => logger.log(level, event, data);
       const proxy = await startProxy(config, log, decorate);
-      noteInFolder(config, join(directory, DATA_ROOT), log);
+      recordAddress(config, join(directory, DATA_ROOT), log);
       return {
         label: `proxy ${config.name} on port ${proxy.port}`,
         notReady: () => proxy.notReady(),
@@ -39,20 +39,23 @@ export function runProxy(argv: readonly string[], decorate?: Decorate): Promise<
 }
 
 /**
- * Records the proxy's address, so that commands in the same folder find it. `npm start` does this for its own proxies.
+ * Records the proxy's address, so that `relevo` commands in the same directory find it. `npm start`, which
+ * sets RELEVO_PARENT_PIPE, does this for its own proxies.
  */
-function noteInFolder(
+function recordAddress(
   { host, port, clusterName: clusterId }: ProxyConfig,
-  dataFolder: string,
+  dataRoot: string,
   log: Log,
 ): void {
-  if (process.env['RELEVO_PARENT_PIPE'] === '1' || !existsSync(dataFolder)) return;
-  const isEverywhere = host === '0.0.0.0' || host === '::';
-  const endpoints = [endpointText(isEverywhere ? '127.0.0.1' : host, port)];
+  if (process.env['RELEVO_PARENT_PIPE'] === '1' || !existsSync(dataRoot)) return;
+  const isWildcard = host === '0.0.0.0' || host === '::';
+  const endpoints = [endpointText(isWildcard ? '127.0.0.1' : host, port)];
   try {
     const running = { processId: process.pid, clusterId, endpoints, tlsDirectory: null };
-    process.on('exit', registerProxies(dataFolder, running));
+    process.on('exit', registerProxies(dataRoot, running));
   } catch (error) {
-    log('info', 'proxy address not recorded; commands in this folder need --endpoints', { error });
+    log('info', 'proxy address not recorded; commands in this directory need --endpoints', {
+      error,
+    });
   }
 }

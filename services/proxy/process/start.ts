@@ -1,4 +1,8 @@
-/** A proxy in this process: streams to the nodes, ports for the clients, and one router between them. */
+/**
+ * Assembles a proxy and runs it in this process. It connects the router to its back end and to the client
+ * port, serves the API and the dashboard, and shuts all of them down in order. run.ts and the tests start
+ * proxies here.
+ */
 import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Server } from '@grpc/grpc-js';
@@ -25,7 +29,6 @@ import {
   PROXY_KEEPALIVE,
   SESSION_LIMITS,
   type GrpcServerOptions,
-  type RejectionReport,
 } from '../../../runtime/rpc/session/index.js';
 import { requestShape } from '../../../runtime/rpc/limits/shapes.js';
 import { awaitsReply, type Request, type Welcome } from '../../../core/session/frames.js';
@@ -38,14 +41,11 @@ import {
   Metrics,
   startHttpPort,
   type HttpPort,
-  type HttpPortOptions,
   type Log,
 } from '../../../runtime/telemetry/index.js';
 import { proxyProfiles, type TlsIdentity } from '../../../runtime/tls/index.js';
-import { adminService, type AdminDependencies } from '../backends/nodes/admin-service.js';
-import { leaderAsker, type AskLeader } from '../backends/nodes/leader-calls.js';
 import { clusterView } from './cluster-view.js';
-import { endpointsOf } from '../api/dispatch.js';
+import { endpointsOf, type Endpoint } from '../api/dispatch.js';
 import { measured } from '../api/call-metrics.js';
 import { answerEtcdPage, type PageDependencies } from '../api/gateway/monitoring.js';
 import { jsonGateway } from '../api/gateway/server.js';
@@ -54,13 +54,12 @@ import { sizeChecked } from '../api/limits/request-size.js';
 import { CutOffCalls } from '../api/cut-off-calls.js';
 import { explainRefusal } from '../api/grpc/transport-errors.js';
 import { Upstream } from '../api/upstream.js';
-import type { ApiDependencies, Backend } from '../backends/backend.js';
+import type { Backend, BackendServices, BackendStatus } from '../backends/backend.js';
 import { UnreadResponses } from '../api/limits/unread-responses.js';
 import { WatchStreams } from '../api/machines.js';
 import { Nodes } from '../backends/nodes/nodes.js';
-import { onlyEtcd, OverEtcd } from '../backends/etcd/index.js';
-import { ClientSessions } from '../backends/nodes/client-sessions.js';
-import { OwnClient } from './local-transport.js';
+import { OverEtcd } from '../backends/etcd/index.js';
+import { LocalTransport } from './local-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { dashboardServer, type DashboardServer } from '../../../dashboard/server/index.js';
 import { ReportLog } from './report-log.js';
@@ -72,26 +71,26 @@ import {
   type RouterView,
 } from '../core/types.js';
 
-/** Besides those in the table of methods. */
+/** The gRPC services that are not in the table of methods. Health checks and reflection list them too. */
 const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
 /** How long requests in flight may take to finish when the proxy stops. */
 const STOP_MS_MAX = 3_000;
-const STOP_LOOK_MS = 5;
-/** The proxy is also a client of itself. These are the versions that it gives to this client. */
-const OWN = { protocol: PROGRAM.protocolMax, release: PROGRAM.release };
+const STOP_POLL_MS = 5;
+/** The versions in the Welcome for the clients inside the proxy. */
+const LOCAL_VERSIONS = { protocol: PROGRAM.protocolMax, release: PROGRAM.release };
 /** How long gRPC calls may take to end when the proxy stops. */
 const CLOSE_MS_MAX = 500;
 
-/** Bytes for a node or a client that still wait in this process. */
+/** Tells how many bytes for a node or a client still wait in this process. */
 export interface Unsent {
   toNode(node: number): number;
   toClient(connection: number): number;
 }
 
-/** Wraps the ports between the router and the streams. Entry points of tests use it. */
+/** Wraps the router's ports, so that a test can observe them or inject faults. */
 export type Decorate = (ports: RouterPorts, unsent: Unsent) => RouterPorts;
 
-/** Rejects with a StartRefused if a port can't be opened. */
+/** Starts a proxy. Rejects with a StartRefused if a port can't be opened. */
 export async function startProxy(
   config: ProxyConfig,
   log: Log,
@@ -103,12 +102,14 @@ export async function startProxy(
 }
 
 export class RunningProxy {
-  /** The port that is open. If 0 is configured, the system picks one. */
+  /** The open ports. If 0 is configured, the system picks one. */
   port = 0;
   httpPort = 0;
   readonly #config: ProxyConfig;
   readonly #log: ReportLog;
-  /** TLS certificates: `server` for clients, `client` for nodes. Null: connections without TLS. */
+  /**
+   * The proxy presents the certificate `server` to clients, and `client` to nodes. Each is null without TLS.
+   */
   readonly #identities: {
     readonly server: TlsIdentity | null;
     readonly client: TlsIdentity | null;
@@ -118,27 +119,34 @@ export class RunningProxy {
   readonly #server: GrpcServer;
   readonly #router: Router;
   readonly #events: EventLoop<RouterEvent>;
-  readonly #nodes: Backend;
+  readonly #backend: Backend & BackendStatus;
+  readonly #services: BackendServices;
   readonly #streams: ClientStreams;
-  readonly #ownClient: OwnClient;
-  readonly #ownCalls: Calls;
-  readonly #longReads: Calls;
-  /** Made for the first connection in HTTP/1.1. */
+  readonly #localTransport: LocalTransport;
+  /** The clients inside the proxy, through which the API sends its short requests and its streams. */
+  readonly #localCalls: Calls;
+  readonly #localStreams: Calls;
+  readonly #endpoints: readonly Endpoint[];
+  readonly #unread = new UnreadResponses();
+  readonly #stalledReaders = {
+    stalledReaderMs: SESSION_LIMITS.stalledReaderMs,
+    isShortOfMemory: () => this.#unread.isShort,
+  };
+  readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
+  /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
   #gateway: HttpServer | null = null;
-  readonly #openGateway: () => HttpServer;
-  readonly #pages: PageDependencies;
-  readonly #clientSessions: ClientSessions;
+  readonly #monitoring: PageDependencies;
   readonly #watchStreams: WatchStreams;
   readonly #setServing: (isServing: boolean) => void;
   #http: HttpPort | null = null;
   readonly #dashboard: DashboardServer;
   #isStopping = false;
-  #unfollow: () => void = () => undefined;
+  #stopWatchingReadiness: () => void = () => undefined;
 
   constructor(config: ProxyConfig, log: Log, decorate: Decorate) {
     this.#config = config;
     this.#watchStreams = new WatchStreams(config);
-    this.#log = new ReportLog(log, (node) => this.#nodes.nameOf(node));
+    this.#log = new ReportLog(log, (node) => this.#backend.displayName(node));
     this.#identities = loadIdentities(
       proxyProfiles(config, config.backend === null),
       this.#log.line,
@@ -150,112 +158,84 @@ export class RunningProxy {
     });
     const { warning } = this.#limits;
     if (warning !== null) this.#log.line('warn', 'few open files', { message: warning });
-    const http1 = (socket: Socket): void => {
-      this.#gateway ??= this.#openGateway();
-      this.#gateway.emit('connection', socket);
-      // It was paused when its first bytes had arrived.
-      socket.resume();
+    const port = {
+      identity: this.#identities.server,
+      http1: (socket: Socket) => this.#serveHttp1(socket),
+      isShortOfMemory: this.#stalledReaders.isShortOfMemory,
     };
-    const held = new UnreadResponses();
-    const isShortOfMemory = (): boolean => held.isShort;
-    const port = { identity: this.#identities.server, http1, isShortOfMemory };
-    this.#server = clientServer(config, this.#limits, port, this.#log);
+    this.#server = createClientServer(config, this.#limits, port, this.#log);
     this.#events = new EventLoop<RouterEvent>(endProcess);
     const handle = this.#events.handle.bind(this.#events);
-    this.#nodes = backendFor(config, this.#identities.client, handle, this.#log.line);
-    const welcome = this.#welcome.bind(this);
-    this.#streams = clientStreams(this.#server, config, welcome, this.#log, handle);
-    this.#ownClient = new OwnClient(() => ({ ...this.#welcome(), ...OWN }), handle);
-    const cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
-    const ports = routerPorts(this.#nodes, this.#streams, this.#ownClient, (report) => {
-      this.#log.report(report);
-      cutOff.follow(report);
-    });
-    const unsent: Unsent = {
-      toNode: (node) => this.#nodes.pendingBytes(node),
-      toClient: (connection) => this.#streams.unread(connection),
-    };
-    this.#router = new Router(
-      { ...ROUTER_DEFAULTS, ...config, ...this.#nodes.routerConfig },
-      decorate(ports, unsent),
+    this.#backend = createBackend(config, this.#identities.client, handle, this.#log.line);
+    this.#streams = this.#createClientStreams();
+    this.#localTransport = new LocalTransport(
+      () => ({ ...this.#welcome(), ...LOCAL_VERSIONS }),
+      handle,
     );
+    this.#router = this.#createRouter(decorate);
     this.#events.run(this.#router);
+
     const { requestTimeoutMs } = config;
-    this.#ownCalls = new Calls(['this proxy'], this.#ownClient, requestTimeoutMs, true);
+    this.#localCalls = new Calls(['this proxy'], this.#localTransport, requestTimeoutMs, true);
     // The port limits the memory of open calls, and the router the number of watches.
-    this.#longReads = new Calls(['this proxy'], this.#ownClient, requestTimeoutMs, false, Infinity);
-    this.#clientSessions = new ClientSessions(this.#ownClient);
-    const nameOf = this.#nodes.nameOf.bind(this.#nodes);
-    const askLeader = this.#leaderAsker();
-    const api = this.#nodes.api(this.#apiDependencies(held, askLeader));
-    const metrics = new Metrics({ proxy: config.name });
-    const hasLeader = (): boolean => this.#nodes.hasLeader && !cutOff.isCutOff;
-    this.#pages = { metrics, alarms: api.alarms, hasLeader };
-    const checked = endpointsOf(api, held, this.#watchStreams).map((each) =>
-      sizeChecked(cutOff.guard(each), config.requestBytesMax),
+    this.#localStreams = new Calls(
+      ['this proxy'],
+      this.#localTransport,
+      requestTimeoutMs,
+      false,
+      Infinity,
     );
-    const endpoints = measured(checked, metrics);
-    const services = [...serveGrpc(this.#server, endpoints), ...OTHER_SERVICES];
-    const stalled = { stalledReaderMs: SESSION_LIMITS.stalledReaderMs, isShortOfMemory };
-    const { memory, messageBytesMax: bodyBytesMax } = this.#server;
-    this.#openGateway = () =>
-      jsonGateway(
-        endpoints,
-        this.#server,
-        (request, response) => answerEtcdPage(request, response, this.#pages),
-        stalled,
-        config.corsOrigins ?? [],
-      );
-    const cluster = this.#cluster.bind(this);
-    this.#server.addService(AdminService, adminService(this.#adminDependencies(askLeader)));
-    this.#dashboard = dashboardServer({
-      config,
-      log: this.#log.line,
-      nameOf,
-      transport: this.#ownClient,
-      viewers: this.#nodes.viewers,
-      calls: this.#ownCalls,
-      nodes: () => this.#nodes.list,
-      identity: this.#identities.client,
-      view: () => this.view(),
-      cluster,
-      hasTls: this.#identities.server !== null,
-      clientPort: { endpoints, limits: { memory, shapeOf: requestShape }, bodyBytesMax, stalled },
-    });
+    this.#services = this.#createServices();
+
+    const { api, admin } = this.#services;
+    const metrics = new Metrics({ proxy: config.name });
+    const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
+    this.#monitoring = { metrics, alarms: api.alarms, hasLeader };
+    const endpoints = endpointsOf(api, this.#unread, this.#watchStreams).map((endpoint) =>
+      sizeChecked(this.#cutOff.guard(endpoint), config.requestBytesMax),
+    );
+    this.#endpoints = measured(endpoints, metrics);
+    this.#dashboard = this.#createDashboard();
+    const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
+    this.#server.addService(AdminService, admin);
     this.#setServing = addHealth(this.#server, services);
     if (config.reflection) addReflection(this.#server, services);
   }
 
+  /** Opens the ports, and begins to dial the nodes. */
   async start(): Promise<void> {
     const { host, httpPort } = this.#config;
     this.port = await this.#server.listen(host, this.#config.port).catch((error: unknown) => {
       throw listenError(error, 'PROXY_PORT', host, this.#config.port);
     });
-    const { metrics } = this.#pages;
-    addEtcdServerMetrics(metrics, this.#nodes, { proxy: this.#config.name });
+    const { metrics } = this.#monitoring;
+    addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
     addProxyMetrics(
       metrics,
       () => this.view(),
-      () => this.#cluster(),
-      (node) => this.#nodes.nameOf(node),
+      () => this.#clusterView(),
+      (node) => this.#backend.displayName(node),
     );
     addProcessMetrics(metrics, this.#events.durations, this.#identities);
     try {
-      const notReady = this.notReady.bind(this);
-      const limit = new ConnectionLimit(this.#limits.http);
-      const secure = chooseHttpIdentity(this.#identities.server, host, this.#config.plaintext);
-      const handleOtherPath: HttpPortOptions['handleOtherPath'] = (request, response, keepOpen) =>
-        answerEtcdPage(request, response, this.#pages) ||
-        this.#dashboard.answer(request, response, keepOpen);
-      const options = { host, port: httpPort, metrics, notReady, limit, secure, handleOtherPath };
-      this.#http = await startHttpPort(options);
+      this.#http = await startHttpPort({
+        host,
+        port: httpPort,
+        metrics,
+        notReady: () => this.notReady(),
+        limit: new ConnectionLimit(this.#limits.http),
+        secure: chooseHttpIdentity(this.#identities.server, host, this.#config.plaintext),
+        handleOtherPath: (request, response, keepOpen) =>
+          answerEtcdPage(request, response, this.#monitoring) ||
+          this.#dashboard.answer(request, response, keepOpen),
+      });
     } catch (error) {
       await this.stop();
       throw listenError(error, 'PROXY_HTTP_PORT', host, httpPort);
     }
     this.httpPort = this.#http.port;
-    this.#nodes.connect();
-    this.#unfollow = watchReadiness(
+    this.#backend.connect();
+    this.#stopWatchingReadiness = watchReadiness(
       () => this.notReady(),
       (reason) => this.#setServing(reason === null),
     );
@@ -272,10 +252,10 @@ export class RunningProxy {
     return this.#router.view();
   }
 
-  /** Why the cluster does not accept requests, as this proxy sees it; null: it accepts them. */
+  /** Returns why the cluster does not accept requests, as this proxy sees it, or null if it does. */
   notReady(): string | null {
     if (this.#isStopping) return 'the proxy is stopping';
-    const { health } = this.#cluster();
+    const { health } = this.#clusterView();
     if (health.serves) return null;
     const now = performance.now();
     const reachesNode = this.view().nodes.some(
@@ -288,21 +268,22 @@ export class RunningProxy {
   async stop(): Promise<void> {
     if (this.#isStopping) return;
     this.#isStopping = true;
-    this.#unfollow();
+    this.#stopWatchingReadiness();
     this.#setServing(false);
     this.#events.handle({ type: 'stop' });
     const end = performance.now() + STOP_MS_MAX;
-    while (this.view().inFlight > 0 && performance.now() < end) await sleep(STOP_LOOK_MS);
+    while (this.view().inFlight > 0 && performance.now() < end) await sleep(STOP_POLL_MS);
     await this.#watchStreams.stop();
     this.#dashboard.close();
-    this.#clientSessions.close();
-    await Promise.all([this.#ownCalls, this.#longReads].map((calls) => calls.close(STOP_LOOK_MS)));
+    this.#services.close?.();
+    await Promise.all(
+      [this.#localCalls, this.#localStreams].map((calls) => calls.close(STOP_POLL_MS)),
+    );
     this.#streams.close();
-    // In Node 20.11 and 21.0, `close` returns nothing.
     this.#gateway?.close();
     this.#gateway?.closeAllConnections();
     await shutDown(this.#server);
-    this.#nodes.close();
+    this.#backend.close();
     this.#events.close();
     await this.#http?.close();
     this.#identities.server?.close();
@@ -310,117 +291,139 @@ export class RunningProxy {
     this.#log.line('info', 'stopped', {});
   }
 
-  #apiDependencies(held: UnreadResponses, askLeader: AskLeader): ApiDependencies {
-    return {
-      upstream: new Upstream(this.#ownCalls, this.#longReads, held),
-      sessions: this.#clientSessions,
-      askLeader,
-      view: () => this.#router,
-      endpoints: () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)],
-      isSecure: this.#identities.server !== null,
+  #createRouter(decorate: Decorate): Router {
+    const ports: RouterPorts = {
+      toNode: (node, requests) => this.#backend.send(node, requests),
+      toClient: (connection, replies) => {
+        const isLocal = connection < 0;
+        if (isLocal) this.#localTransport.reply(connection, replies);
+        else this.#streams.reply(connection, replies);
+      },
+      report: (report) => {
+        this.#log.report(report);
+        this.#cutOff.follow(report);
+      },
     };
+    const unsent: Unsent = {
+      toNode: (node) => this.#backend.pendingBytes(node),
+      toClient: (connection) => this.#streams.unread(connection),
+    };
+    const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
+    return new Router(config, decorate(ports, unsent));
   }
 
-  #adminDependencies(askLeader: AskLeader): AdminDependencies {
-    const isOverEtcd = this.#config.backend !== null;
-    return {
-      cluster: () => this.#cluster(),
-      askLeader,
-      isOverEtcd,
-      identity: this.#identities.client,
-    };
-  }
-
-  #leaderAsker(): AskLeader {
-    return leaderAsker({
-      address: () => this.#nodes.addressOf(this.view().leader),
-      isStopping: () => this.#isStopping,
-      identity: this.#identities.client,
+  /** Serves the session streams of Relevo's own clients. */
+  #createClientStreams(): ClientStreams {
+    const events = this.#events;
+    return new ClientStreams(this.#server, {
+      welcome: () => this.#welcome(),
+      refused: ({ address, why, count }) =>
+        this.#log.line('warn', 'client refused', { address, message: why, count }),
+      opened: (connection, address) =>
+        events.handle({ type: 'client-opened', connection, address }),
+      requests: (connection, requests) => this.#receiveRequests(connection, requests),
+      closed: (connection) => events.handle({ type: 'client-closed', connection }),
+      // No proxy stands in front of another one, so a caller that claims to be a proxy counts as a client.
+      proxies: 'client',
     });
+  }
+
+  #receiveRequests(connection: number, requests: Request[]): void {
+    const refuse = this.#services.refuseSessionRequest;
+    if (refuse === undefined) {
+      this.#events.handle({ type: 'client-requests', connection, requests });
+    } else {
+      this.#streams.reply(connection, requests.filter(({ kind }) => awaitsReply(kind)).map(refuse));
+    }
+  }
+
+  #createServices(): BackendServices {
+    return this.#backend.createServices({
+      router: this.#router,
+      upstream: new Upstream(this.#localCalls, this.#localStreams, this.#unread),
+      transport: this.#localTransport,
+      isSecure: this.#identities.server !== null,
+      endpoints: () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)],
+      clusterView: () => this.#clusterView(),
+      isStopping: () => this.#isStopping,
+    });
+  }
+
+  #createDashboard(): DashboardServer {
+    return dashboardServer({
+      config: this.#config,
+      log: this.#log.line,
+      nameOf: (node) => this.#backend.displayName(node),
+      transport: this.#localTransport,
+      viewers: this.#services.viewers,
+      calls: this.#localCalls,
+      nodes: () => this.#backend.list,
+      identity: this.#identities.client,
+      view: () => this.view(),
+      cluster: () => this.#clusterView(),
+      hasTls: this.#identities.server !== null,
+      clientPort: {
+        endpoints: this.#endpoints,
+        limits: { memory: this.#server.memory, shapeOf: requestShape },
+        bodyBytesMax: this.#server.messageBytesMax,
+        stalled: this.#stalledReaders,
+      },
+    });
+  }
+
+  #serveHttp1(socket: Socket): void {
+    this.#gateway ??= jsonGateway(
+      this.#endpoints,
+      this.#server,
+      (request, response) => answerEtcdPage(request, response, this.#monitoring),
+      this.#stalledReaders,
+      this.#config.corsOrigins ?? [],
+    );
+    this.#gateway.emit('connection', socket);
+    // The port has paused the socket to look at its first bytes.
+    socket.resume();
   }
 
   #welcome(): Omit<Welcome, 'protocol' | 'release'> {
     const { name, requestsPerConnection, bytesPerConnection, requestBytesMax } = this.#config;
     return {
-      clusterId: this.#nodes.clusterId,
+      clusterId: this.#backend.clusterId,
       name,
       nodeId: 0,
       requestsMax: requestsPerConnection,
       bytesMax: bytesPerConnection,
       requestBytesMax,
-      sessionTimeoutMs: this.#nodes.sessionTimeoutMs,
+      sessionTimeoutMs: this.#backend.sessionTimeoutMs,
     };
   }
 
-  #cluster(): ClusterView {
-    return clusterView(this.#config, this.#nodes, this.view());
+  #clusterView(): ClusterView {
+    return clusterView(this.#config, this.#backend, this.view());
   }
 }
 
-/** The router is broken. run.ts logs the error. It is thrown later, so that no port takes it for an error of one request. */
+/**
+ * Ends the process after an error in the router. The error is thrown later, so that no port mistakes it for
+ * the error of one request.
+ */
 function endProcess(error: unknown): void {
   queueMicrotask(() => {
     throw error instanceof Error ? error : new Error(String(error));
   });
 }
 
-function backendFor(
+function createBackend(
   config: ProxyConfig,
   identity: TlsIdentity | null,
   handle: (event: RouterEvent) => void,
   log: Log,
-): Backend {
+): Backend & BackendStatus {
   return config.backend === null
     ? new Nodes(config, identity, handle, log)
     : new OverEtcd(config.backend, handle, log);
 }
 
-function routerPorts(
-  nodes: Backend,
-  clients: ClientStreams,
-  ownClient: OwnClient,
-  report: RouterPorts['report'],
-): RouterPorts {
-  return {
-    toNode: (node, requests) => {
-      nodes.send(node, requests);
-    },
-    toClient: (connection, replies) => {
-      if (connection < 0) ownClient.reply(connection, replies);
-      else clients.reply(connection, replies);
-    },
-    report,
-  };
-}
-
-function clientStreams(
-  server: Server,
-  config: ProxyConfig,
-  welcome: () => Omit<Welcome, 'protocol' | 'release'>,
-  log: ReportLog,
-  handle: (event: RouterEvent) => void,
-): ClientStreams {
-  const events = {
-    welcome,
-    refused: ({ address, why, count }: RejectionReport) =>
-      log.line('warn', 'client refused', { address, message: why, count }),
-    opened: (connection: number, address: string) =>
-      handle({ type: 'client-opened', connection, address }),
-    requests: (connection: number, requests: Request[]) => {
-      if (config.backend === null) handle({ type: 'client-requests', connection, requests });
-      // Only the API keeps the proxies' own records from clients.
-      else
-        streams.reply(connection, requests.filter(({ kind }) => awaitsReply(kind)).map(onlyEtcd));
-    },
-    closed: (connection: number) => handle({ type: 'client-closed', connection }),
-    // No proxy stands in front of another one.
-    proxies: 'client' as const,
-  };
-  const streams: ClientStreams = new ClientStreams(server, events);
-  return streams;
-}
-
-function clientServer(
+function createClientServer(
   config: ProxyConfig,
   { clients }: SharedFiles,
   options: Pick<GrpcServerOptions, 'identity' | 'http1' | 'isShortOfMemory'>,

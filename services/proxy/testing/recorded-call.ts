@@ -1,4 +1,4 @@
-/** The client and the back end of one machine of core/api, played by a test. */
+/** The client and the back end of one state machine of api/core, played by a test. */
 import type { Method } from '../../../core/api/methods.js';
 import { decode, encode, type Encodable, type MessageType } from '../../../core/protobuf/index.js';
 import { WatchRequest } from '../../../proto/generated/messages.js';

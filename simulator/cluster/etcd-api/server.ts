@@ -3,8 +3,6 @@ import { METHODS, type MethodName } from '../../../core/api/methods.js';
 import type { Caller, Reply } from '../../../core/session/frames.js';
 import {
   isMachineMethod,
-  LoginCall,
-  LoginTurns,
   machineFor,
   WatchUpdates,
   type CallMachine,
@@ -20,6 +18,7 @@ import { WATCH_CONFIG } from './messages.js';
 import { OwnSession, type SessionHost } from './own-session.js';
 import { ServedCall } from './served-call.js';
 import { KnownRevisions } from '../../../services/proxy/api/core/known-revisions.js';
+import { LoginCall, LoginTurns } from '../../../services/proxy/backends/etcd/core/logins.js';
 
 /** Small, so that slow clients reach it. */
 const UNREAD_BYTES_MAX = 20_000;

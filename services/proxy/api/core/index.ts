@@ -6,7 +6,6 @@ import { ProcedureCall } from './procedure.js';
 import { WatchStream, type WatchDependencies } from './watches/watch-stream.js';
 
 export { CallTurns } from './call-slots.js';
-export { LoginCall, LoginTurns, type Login } from '../../backends/etcd/core/logins.js';
 export type * from './machine.js';
 export type { UnreadLimit } from './watches/watch-backlog.js';
 export type { WatchConfig } from './watches/watch-stream.js';

@@ -1,4 +1,8 @@
-/** Lets etcd find out whether the operations of a transaction change anything. */
+/**
+ * Builds the conditions under which the operations of a transaction change anything, as comparisons that etcd
+ * evaluates. write-codec.ts updates its record only under these conditions. So a write without an effect,
+ * such as the deletion of a missing key, does not raise the revision, just as without the proxy.
+ */
 import { decodeViews, encode } from '../../../../core/protobuf/index.js';
 import {
   Compare,
@@ -7,12 +11,15 @@ import {
 } from '../../../../proto/generated/messages.js';
 import type { Operation } from './transactions.js';
 
-/** The conditions grow with the product of the inner transactions. Beyond these limits, a branch counts as a change. */
-const NEIGHBOURS_MAX = 4;
+/**
+ * The number of conditions doubles with each nested transaction in a branch. Beyond these limits, a branch
+ * always counts as a change.
+ */
+const NESTED_TRANSACTIONS_MAX = 4;
 const CONDITIONS_MAX = 64;
 /** The conditions repeat keys and comparisons of the request, so their size has a limit too. */
 const BYTES_MAX = 256 * 1024;
-/** What a comparison counts besides its bytes. */
+/** The overhead of one comparison, in addition to its encoded size. */
 const COMPARISON_BYTES = 64;
 
 /** What the conditions of one branch may still use. */
@@ -22,35 +29,37 @@ interface Budget {
 }
 
 /**
- * Returns operations that carry out `then` if `operations` change something, and mostly not otherwise. They can follow
- * `operations`, because etcd evaluates all comparisons before the first operation.
+ * Returns operations that execute `onChange` if `operations` change something. If the budget runs out, they may
+ * also execute it without a change. They can follow `operations`, because etcd evaluates all comparisons
+ * before the first operation.
  */
 export function onlyIfChanged(
   operations: readonly Operation[],
-  then: Operation,
+  onChange: Operation,
   budget: Budget = { conditions: CONDITIONS_MAX, bytes: BYTES_MAX },
 ): Operation[] {
-  if (operations.some(({ requestPut }) => requestPut !== undefined)) return [then];
+  if (operations.some(({ requestPut }) => requestPut !== undefined)) return [onChange];
   const [inner, ...others] = operations.flatMap(({ requestTxn }) => requestTxn ?? []);
   if (inner !== undefined) {
-    if (others.length >= NEIGHBOURS_MAX || budget.conditions-- <= 0) return [then];
-    if (!spend(budget, inner.compare)) return [then];
+    if (others.length >= NESTED_TRANSACTIONS_MAX || budget.conditions-- <= 0) return [onChange];
+    if (!spend(budget, inner.compare)) return [onChange];
     const rest = operations.filter(({ requestTxn }) => requestTxn !== inner);
     const [success, failure] = [inner.success, inner.failure].map((branch) =>
-      onlyIfChanged([...branch, ...rest], then, budget),
+      onlyIfChanged([...branch, ...rest], onChange, budget),
     );
-    return txnOf(inner.compare, success, failure);
+    return buildNestedTxn(inner.compare, success, failure);
   }
   const deletions = operations
-    .map((each) => each.requestDeleteRange)
-    .filter((each) => each !== undefined);
+    .map((item) => item.requestDeleteRange)
+    .filter((item) => item !== undefined);
   if (deletions.length === 0) return [];
-  if (!spend(budget, deletions)) return [then];
+  if (!spend(budget, deletions)) return [onChange];
+  // A deletion changes nothing if its range is empty. Only a key that does not exist has version 0.
   const areEmpty = deletions.map((deletion) => {
     const { key, rangeEnd } = decodeViews(DeleteRangeRequest, deletion);
     return encode(Compare, { key, rangeEnd, target: CompareTarget.VERSION, version: 0 });
   });
-  return txnOf(areEmpty, [], [then]);
+  return buildNestedTxn(areEmpty, [], [onChange]);
 }
 
 /** Takes one comparison for each message from the budget. Returns false if it is used up. */
@@ -59,7 +68,7 @@ function spend(budget: Budget, messages: readonly Uint8Array[]): boolean {
   return budget.bytes >= 0;
 }
 
-function txnOf(
+function buildNestedTxn(
   compare: readonly Uint8Array[],
   success: Operation[] = [],
   failure: Operation[] = [],

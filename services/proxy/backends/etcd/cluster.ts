@@ -1,4 +1,8 @@
-/** An etcd cluster as the back end of the API. Requests and responses pass as they are, except for the proxies' own records. */
+/**
+ * Sends the requests of the API to an etcd cluster, through the router. Requests and responses pass
+ * unchanged, except that the proxy hides its reserved keys. This class also decides whether a write may be
+ * retried, or is sent only once.
+ */
 import { ERRORS } from '../../../../core/api/errors.js';
 import type { Method } from '../../../../core/api/methods.js';
 import { decodeViews } from '../../../../core/protobuf/index.js';
@@ -12,9 +16,9 @@ import { apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { REQUEST_ID } from '../../api/open-call.js';
 import { envelopeOf, type Upstream } from '../../api/upstream.js';
-import { ONLY_ETCD } from '../backend.js';
+import { ONLY_ETCD } from './failures.js';
 import type { EtcdMembers } from './members.js';
-import { cutRecords } from './reserved-keys.js';
+import { hideReservedKeys } from './reserved-keys.js';
 import { routeOverEtcd } from './routes.js';
 import { AnyResponse } from './transactions.js';
 
@@ -22,8 +26,8 @@ const NO_REQUEST_IDS =
   `this proxy stands in front of an etcd cluster, which has no sessions for ${REQUEST_ID}; send the request without it. ` +
   'Nothing was changed';
 
-/** The prefix of the paths that etcd does not have. */
-export const OUR_PACKAGE = '/relevo.v1.';
+/** The prefix of the gRPC paths of Relevo's extensions, which etcd does not have. */
+export const RELEVO_PACKAGE = '/relevo.v1.';
 
 export class EtcdCluster implements Cluster {
   readonly hasExtensions = false;
@@ -47,49 +51,51 @@ export class EtcdCluster implements Cluster {
     return this.#members.header(revision);
   }
 
-  async send(method: Method, given: Uint8Array, call: ApiCall): Promise<Uint8Array> {
-    if (method.path.startsWith(OUR_PACKAGE)) throw apiError('unimplemented', ONLY_ETCD);
+  async send(method: Method, original: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+    if (method.path.startsWith(RELEVO_PACKAGE)) throw apiError('unimplemented', ONLY_ETCD);
     if (call.requestId !== null) throw apiError('unimplemented', NO_REQUEST_IDS);
-    const request = cutRecords(method.name, given);
+    const request = hideReservedKeys(method.name, original);
     if (!this.#members.hasLeader && isLocal(method, request)) {
-      return this.#members.askAny(method.name, request, call);
+      return this.#members.invokeAny(method.name, request, call);
     }
-    const isLax = call.caller.token !== undefined && !this.#members.checksRightsWithinTransactions;
-    const route = routeOverEtcd(method, request, isLax);
+    const hasWeakChecks =
+      call.caller.token !== undefined && !this.#members.checksRightsWithinTransactions;
+    const route = routeOverEtcd(method, request, hasWeakChecks);
     const envelope = envelopeOf(method, route === 'sentOnce' ? 'write' : route, request);
     const upstream = this.#upstream;
     if (route !== 'write' && route !== 'sentOnce') {
-      return upstream.held.read(call, () => upstream.send(envelope, call, payloadOf));
+      return upstream.held.read(call, () => upstream.send(envelope, call, takePayload));
     }
     // The response to a write can't wait for memory, because etcd sends it only once.
     if (upstream.held.memory.isOverdrawn(call.caller.address)) throw apiError('overloaded');
     if (route === 'sentOnce') {
-      return upstream.send(envelope, { ...call, requestId: ONCE }, this.#written);
+      return upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
     }
-    const response = this.#upstream.send(envelope, call, this.#written);
+    const response = this.#upstream.send(envelope, call, this.#recordWrite);
     if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
-    // A full etcd refuses the put of the record, but deletes must still make room.
+    // A full etcd refuses the put that makes a retry safe. Deletes must still free space, so they are sent
+    // without it.
     return response.catch((error: unknown) => {
       if (
         !isRefusedForSpace(error) ||
         (method.name === 'Txn' && hasPut(decodeViews(TxnRequest, request)))
       )
         throw error;
-      return this.#upstream.send(envelope, { ...call, requestId: ONCE }, this.#written);
+      return this.#upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
     });
   }
 
   readonly watch: Cluster['watch'] = (request, ...others) =>
-    this.#upstream.watch(this.revision, cutRecords('Watch', request), ...others);
+    this.#upstream.watch(this.revision, hideReservedKeys('Watch', request), ...others);
 
-  /** A watch that begins after a write must not get its event. */
-  readonly #written = ({ payload }: Done): Uint8Array => {
-    this.#members.saw(decodeViews(AnyResponse, payload).header);
+  /** Records the revision of a write, because a watch that begins after the write must not get its event. */
+  readonly #recordWrite = ({ payload }: Done): Uint8Array => {
+    this.#members.recordHeader(decodeViews(AnyResponse, payload).header);
     return payload;
   };
 }
 
-/** Each member answers these by itself, also without a leader. */
+/** Whether any member answers this request by itself, also without a leader. */
 function isLocal({ name }: Method, request: Uint8Array): boolean {
   return (
     name === 'Status' ||
@@ -122,4 +128,4 @@ function hasPut({ success, failure }: Branches): boolean {
   );
 }
 
-const payloadOf = ({ payload }: Done): Uint8Array => payload;
+const takePayload = ({ payload }: Done): Uint8Array => payload;

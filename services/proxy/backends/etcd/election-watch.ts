@@ -1,24 +1,32 @@
 /**
- * Lets a member of etcd say when it has had no leader for longer than an election takes. etcd does not report its election timeout.
- * But it ends the streams with the metadata `hasleader` after three of them. So this class keeps such a stream open, without any watch.
+ * Finds out when a member of etcd has had no leader for longer than an election takes. Health tracking needs
+ * this to decide that the proxy is cut off.
+ *
+ * etcd does not report its election timeout. But after three timeouts without a leader, it ends the streams
+ * that have the metadata `hasleader`. So each `EtcdMember` keeps such a stream open, without any watch on it.
  */
 import { Metadata, type Client, type ClientDuplexStream } from '@grpc/grpc-js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { passThrough } from '../../../../runtime/rpc/transport/raw-messages.js';
 import { HAS_LEADER } from '../../api/open-call.js';
 
-/** The longest one that etcd accepts. */
+/** The longest election timeout that etcd accepts. */
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 
 export class ElectionWatch {
   #stream: ClientDuplexStream<Buffer, Buffer> | null = null;
 
-  /** For `NodeState`: until the member ends the stream, its election may take any time. */
+  /**
+   * The value for `NodeState`. It is the maximum while the stream is open, and 0 once the member has ended
+   * it.
+   */
   get electionTimeoutMs(): number {
     return this.#stream === null ? 0 : ELECTION_TIMEOUT_MS_MAX;
   }
 
-  /** Call it while the member has a leader. Without one, it refuses the stream. */
+  /**
+   * Opens the stream, unless it is open. Call this while the member has a leader, or it refuses the stream.
+   */
   open(client: Client): void {
     if (this.#stream !== null) return;
     const metadata = new Metadata();

@@ -1,16 +1,22 @@
-/** The errors of etcd and of the connection to it. */
+/**
+ * Classifies the errors of calls to etcd, and converts them for the router and for clients. Two questions
+ * matter: may etcd have applied the request, and may another member succeed with it?
+ */
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { Outcome, type Reply, type Request, failure } from '../../../../core/session/frames.js';
+import { Outcome, type Reply, failure } from '../../../../core/session/frames.js';
 import { RelevoError } from '../../../client/index.js';
 import { statusError } from '../../api/errors.js';
-import { ONLY_ETCD } from '../backend.js';
 import type { CallResult, Reason } from './core/exactly-once/types.js';
 
-/** What gRPC and etcd say when a member ends, or ends its connections. */
-const ENDING =
+/** The error text for requests that only Relevo's nodes understand. */
+export const ONLY_ETCD =
+  "this proxy stands in front of an etcd cluster; use etcdctl or another client of etcd's API";
+
+/** The error texts of gRPC and etcd when a member stops, or closes its connections. */
+const SHUTDOWN_TEXTS =
   /RST_STREAM|stream terminated|context canceled|proposal dropped|raft: stopped|server stopped|GOAWAY/i;
 
-/** With these, etcd says that it did not carry out a request. With others, nobody knows. */
+/** These statuses mean that etcd did not apply the request. With any other, the outcome is unknown. */
 const REFUSALS: ReadonlySet<unknown> = new Set([
   status.INVALID_ARGUMENT,
   status.FAILED_PRECONDITION,
@@ -23,6 +29,7 @@ const REFUSALS: ReadonlySet<unknown> = new Set([
   status.UNAUTHENTICATED,
 ]);
 
+/** Whether the error says that the request was not applied. */
 export function wasRefused(error: unknown): boolean {
   if (error instanceof RelevoError) return error.outcome !== 'unknown';
   return !isLost(error) && REFUSALS.has((error as Partial<ServiceError>).code);
@@ -35,7 +42,7 @@ export function wasRefused(error: unknown): boolean {
 export function isLost(error: unknown): boolean {
   if (error instanceof RelevoError) return false;
   const { code, details = '' } = error as Partial<ServiceError>;
-  return code === status.UNAVAILABLE || ENDING.test(details);
+  return code === status.UNAVAILABLE || SHUTDOWN_TEXTS.test(details);
 }
 
 export function isTimeout(error: unknown): boolean {
@@ -48,55 +55,54 @@ const REASONS: readonly (readonly [Reason, RegExp])[] = [
   ['compacted', /required revision has been compacted/],
 ];
 
-/** What this error of a call says about its effect. */
-export function callResultOf(error: unknown): CallResult {
+/** Converts an error for the protocol in core/exactly-once. */
+export function toCallResult(error: unknown): CallResult {
   if (!wasRefused(error)) return { type: 'lost', error };
-  const [reason = 'other'] = REASONS.find(([, text]) => text.test(textOf(error))) ?? [];
+  const [reason = 'other'] = REASONS.find(([, text]) => text.test(errorText(error))) ?? [];
   return { type: 'refused', reason, error };
 }
 
-/** Nobody can know whether the write was carried out. */
+/** Returns etcd's own error for a write that may or may not have been applied. */
 export function unknownOutcome(): RelevoError {
   const text = 'etcdserver: request timed out, possibly due to previous leader failure';
   return statusError(status.UNAVAILABLE, text, 'unknown');
 }
 
-/** The error of gRPC for a member that is not connected. */
+/** Returns an error like that of grpc-js for a member that is not connected. */
 export function notConnected(): Error {
   const details = 'the member is not connected';
   return Object.assign(new Error(details), { code: status.UNAVAILABLE, details });
 }
 
-/** `isOnce`: the request must not be sent again, so the client gets the error, whatever it is. */
-export function replyFor(id: number, error: unknown, isOnce: boolean): Reply {
-  if (isLost(error) && !isOnce) {
-    return failure(id, Outcome.unknown, 'leader-changed', textOf(error));
+/**
+ * Converts an error to a reply for the router, which retries the request if its member was lost. With
+ * `isSentOnce`, a retry is not safe, so the client gets any error.
+ */
+export function toErrorReply(id: number, error: unknown, isSentOnce: boolean): Reply {
+  if (isLost(error) && !isSentOnce) {
+    return failure(id, Outcome.unknown, 'leader-changed', errorText(error));
   }
-  const { code, outcome, message } = errorForClient(error);
+  const { code, outcome, message } = toClientError(error);
   const reply = failure(
     id,
     outcome === 'refused' ? Outcome.refused : Outcome.unknown,
     'invalid',
     message,
   );
+  // The code carries etcd's gRPC status, and is not one of the codes that `failure` accepts.
   reply.code = code;
   return reply;
 }
 
-/** An error of etcd reaches the client with its status and text. */
-export function errorForClient(error: unknown): RelevoError {
+/** Wraps an error of etcd, so that it reaches the client with its status and text. */
+export function toClientError(error: unknown): RelevoError {
   if (error instanceof RelevoError) return error;
   const { code } = error as Partial<ServiceError>;
   const outcome = wasRefused(error) ? 'refused' : 'unknown';
-  return statusError(typeof code === 'number' ? code : status.UNKNOWN, textOf(error), outcome);
+  return statusError(typeof code === 'number' ? code : status.UNKNOWN, errorText(error), outcome);
 }
 
-/** The answer to a request of Relevo's own clients. */
-export function onlyEtcd({ id }: Request): Reply {
-  return failure(id, Outcome.refused, 'unimplemented', ONLY_ETCD);
-}
-
-export function textOf(error: unknown): string {
+export function errorText(error: unknown): string {
   const { details, message } = error as Partial<ServiceError>;
   return details ?? message ?? String(error);
 }

@@ -1,4 +1,7 @@
-/** The methods that the proxy does not simply pass on to etcd. One of etcd's that has no route for etcd must be here. */
+/**
+ * The handlers for the methods that the proxy can't simply forward to etcd. They hide the proxy's leases, put
+ * the proxy's addresses into the list of members, throttle logins, or choose a member themselves.
+ */
 import { METHODS, type Method, type MethodName } from '../../../../core/api/methods.js';
 import { isReservedLease } from '../../../../core/api/reserved.js';
 import { NO_BYTES } from '../../../../core/session/frames.js';
@@ -10,30 +13,34 @@ import {
 } from '../../../../proto/generated/messages.js';
 import { apiError } from '../../api/errors.js';
 import type { Cluster, Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';
-import { loginHandler } from '../../api/machines.js';
+import { unaryMachineHandler } from '../../api/machines.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { MachineMethodName } from '../../api/core/index.js';
-import type { OUR_PACKAGE } from './cluster.js';
-import { errorForClient } from './failures.js';
-import { tokenOf } from './login.js';
+import type { RELEVO_PACKAGE } from './cluster.js';
+import { LoginCall } from './core/logins.js';
+import { toClientError } from './failures.js';
+import { clientToken } from './login.js';
 import type { EtcdMembers } from './members.js';
 
+/**
+ * The methods of etcd that have no route in the table of methods. The compiler demands a handler for each.
+ */
 type WithoutRoute = {
   [Name in MethodName]: (typeof METHODS)[Name] extends
-    { readonly overEtcd: string } | { readonly path: `${typeof OUR_PACKAGE}${string}` }
+    { readonly overEtcd: string } | { readonly path: `${typeof RELEVO_PACKAGE}${string}` }
     ? never
     : (typeof METHODS)[Name]['route'] extends 'proxy'
       ? Name
       : never;
 }[MethodName];
 
-/** `clientUrls`: those of all proxies. */
-export function etcdHandlers(
+/** `clientUrls` returns the URLs of all proxies. */
+export function createEtcdHandlers(
   cluster: Cluster,
   members: EtcdMembers,
   clientUrls: () => string[],
 ): Handlers<Exclude<WithoutRoute, MachineMethodName>> & Partial<Handlers<MethodName>> {
-  const atProxies = (method: ListsMembers): UnaryHandler =>
+  const withProxyUrls = (method: MemberListMethod): UnaryHandler =>
     withClientUrls(cluster, method, clientUrls);
   return {
     RangeStream: async (request, call, responses) => {
@@ -45,57 +52,63 @@ export function etcdHandlers(
     LeaseLeases: async (request, call) => {
       const response = await cluster.send(METHODS.LeaseLeases, request, call);
       const { header, leases } = decodeViews(LeaseLeasesResponse, response);
-      const ofClients = leases.filter(({ ID }) => !isReservedLease(ID));
-      return encode(LeaseLeasesResponse, { header, leases: ofClients });
+      const clientLeases = leases.filter(({ ID }) => !isReservedLease(ID));
+      return encode(LeaseLeasesResponse, { header, leases: clientLeases });
     },
-    Authenticate: loginHandler(cluster, members.logins.turns),
-    MemberAdd: atProxies(METHODS.MemberAdd),
-    MemberRemove: atProxies(METHODS.MemberRemove),
-    MemberUpdate: atProxies(METHODS.MemberUpdate),
-    MemberList: atProxies(METHODS.MemberList),
-    MemberPromote: atProxies(METHODS.MemberPromote),
-    Defragment: defragment(members),
-    Snapshot: snapshot(members),
+    Authenticate: unaryMachineHandler(
+      cluster,
+      (ports, { caller }) => new LoginCall(ports, members.logins, caller),
+    ),
+    MemberAdd: withProxyUrls(METHODS.MemberAdd),
+    MemberRemove: withProxyUrls(METHODS.MemberRemove),
+    MemberUpdate: withProxyUrls(METHODS.MemberUpdate),
+    MemberList: withProxyUrls(METHODS.MemberList),
+    MemberPromote: withProxyUrls(METHODS.MemberPromote),
+    Defragment: createDefragmentHandler(members),
+    Snapshot: createSnapshotHandler(members),
   };
 }
 
-interface ListsMembers extends Method {
+interface MemberListMethod extends Method {
   readonly response: MessageType<unknown, { members: Member[]; member?: Member | undefined }>;
 }
 
-/** Clients take their endpoints from the list of the members, and must stay with the proxies. */
+/**
+ * Replaces the members' client URLs by those of the proxies, because clients take their endpoints from this
+ * list.
+ */
 function withClientUrls(
   cluster: Cluster,
-  method: ListsMembers,
+  method: MemberListMethod,
   clientUrls: () => string[],
 ): UnaryHandler {
   return async (request, call) => {
     const response = decodeViews(method.response, await cluster.send(method, request, call));
     for (const member of [response.member, ...response.members]) {
-      // A member that has never started has none.
+      // A member that has never started has no client URLs.
       if (member?.clientURLs.length) member.clientURLs = clientUrls();
     }
     return encode(method.response, response);
   };
 }
 
-/** One member after the other, because it can't answer meanwhile. The leader is the last. */
-function defragment(members: EtcdMembers): UnaryHandler {
+/** Defragments one member at a time, because a member answers nothing meanwhile. The leader comes last. */
+function createDefragmentHandler(members: EtcdMembers): UnaryHandler {
   return async (request, { caller }) => {
     let response: Uint8Array = NO_BYTES;
-    for (const member of connected(members)) {
+    for (const member of requireMembers(members)) {
       response = await member
-        .ask('Defragment', request, tokenOf(caller), 0)
-        .catch((error: unknown) => Promise.reject(errorForClient(error)));
+        .invoke('Defragment', request, clientToken(caller), 0)
+        .catch((error: unknown) => Promise.reject(toClientError(error)));
     }
     return response;
   };
 }
 
-/** From a follower, if there is one, because it has more time. */
-function snapshot(members: EtcdMembers): ServerStreamHandler {
+/** Streams a snapshot. It prefers a follower, which has less load than the leader. */
+function createSnapshotHandler(members: EtcdMembers): ServerStreamHandler {
   return async (request, { caller, signal }, responses) => {
-    const download = connected(members)[0]?.download('Snapshot', request, tokenOf(caller));
+    const download = requireMembers(members)[0]?.download('Snapshot', request, clientToken(caller));
     if (download === undefined) throw apiError('no-leader');
     signal.addEventListener('abort', () => download.cancel());
     try {
@@ -104,12 +117,12 @@ function snapshot(members: EtcdMembers): ServerStreamHandler {
         await responses.drained();
       }
     } catch (error) {
-      throw errorForClient(error);
+      throw toClientError(error);
     }
   };
 }
 
-function connected({ leaderLast }: EtcdMembers): EtcdMembers['leaderLast'] {
-  if (leaderLast.length === 0) throw apiError('no-leader');
-  return leaderLast;
+function requireMembers({ connectedMembers }: EtcdMembers): EtcdMembers['connectedMembers'] {
+  if (connectedMembers.length === 0) throw apiError('no-leader');
+  return connectedMembers;
 }

@@ -1,16 +1,37 @@
-/** An existing etcd cluster behind the proxy, instead of the nodes of Relevo (docs/over-etcd.md). */
-import type { Api } from '../../api/dispatch.js';
-import type { ApiDependencies, Backend } from '../backend.js';
+/**
+ * The back end for an existing etcd cluster, which the setting BACKEND chooses instead of Relevo's nodes
+ * (docs/over-etcd.md). `EtcdMembers` has the connections, and this class adds the services for clients.
+ */
+import { failure, Outcome } from '../../../../core/session/frames.js';
+import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
+import type { Backend, BackendServices, ProxyContext } from '../backend.js';
 import { EtcdCluster } from './cluster.js';
-import { etcdHandlers } from './handlers.js';
+import { ONLY_ETCD } from './failures.js';
+import { createEtcdHandlers } from './handlers.js';
 import { EtcdMembers } from './members.js';
 
-export { onlyEtcd } from './failures.js';
-
 export class OverEtcd extends EtcdMembers implements Backend {
-  api({ upstream, endpoints, isSecure }: ApiDependencies): Api {
+  createServices({ upstream, endpoints, isSecure, clusterView }: ProxyContext): BackendServices {
     const cluster = new EtcdCluster(upstream, this);
-    const urls = (): string[] => endpoints().map((at) => `${isSecure ? 'https' : 'http'}://${at}`);
-    return { cluster, handlers: etcdHandlers(cluster, this, urls), alarms: this.alarms.bind(this) };
+    const scheme = isSecure ? 'https' : 'http';
+    const clientUrls = (): string[] => endpoints().map((address) => `${scheme}://${address}`);
+    const handlers = createEtcdHandlers(cluster, this, clientUrls);
+    return {
+      api: { cluster, handlers, alarms: this.alarms.bind(this) },
+      admin: {
+        cluster: (_call, respond) => respond(null, clusterView()),
+        transferLeadership: refuseAdminCall,
+        hashKeys: refuseAdminCall,
+        listMembers: refuseAdminCall,
+        changeMember: refuseAdminCall,
+      },
+      viewers: this.viewers,
+      // A session stream would bypass the API, which keeps clients away from the reserved keys.
+      refuseSessionRequest: ({ id }) => failure(id, Outcome.refused, 'unimplemented', ONLY_ETCD),
+    };
   }
+}
+
+function refuseAdminCall(_call: unknown, respond: (error: UnaryError) => void): void {
+  respond(unaryError({ code: 'invalid', outcome: 'refused', message: ONLY_ETCD }));
 }

@@ -1,4 +1,7 @@
-/** The user of the proxy itself in etcd (BACKEND_USER). */
+/**
+ * Sets the user for each call to etcd. A client's request runs with the client's token. The proxy's own calls
+ * run as BACKEND_USER, or as the name in its certificate. A client must never get the proxy's rights.
+ */
 import { Metadata } from '@grpc/grpc-js';
 import type { MethodName } from '../../../../core/api/methods.js';
 import type { Caller } from '../../../../core/session/frames.js';
@@ -6,37 +9,40 @@ import type { EtcdBackend } from '../../../../runtime/config/index.js';
 import type { Field } from '../../../../runtime/rpc/http2/hpack.js';
 import { OwnUser, wantsLogin } from './core/own-user.js';
 
-/** Stands for the login of a client that has none. */
+/** This stands for the token of a client that has not logged in. */
 export const NOBODY = 'nobody';
 
-/** The login with which the proxy calls etcd for this client. */
-export const tokenOf = (caller: Caller | undefined): string => caller?.token || NOBODY;
+/** Returns the token with which the proxy calls etcd for this client. */
+export const clientToken = (caller: Caller | undefined): string => caller?.token || NOBODY;
 
 /** Makes a call of etcd's API. Rejects with the error of etcd. */
-export type Ask = (method: MethodName, message: Uint8Array) => Promise<Uint8Array>;
+export type Invoke = (method: MethodName, message: Uint8Array) => Promise<Uint8Array>;
 
-/** Makes a call of etcd's API with this login; empty: without one. */
-export type AskAs = (...call: [...Parameters<Ask>, token: string]) => ReturnType<Ask>;
+/** Makes a call of etcd's API with this token. With an empty one, only the proxy's certificate counts. */
+export type InvokeAs = (...call: [...Parameters<Invoke>, token: string]) => ReturnType<Invoke>;
 
-/**
- * `token`: a login, or `NOBODY`, or empty for the proxy itself. etcd takes the name in a certificate for that of a user without a login,
- * but not with this header, which its own JSON gateway sends for the same reason.
- */
-export function fieldsFor(token: string): readonly Field[] {
+/** Returns the HTTP/2 headers for a token, which may be `NOBODY`, or empty for the proxy itself. */
+export function createAuthHeaders(token: string): readonly Field[] {
   if (token === '') return [];
-  // Also with a token, because HTTP/2 libraries drop a header whose value they do not like.
+  // The certificate is disabled even with a token, because HTTP/2 libraries drop a header with an invalid
+  // value.
   return token === NOBODY ? NO_CERTIFICATE : [...NO_CERTIFICATE, ['token', token]];
 }
 
+/**
+ * For a call without a token, etcd takes the name in the certificate as the user. This header turns that off.
+ * etcd's own JSON gateway sends it for the same reason.
+ */
 const NO_CERTIFICATE: readonly Field[] = [['grpcgateway-accept', 'relevo']];
 
-/** The same for grpc-js. */
-export function metadataFor(token: string): Metadata {
+/** Returns the same headers as metadata of grpc-js. */
+export function createAuthMetadata(token: string): Metadata {
   const metadata = new Metadata();
-  for (const [name, value] of fieldsFor(token)) metadata.set(name, value);
+  for (const [name, value] of createAuthHeaders(token)) metadata.set(name, value);
   return metadata;
 }
 
+/** Makes the proxy's own calls. It does the I/O for `OwnUser`, which decides when to log in. */
 export class OwnLogin {
   readonly #user: OwnUser;
 
@@ -45,16 +51,16 @@ export class OwnLogin {
   }
 
   /** Makes a call as this user, and logs in if etcd asks for it. */
-  async ask(askAs: AskAs, ...call: Parameters<Ask>): Promise<Uint8Array> {
+  async invoke(invokeAs: InvokeAs, ...call: Parameters<Invoke>): Promise<Uint8Array> {
     const steps = this.#user.steps();
     let next = steps.next();
     while (next.done !== true) {
       const step = next.value;
-      const asked =
+      const pending =
         step.type === 'request'
-          ? askAs(...call, step.token)
-          : askAs('Authenticate', step.request, '');
-      next = await asked.then(
+          ? invokeAs(...call, step.token)
+          : invokeAs('Authenticate', step.request, '');
+      next = await pending.then(
         (response) => steps.next(response),
         (error: unknown) => steps.throw(error),
       );
@@ -63,7 +69,7 @@ export class OwnLogin {
   }
 }
 
-/** What to do about an error that the proxy itself has got; empty: unknown. */
-export function remedyFor(error: unknown): string {
+/** Returns advice to append to an error of the proxy's own call, or an empty string if there is none. */
+export function suggestRemedy(error: unknown): string {
   return wantsLogin(error) ? '; set BACKEND_USER, because this cluster has users' : '';
 }

@@ -1,4 +1,8 @@
-/** Rebuilds the responses of a transaction whose answer was lost, from etcd's history before and at its revision. */
+/**
+ * Rebuilds the response of a transaction that etcd has applied, but whose response was lost in a failover.
+ * The write must not run again. So write-codec.ts reads what it returned from etcd's history, just before and
+ * at its revision.
+ */
 import { NO_BYTES } from '../../../../core/session/frames.js';
 import { decodeViews, encode, type Encodable } from '../../../../core/protobuf/index.js';
 import {
@@ -18,44 +22,54 @@ import {
   type OperationResult,
 } from './transactions.js';
 
-/** An operation that is no transaction. */
-type Simple =
+/** An operation other than a nested transaction. */
+type SimpleOperation =
   | ({ readonly kind: 'range' } & RangeRequest<Uint8Array>)
   | ({ readonly kind: 'put' | 'delete'; readonly prevKv: boolean } & Keys);
 
-/** What the response of an operation needs: this range, or nothing. `impossible`: the history does not have it. */
-type Need = Uint8Array | 'nothing' | 'impossible';
+/**
+ * The encoded RangeRequest that rebuilds the response of an operation. It is `impossible` if the operation
+ * saw a state in the middle of its transaction, which the history does not have.
+ */
+type HistoryRead = Uint8Array | 'nothing' | 'impossible';
 
-export interface RecallPlan {
-  /** A transaction of ranges; null: nothing has to be read, or can be. */
+export interface HistoryReadPlan {
+  /** A transaction that reads the history. It is null if nothing has to be read, or nothing can be. */
   readonly reads: Uint8Array | null;
-  /** `read`: the response to `reads`, if there is one. A response that can't be rebuilt is empty. */
+  /** Builds the responses from the response to `reads`, if any. A response that can't be rebuilt is empty. */
   responses(read: Uint8Array | null): OperationResult[];
 }
 
-/** `revision`: at which the operations were carried out. */
-export function planRecall(operations: readonly Operation[], revision: number): RecallPlan {
-  const simple = operations.flatMap((operation) => simpleOf(operation) ?? []);
-  // The record does not say which branch a transaction within this one took.
+/** Plans the reads for operations that were applied at `revision`. */
+export function planHistoryReads(
+  operations: readonly Operation[],
+  revision: number,
+): HistoryReadPlan {
+  const simple = operations.flatMap((operation) => decodeSimple(operation) ?? []);
+  // The proxy does not know which branch a nested transaction took.
   if (simple.length < operations.length) {
     return { reads: null, responses: () => operations.map(() => ({})) };
   }
-  const needs = simple.map((each, at) => needOf(each, revision, simple, at));
-  const success = needs.flatMap((need) => (typeof need === 'string' ? [] : { requestRange: need }));
+  const plans = simple.map((operation, index) => planRead(operation, revision, simple, index));
+  const success = plans.flatMap((plan) => (typeof plan === 'string' ? [] : { requestRange: plan }));
   return {
     reads: success.length === 0 ? null : encode(TxnRequest, { success }),
     responses: (read) => {
       const ranges = read === null ? [] : [...decodeTxnResult(read).responses];
-      return simple.map(({ kind }, at) => {
-        if (needs[at] === 'impossible') return {};
-        const range = needs[at] === 'nothing' ? NO_BYTES : ranges.shift()?.responseRange;
-        return range === undefined ? {} : responseOf(kind, range, revision);
+      return simple.map(({ kind }, index) => {
+        if (plans[index] === 'impossible') return {};
+        const range = plans[index] === 'nothing' ? NO_BYTES : ranges.shift()?.responseRange;
+        return range === undefined ? {} : buildResponse(kind, range, revision);
       });
     },
   };
 }
 
-function simpleOf({ requestRange, requestPut, requestDeleteRange }: Operation): Simple | null {
+function decodeSimple({
+  requestRange,
+  requestPut,
+  requestDeleteRange,
+}: Operation): SimpleOperation | null {
   if (requestRange) return { kind: 'range', ...decodeViews(RangeRequest, requestRange) };
   if (requestPut)
     return { kind: 'put', ...decodeViews(PutRequest, requestPut), rangeEnd: NO_BYTES };
@@ -63,7 +77,11 @@ function simpleOf({ requestRange, requestPut, requestDeleteRange }: Operation): 
   return { kind: 'delete', ...decodeViews(DeleteRangeRequest, requestDeleteRange) };
 }
 
-function responseOf(kind: Simple['kind'], range: Uint8Array, revision: number): OperationResult {
+function buildResponse(
+  kind: SimpleOperation['kind'],
+  range: Uint8Array,
+  revision: number,
+): OperationResult {
   const header = { revision };
   if (kind === 'range') {
     return { responseRange: Buffer.concat([range, encode(AnyResponse, { header })]) };
@@ -74,34 +92,46 @@ function responseOf(kind: Simple['kind'], range: Uint8Array, revision: number): 
   return { responseDeleteRange: encode(DeleteRangeResponse, deletion) };
 }
 
-function needOf(operation: Simple, revision: number, all: Simple[], at: number): Need {
+/**
+ * Chooses the read for `all[index]`. A range saw the state before the transaction if no earlier operation has
+ * changed its keys, and the state after it if no later one has.
+ */
+function planRead(
+  operation: SimpleOperation,
+  revision: number,
+  all: SimpleOperation[],
+  index: number,
+): HistoryRead {
   const { key, rangeEnd } = operation;
   if (operation.kind === 'put') {
-    return operation.prevKv ? rangeOf({ key, revision: revision - 1 }) : 'nothing';
+    return operation.prevKv ? encodeRange({ key, revision: revision - 1 }) : 'nothing';
   }
-  const isTouchedBy = (other: Simple): boolean =>
+  const isTouchedBy = (other: SimpleOperation): boolean =>
     other.kind !== 'range' && overlap(operation, other);
-  const isChangedBefore = all.slice(0, at).some(isTouchedBy);
+  const isChangedBefore = all.slice(0, index).some(isTouchedBy);
   if (operation.kind !== 'range') {
     if (isChangedBefore) return 'impossible';
-    return rangeOf({ key, rangeEnd, revision: revision - 1, countOnly: !operation.prevKv });
+    return encodeRange({ key, rangeEnd, revision: revision - 1, countOnly: !operation.prevKv });
   }
-  if (operation.revision > 0) return rangeOf(operation);
-  if (!isChangedBefore) return rangeOf({ ...operation, revision: revision - 1 });
-  return all.slice(at + 1).some(isTouchedBy) ? 'impossible' : rangeOf({ ...operation, revision });
+  if (operation.revision > 0) return encodeRange(operation);
+  if (!isChangedBefore) return encodeRange({ ...operation, revision: revision - 1 });
+  return all.slice(index + 1).some(isTouchedBy)
+    ? 'impossible'
+    : encodeRange({ ...operation, revision });
 }
 
-/** Never serializable, because the member may not have the revision yet. */
-function rangeOf(range: Encodable<RangeRequest<Uint8Array>>): Uint8Array {
+/** The read is never serializable, because the member may not have the revision yet. */
+function encodeRange(range: Encodable<RangeRequest<Uint8Array>>): Uint8Array {
   return encode(RangeRequest, { ...range, serializable: false });
 }
 
-function overlap(one: Keys, other: Keys): boolean {
-  return includes(one, other.key) || includes(other, one.key);
+function overlap(first: Keys, other: Keys): boolean {
+  return includes(first, other.key) || includes(other, first.key);
 }
 
-function includes({ key, rangeEnd }: Keys, wanted: Uint8Array): boolean {
-  if (rangeEnd.length === 0) return Buffer.compare(key, wanted) === 0;
+function includes({ key, rangeEnd }: Keys, candidate: Uint8Array): boolean {
+  if (rangeEnd.length === 0) return Buffer.compare(key, candidate) === 0;
+  // In etcd's API, a range that ends with a single zero byte has no upper bound.
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-  return Buffer.compare(key, wanted) <= 0 && (isOpen || Buffer.compare(wanted, rangeEnd) < 0);
+  return Buffer.compare(key, candidate) <= 0 && (isOpen || Buffer.compare(candidate, rangeEnd) < 0);
 }

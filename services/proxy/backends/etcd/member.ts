@@ -1,4 +1,8 @@
-/** One member of an etcd cluster, as a node of the router: its state, and the requests that it carries out. */
+/**
+ * The connection to one member of an etcd cluster. It makes the member look like a node to the router. It
+ * polls the member's status, because etcd does not push it, and turns each request of the router into gRPC
+ * calls.
+ */
 import process from 'node:process';
 import {
   Client,
@@ -7,7 +11,7 @@ import {
   type ChannelOptions,
   type ClientReadableStream,
 } from '@grpc/grpc-js';
-import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
+import { RECORDS_PREFIX } from '../../../../core/api/reserved.js';
 import { METHODS, methodWithNumber, type MethodName } from '../../../../core/api/methods.js';
 import {
   emptyReply,
@@ -22,9 +26,10 @@ import {
   failure,
 } from '../../../../core/session/frames.js';
 import type { SeenRevision } from '../../../../core/kv/index.js';
-import { decode, type Int64 } from '../../../../core/protobuf/index.js';
+import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
 import {
-  Position,
+  RangeRequest,
+  RangeResponse,
   StatusResponse,
   type ResponseHeader,
 } from '../../../../proto/generated/messages.js';
@@ -37,35 +42,45 @@ import {
 } from '../../../../runtime/rpc/session/index.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { apiError } from '../../api/errors.js';
-import type { Arrivals } from './core/incoming-responses.js';
-import { hasOrderedProgress, type MemberWatch } from './core/member-watch.js';
-import { ProgressRounds } from './core/progress-rounds.js';
-import type { NodeEvents } from '../backend.js';
+import type { IncomingResponses } from './core/incoming-responses.js';
+import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
-import { isTimeout, notConnected, replyFor, textOf } from './failures.js';
+import { isTimeout, notConnected, toErrorReply, errorText } from './failures.js';
 import type { EtcdHistory } from './core/history.js';
-import { fieldsFor, metadataFor, remedyFor, tokenOf, type Ask, type OwnLogin } from './login.js';
-import { watchAtMember } from './member-watches.js';
-import { SESSION_TTL, SessionExpired, WriteTarget, type WriteSessions } from './write-sessions.js';
+import {
+  createAuthHeaders,
+  createAuthMetadata,
+  suggestRemedy,
+  clientToken,
+  type Invoke,
+  type OwnLogin,
+} from './login.js';
+import { MemberWatches } from './member-watches.js';
+import {
+  SESSION_TTL_SECONDS,
+  SessionExpired,
+  WriteTarget,
+  type WriteSessions,
+} from './write-sessions.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 
-/** How often a member is asked for its state, in ms; and while there is no leader. */
-const LOOK_MS = 150;
-const LOOK_WITHOUT_LEADER_MS = 20;
-const LOOK_MS_MAX = 2_000;
 /**
- * A member that has sent nothing for this many attempts gets a new connection. TCP repeats lost packets less and less often, so the
- * old one would stay silent long after the network is back.
+ * The interval of status polls. It is shorter during an election, so that the new leader is found quickly.
  */
-const SILENT_LOOKS_MAX = 4;
-const DIAL_MS_MAX = 1_000;
-/** The pause before the next attempt doubles with each failure, up to 1.3 s. */
-const PAUSE_MS_MIN = 20;
-const FAILURES_MAX = 6;
-/** A new stream takes grpc-js about a millisecond, so thousands at once would stop the event loop. */
-const WATCHES_PER_TURN = 16;
+const POLL_MS = 150;
+const POLL_WITHOUT_LEADER_MS = 20;
+const POLL_TIMEOUT_MS = 2_000;
+/**
+ * After this many polls in a row have timed out, the member gets a new connection. TCP retransmits less and
+ * less often, so the old one would stay silent long after the network is back.
+ */
+const POLL_TIMEOUTS_MAX = 4;
+const DIAL_TIMEOUT_MS = 1_000;
+/** The delay before a reconnect doubles with each failure, up to 1.3 s. */
+const BACKOFF_MS_MIN = 20;
+const BACKOFF_DOUBLINGS_MAX = 6;
 
-/** etcd's answers have no size limit. */
+/** Messages may have any size, because etcd does not limit its responses. */
 const OPTIONS: ChannelOptions = {
   ...CHANNEL_OPTIONS,
   'grpc.max_receive_message_length': -1,
@@ -76,94 +91,96 @@ const OPTIONS: ChannelOptions = {
   'grpc.max_reconnect_backoff_ms': 250,
 };
 
-export interface MemberOptions {
-  /** `host:port`. */
-  readonly address: string;
-  readonly name: () => string;
-  readonly names: HostNames;
-  readonly security: () => Security;
+/** What all members of the cluster share. `EtcdMembers` implements it. */
+export interface MemberContext {
+  readonly hostNames: HostNames;
   readonly fastHttp2: boolean;
   readonly sessions: WriteSessions;
-  /** Shared by all members. */
-  readonly arrivals: Arrivals;
-  /** The id for the router of the member with this id in etcd; 0: unknown. */
-  readonly nodeOf: (memberId: Int64) => number;
-  /** The number of members that vote. */
-  readonly voters: () => number;
+  readonly incoming: IncomingResponses;
   readonly login: OwnLogin;
   readonly history: EtcdHistory;
-  /** A watch has got a response with this header. */
-  readonly saw: (header: ResponseHeader) => void;
-  /** A member has reported its state. */
-  readonly heard: (status: StatusResponse) => void;
+  readonly voterCount: number;
+  securityFor(address: string): Security;
+  displayName(node: number): string;
+  /** Translates a member id of etcd to the router's node id. Both are 0 for "no member". */
+  toNodeId(memberId: Int64): number;
+  recordHeader(header: ResponseHeader): void;
+  recordStatus(node: number, status: StatusResponse): void;
+  /** Gives an event to the router. */
+  emit(event: RouterEvent): void;
 }
 
 export class EtcdMember {
+  /** The router's id for this member. */
   readonly id: number;
-  readonly #options: MemberOptions;
-  readonly #events: NodeEvents;
+  /** Its client port, as `host:port`. */
+  readonly address: string;
+  readonly watches: MemberWatches;
+  readonly #cluster: MemberContext;
   readonly #log: Log;
   readonly #target: WriteTarget;
   #client: Client | null = null;
-  /** For keep-alives and the calls of the KV service, which are nearly all. Opened by the first of them. */
+  /**
+   * Our faster HTTP/2 client carries keep-alives and the KV service, which are nearly all calls. The first
+   * one opens it.
+   */
   #fastConnection: ClientConnection | null = null;
   /** The replies of this turn of the event loop, which become one event of the router. */
   #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isUp = false;
-  /** What the proxy had seen before this connection; null when the member is known to have it. */
-  #unchecked: SeenRevision | null = null;
-  /** Requests for its state that timed out since it last sent something. */
-  #silentLooks = 0;
+  /**
+   * What the proxy had seen before this connection. It is null once the member is known to have that history.
+   */
+  #seenBeforeDial: SeenRevision | null = null;
+  /** The number of polls that have timed out since the member last answered anything. */
+  #pollTimeouts = 0;
   readonly #elections = new ElectionWatch();
-  /** Since it was last connected. */
+  /** The number of failures since the last successful connection. */
   #failures = 0;
   #isClosed = false;
-  /** By the id of their request. */
-  readonly #watches = new Map<number, MemberWatch>();
-  /** Watches that have no stream yet, the oldest first. The router neither grants nor cancels before the first reply. */
-  readonly #newWatches: Request[] = [];
-  readonly #progress = new ProgressRounds(this.#watches);
   /** The bytes of requests without an answer. */
   pendingBytes = 0;
-  /** Why it does not report its state, as it was logged; empty: it does. */
-  #silence = '';
+  /** The last error of a poll, so that it is logged only once. */
+  #pollError = '';
   /** Connections that have failed or broken since the start. */
   failuresTotal = 0;
-  /** What it reported last; null while it is not connected. */
+  /** The last status that the member has reported. It is null while it is not connected. */
   status: StatusResponse | null = null;
 
-  get address(): string {
-    return this.#options.address;
+  constructor(id: number, address: string, cluster: MemberContext, log: Log) {
+    this.id = id;
+    this.address = address;
+    this.#cluster = cluster;
+    this.watches = new MemberWatches(this, cluster);
+    this.#log = log;
+    // These calls have no timeout, because several attempts of a write may wait for the same call.
+    this.#target = new WriteTarget((...call) => this.invoke(...call, 0), this.asProxy(0));
   }
 
-  constructor(id: number, options: MemberOptions, events: NodeEvents, log: Log) {
-    this.id = id;
-    this.#options = options;
-    this.#events = events;
-    this.#log = log;
-    // Without a time limit: it would end a transaction that others wait for too.
-    this.#target = new WriteTarget((...call) => this.ask(...call, 0), this.asProxy(0));
+  /** The current gRPC channel. Each attempt to connect has a new one. */
+  get client(): Client | null {
+    return this.#client;
   }
 
   dial(): void {
     if (this.#isClosed) return;
-    const { address, names, security } = this.#options;
-    const client = openClient(Client, address, security(), names, OPTIONS);
+    const security = this.#cluster.securityFor(this.address);
+    const client = openClient(Client, this.address, security, this.#cluster.hostNames, OPTIONS);
     this.#client = client;
-    this.#unchecked = this.#options.history.seen;
-    // Without a connection, the call fails at once, and its error has the reason.
-    client.waitForReady(Date.now() + DIAL_MS_MAX, () => {
-      if (this.#client === client) void this.#look(client);
+    this.#seenBeforeDial = this.#cluster.history.seen;
+    // The poll also runs if the channel is not ready. It then fails at once, and its error has the reason.
+    client.waitForReady(Date.now() + DIAL_TIMEOUT_MS, () => {
+      if (this.#client === client) void this.#poll(client);
     });
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#hangUp();
+    this.#disconnect();
   }
 
-  #hangUp(): void {
+  #disconnect(): void {
     clearTimeout(this.#timer);
     this.#elections.close();
     this.#client?.close();
@@ -172,11 +189,21 @@ export class EtcdMember {
   }
 
   send(requests: readonly Request[]): void {
-    for (const request of requests) this.#take(request);
+    for (const request of requests) {
+      const { id, kind, credit } = request;
+      if (kind === RequestKind.watch) this.watches.add(request);
+      else if (kind === RequestKind.grant) this.watches.find(id)?.grant(credit);
+      else if (kind === RequestKind.cancel) this.watches.find(id)?.cancel();
+      else void this.#answer(request);
+    }
   }
 
-  /** Makes a call of etcd's API at this member. Rejects with the error of etcd. `timeoutMs` 0: no time limit. */
-  ask(
+  /**
+   * Makes a unary call at this member, and rejects with etcd's error. A `timeoutMs` of 0 means no limit. On
+   * the fast connection, `mayHold` gets the size of the arriving response, and cancels the call by returning
+   * false.
+   */
+  invoke(
     method: MethodName,
     message: Uint8Array,
     token: string,
@@ -187,17 +214,23 @@ export class EtcdMember {
     if (client === null) return Promise.reject(notConnected());
     const { path } = METHODS[method];
     const isFrequent = method === 'LeaseKeepAlive' || path.startsWith('/etcdserverpb.KV/');
-    if (this.#options.fastHttp2 && isFrequent) {
-      return this.#connection().call(path, message, fieldsFor(token), timeoutMs, mayHold);
+    if (this.#cluster.fastHttp2 && isFrequent) {
+      return this.#openFastConnection().call(
+        path,
+        message,
+        createAuthHeaders(token),
+        timeoutMs,
+        mayHold,
+      );
     }
     const options: CallOptions = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs };
     return new Promise((resolve, reject) => {
       client.makeUnaryRequest(
         path,
         asBuffer,
-        asIs,
+        keepEncoded,
         message,
-        metadataFor(token),
+        createAuthMetadata(token),
         options,
         (error, response) => {
           if (error === null && response !== undefined) resolve(response);
@@ -207,162 +240,102 @@ export class EtcdMember {
     });
   }
 
-  #connection(): ClientConnection {
+  #openFastConnection(): ClientConnection {
     if (this.#fastConnection?.refusal === null) return this.#fastConnection;
-    const { address, names, security } = this.#options;
-    this.#fastConnection = new ClientConnection(address, {
-      tls: security(),
-      names,
+    this.#fastConnection = new ClientConnection(this.address, {
+      tls: this.#cluster.securityFor(this.address),
+      names: this.#cluster.hostNames,
       messageBytesMax: Infinity,
     });
     return this.#fastConnection;
   }
 
-  /** Undefined if it is not connected. */
+  /** Starts a call with a stream of responses. Returns undefined if the member is not connected. */
   download(
     method: MethodName,
     message: Uint8Array,
     token: string,
   ): ClientReadableStream<Uint8Array> | undefined {
     const { path } = METHODS[method];
-    return this.#client?.makeServerStreamRequest(path, asBuffer, asIs, message, metadataFor(token));
+    return this.#client?.makeServerStreamRequest(
+      path,
+      asBuffer,
+      keepEncoded,
+      message,
+      createAuthMetadata(token),
+    );
   }
 
-  get leads(): boolean {
+  get isLeader(): boolean {
     return this.status?.leader === this.status?.header?.memberId;
   }
 
-  #take(request: Request): void {
-    const { id, kind, credit } = request;
-    if (kind === RequestKind.grant) {
-      this.#watches.get(id)?.grant(credit);
-      return;
-    }
-    if (kind === RequestKind.cancel) {
-      this.#watches.get(id)?.cancel();
-      this.#watches.delete(id);
-      return;
-    }
-    if (kind !== RequestKind.watch) void this.#answer(request);
-    else if (this.#newWatches.push(request) === 1) setImmediate(this.#openWatches);
-  }
-
-  readonly #openWatches = (): void => {
-    for (const request of this.#newWatches.splice(0, WATCHES_PER_TURN))
-      void this.#checkWatch(request);
-    if (this.#newWatches.length > 0) setImmediate(this.#openWatches);
-  };
-
   async #answer(request: Request): Promise<void> {
-    const { id, kind, payload, session } = request;
+    const { id, kind, payload, session, timeoutMs } = request;
     const method = methodWithNumber(request.method)?.name;
     this.pendingBytes += payload.length;
     let reply: Reply;
     try {
       reply = emptyReply(id, Outcome.ok);
       reply.linearizable = kind !== RequestKind.staleRead;
-      if (kind === RequestKind.openSession) reply.session = await this.#sessions(request).open();
-      else if (method === undefined) await this.#sessions(request).keepOrClose();
-      else reply.payload = await this.#response(request, method);
+      const { sessions } = this.#cluster;
+      if (kind === RequestKind.openSession)
+        reply.session = await sessions.open(this.asProxy(timeoutMs));
+      else if (method !== undefined) reply.payload = await this.#execute(request, method);
+      else if (kind === RequestKind.closeSession)
+        await sessions.close(session, this.asProxy(timeoutMs));
+      else await sessions.keepAlive(session, this.asProxy(timeoutMs));
     } catch (error) {
       const isOnce = kind === RequestKind.write && session === 0;
       reply =
         error instanceof SessionExpired
           ? failure(id, Outcome.refused, 'session-expired', 'the lease of the proxy has ended')
-          : replyFor(id, error, isOnce);
+          : toErrorReply(id, error, isOnce);
     }
     this.pendingBytes -= payload.length;
-    this.#reply(reply);
+    this.reply(reply);
   }
 
-  #sessions({ kind, session, timeoutMs }: Request) {
-    const { sessions } = this.#options;
-    const ask = this.asProxy(timeoutMs);
-    return {
-      open: () => sessions.open(ask),
-      keepOrClose: () =>
-        kind === RequestKind.closeSession
-          ? sessions.close(session, ask)
-          : sessions.keepAlive(session, ask),
-    };
-  }
-
-  #response(request: Request, method: MethodName): Promise<Uint8Array> {
+  #execute(request: Request, method: MethodName): Promise<Uint8Array> {
     const { timeoutMs, payload: message } = request;
-    const token = tokenOf(request.caller);
+    const token = clientToken(request.caller);
     if (request.kind !== RequestKind.write) return this.#read(request, method, token);
-    if (request.session === 0) return this.ask(method, message, token, timeoutMs);
-    return this.#options.sessions.write(request, { method, message, token }, this.#target);
+    if (request.session === 0) return this.invoke(method, message, token, timeoutMs);
+    return this.#cluster.sessions.write(request, { method, message, token }, this.#target);
   }
 
+  /** Reads within the memory for incoming responses. If there is no room, the API retries the read later. */
   async #read(request: Request, method: MethodName, token: string): Promise<Uint8Array> {
-    const { arrivals } = this.#options;
-    const room = { isLost: false };
-    const mayHold = (bytes: number): boolean => !(room.isLost ||= !arrivals.set(request, bytes));
+    const { incoming } = this.#cluster;
+    const memory = { isExhausted: false };
+    const mayHold = (bytes: number): boolean =>
+      !(memory.isExhausted ||= !incoming.set(request, bytes));
     try {
-      return await this.ask(method, request.payload, token, request.timeoutMs, mayHold);
+      return await this.invoke(method, request.payload, token, request.timeoutMs, mayHold);
     } catch (error) {
-      throw room.isLost ? apiError('response-must-wait') : error;
+      throw memory.isExhausted ? apiError('response-must-wait') : error;
     } finally {
-      arrivals.set(request, 0);
+      incoming.set(request, 0);
     }
   }
 
-  /** For calls of the proxy itself. */
-  asProxy(timeoutMs: number): Ask {
-    const { login } = this.#options;
-    return (...wanted) => login.ask((...call) => this.ask(...call, timeoutMs), ...wanted);
+  /** Returns a function that makes calls with the proxy's own rights. */
+  asProxy(timeoutMs: number): Invoke {
+    const { login } = this.#cluster;
+    return (...request) => login.invoke((...call) => this.invoke(...call, timeoutMs), ...request);
   }
 
-  /** The cluster was replaced. */
-  endWatches(): void {
-    for (const [id, watch] of this.#watches) watch.end(replaced(id));
+  /** Returns the cluster's current revision, from a linearizable read. */
+  async readRevision(): Promise<number> {
+    const request = encode(RangeRequest, { key: RECORDS_PREFIX });
+    const response = await this.asProxy(POLL_TIMEOUT_MS)('Range', request);
+    return decode(RangeResponse, response).header?.revision ?? 0;
   }
 
-  async #checkWatch(request: Request): Promise<void> {
-    const { id, position = NO_BYTES } = request;
-    const client = this.#client;
-    try {
-      const mayBegin = await this.#options.history.has(
-        decode(Position, position),
-        this.asProxy(LOOK_MS_MAX),
-      );
-      if (this.#client !== client) return;
-      if (mayBegin) this.#watch(request);
-      else this.#reply(replaced(id));
-    } catch (error) {
-      if (this.#client === client) this.#reply(replyFor(id, error, false));
-    }
-  }
-
-  #watch(request: Request): void {
-    const { id, caller } = request;
-    const stream = this.#client?.makeBidiStreamRequest(
-      METHODS.Watch.path,
-      asBuffer,
-      asIs,
-      metadataFor(tokenOf(caller)),
-    );
-    if (stream === undefined) return;
-    const reply = (given: Reply): void => {
-      if (!given.more) this.#watches.delete(id);
-      this.#reply(given);
-    };
-    const { seenRevision: newest, seenEpoch: epoch } = this.#options.history.seen;
-    const options = {
-      newest,
-      epoch,
-      isOrdered: hasOrderedProgress(this.status?.version ?? ''),
-    };
-    this.#watches.set(
-      id,
-      watchAtMember(request, stream, { reply, saw: this.#options.saw }, options),
-    );
-  }
-
-  #reply(reply: Reply): void {
+  /** Gives a reply to the router, together with the others of this turn of the event loop. */
+  reply(reply: Reply): void {
     if (!this.#isUp) return;
-    if (reply.outcome === Outcome.ok) this.#silentLooks = 0;
+    if (reply.outcome === Outcome.ok) this.#pollTimeouts = 0;
     reply.servedBy = this.id;
     if (this.#replies.push(reply) === 1) process.nextTick(() => this.#flushReplies());
   }
@@ -370,117 +343,122 @@ export class EtcdMember {
   #flushReplies(): void {
     const replies = this.#replies;
     this.#replies = [];
-    if (replies.length > 0) this.#events.replies(replies);
+    if (replies.length > 0) this.#cluster.emit({ type: 'node-replies', node: this.id, replies });
   }
 
-  /** Asks for its state, again and again. */
-  async #look(client: Client): Promise<void> {
+  /** Reads the member's status, reports it to the router, and schedules the next poll. */
+  async #poll(client: Client): Promise<void> {
     try {
-      const message = await this.asProxy(LOOK_MS_MAX)('Status', new Uint8Array(0));
+      const message = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
       const status = decode(StatusResponse, message);
       await this.#checkHistory(status);
       if (this.#client !== client) return;
-      this.#silence = '';
-      this.#silentLooks = 0;
+      this.#pollError = '';
+      this.#pollTimeouts = 0;
       this.status = status;
       if (status.leader !== 0) this.#elections.open(client);
-      this.#options.heard(status);
-      if (!this.#isUp) this.#connected(client, status);
-      this.#events.state(this.#stateFrom(status));
-      this.#progress.step(status.header?.revision ?? 0, performance.now());
+      this.#cluster.recordStatus(this.id, status);
+      if (!this.#isUp) this.#onConnected(client, status);
+      this.#cluster.emit({ type: 'node-state', node: this.id, state: this.#toNodeState(status) });
+      this.watches.progress.step(status.header?.revision ?? 0, performance.now());
     } catch (error) {
       if (this.#client !== client) return;
-      this.#explain(error);
-      if (isTimeout(error)) this.#silentLooks += 1;
-      if (!this.#isUp || this.#silentLooks >= SILENT_LOOKS_MAX) {
-        this.#lost();
+      this.#logPollError(error);
+      if (isTimeout(error)) this.#pollTimeouts += 1;
+      if (!this.#isUp || this.#pollTimeouts >= POLL_TIMEOUTS_MAX) {
+        this.#onLost();
         return;
       }
     }
     const hasLeader = this.status !== null && this.status.leader !== 0;
-    const pauseMs = hasLeader ? LOOK_MS : LOOK_WITHOUT_LEADER_MS;
-    this.#timer = setTimeout(() => void this.#look(client), pauseMs);
+    const pauseMs = hasLeader ? POLL_MS : POLL_WITHOUT_LEADER_MS;
+    this.#timer = setTimeout(() => void this.#poll(client), pauseMs);
   }
 
-  /** This comes before the router hears of a leader, because waiting writes would make up for the missing revisions. */
+  /**
+   * Checks whether the cluster was replaced. This must happen before the router learns of a leader, because
+   * its waiting writes would raise the revision and hide the replacement.
+   */
   async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
-    const before = this.#unchecked;
+    const before = this.#seenBeforeDial;
     if (before === null || leader === 0 || isLearner) return;
     try {
-      await this.#options.history.check(before, header?.revision ?? 0, this.asProxy(LOOK_MS_MAX));
-      if (this.#unchecked === before) this.#unchecked = null;
+      const { history } = this.#cluster;
+      if (history.isBehind(before, header?.revision ?? 0)) {
+        history.verify(before, await this.readRevision());
+      }
+      if (this.#seenBeforeDial === before) this.#seenBeforeDial = null;
     } catch (error) {
-      // It is tried again with the next state.
+      // The next poll repeats the check.
       this.#log('debug', 'revision not checked', { member: this.address, error });
     }
   }
 
-  /** Logs why it does not report its state, once for each reason. */
-  #explain(error: unknown): void {
-    const message = reasonIn(textOf(error)) + remedyFor(error);
-    if (message === this.#silence) return;
-    this.#silence = message;
+  #logPollError(error: unknown): void {
+    const message = extractCause(errorText(error)) + suggestRemedy(error);
+    if (message === this.#pollError) return;
+    this.#pollError = message;
     this.#log('warn', 'member does not answer', { member: this.address, message });
   }
 
-  #connected(client: Client, { header, version }: StatusResponse): void {
+  #onConnected(client: Client, { header, version }: StatusResponse): void {
     this.#isUp = true;
     this.#failures = 0;
-    const { address } = this.#options;
     this.#log('info', 'member connected', {
-      member: address,
+      member: this.address,
       id: String(header?.memberId),
       version,
     });
     const welcome: Welcome = {
       protocol: 0,
       clusterId: String(header?.clusterId ?? ''),
-      name: this.#options.name(),
+      name: this.#cluster.displayName(this.id),
       nodeId: this.id,
       requestsMax: 0,
       bytesMax: 0,
-      sessionTimeoutMs: SESSION_TTL * 1_000,
+      sessionTimeoutMs: SESSION_TTL_SECONDS * 1_000,
       release: version,
     };
-    this.#events.connected(welcome);
+    this.#cluster.emit({ type: 'node-connected', node: this.id, welcome });
     const channel = client.getChannel();
     channel.watchConnectivityState(connectivityState.READY, Infinity, () => {
-      if (this.#client === client) this.#lost();
+      if (this.#client === client) this.#onLost();
     });
   }
 
-  #lost(): void {
+  #onLost(): void {
     this.#flushReplies();
-    this.#hangUp();
+    this.#disconnect();
     this.status = null;
-    this.#watches.clear();
-    this.#newWatches.length = 0;
+    this.watches.clear();
     if (this.#isUp) {
       this.#isUp = false;
-      this.#log('warn', 'member lost', { member: this.#options.address });
-      this.#events.lost();
+      this.#log('warn', 'member lost', { member: this.address });
+      this.#cluster.emit({ type: 'node-lost', node: this.id });
     }
     if (this.#isClosed) return;
     this.failuresTotal += 1;
-    this.#timer = setTimeout(() => this.dial(), PAUSE_MS_MIN * 2 ** this.#failures);
-    this.#failures = Math.min(this.#failures + 1, FAILURES_MAX);
+    this.#timer = setTimeout(() => this.dial(), BACKOFF_MS_MIN * 2 ** this.#failures);
+    this.#failures = Math.min(this.#failures + 1, BACKOFF_DOUBLINGS_MAX);
   }
 
-  #stateFrom(status: StatusResponse): NodeState {
+  /** Converts etcd's status to the state of a node. Fields that etcd does not have stay empty. */
+  #toNodeState(status: StatusResponse): NodeState {
     const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
     const isLeader = leader !== 0 && leader === header?.memberId;
-    const role = isLearner ? NodeRole.learner : isLeader ? NodeRole.leader : NodeRole.follower;
-    // Every member reports all alarms. Requests still go there, so that an operator can disarm them.
+    const voterRole = isLeader ? NodeRole.leader : NodeRole.follower;
+    // Every member reports all alarms. An alarm is not a `problem`, because operators need a member to disarm
+    // it.
     const corruption = status.errors.find(
       (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
     );
     return {
       nodeId: this.id,
-      name: this.#options.name(),
+      name: this.#cluster.displayName(this.id),
       address: this.address,
-      role,
+      role: isLearner ? NodeRole.learner : voterRole,
       term: raftTerm,
-      leader: this.#options.nodeOf(leader),
+      leader: this.#cluster.toNodeId(leader),
       lastIndex: raftIndex,
       commitIndex: raftIndex,
       appliedIndex: raftAppliedIndex,
@@ -492,7 +470,7 @@ export class EtcdMember {
       dataDirectory: '',
       processId: 0,
       members: '',
-      voters: this.#options.voters(),
+      voters: this.#cluster.voterCount,
       release: `etcd-${version}`,
       protocolMin: 0,
       protocolMax: 0,
@@ -507,14 +485,14 @@ export class EtcdMember {
   }
 }
 
-/** Without the words of grpc-js around it, and the time in it. */
-function reasonIn(text: string): string {
+/**
+ * Cuts the cause out of an error text of grpc-js. The rest has a timestamp, which would make each error look
+ * new.
+ */
+function extractCause(text: string): string {
   const [, reason = text] =
     /Last error: (.*?)(?:\s*\([-\d:.TZ]+\))?\. Resolution note/s.exec(text) ?? [];
   return reason;
 }
 
-const replaced = (id: number): Reply =>
-  failure(id, Outcome.refused, 'cluster-replaced', CLUSTER_REPLACED);
-
-const asIs = (message: Buffer): Uint8Array => message;
+const keepEncoded = (message: Buffer): Uint8Array => message;

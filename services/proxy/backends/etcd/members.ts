@@ -1,4 +1,10 @@
-/** The members of an etcd cluster, as nodes of the router. */
+/**
+ * Keeps a connection to each member of an etcd cluster, and presents the members to the router as its nodes.
+ * It starts with the addresses in BACKEND, and then follows etcd's own list of members.
+ *
+ * Each connection has a small *node id* for the router. The member's own 64-bit *member id* is known only
+ * after it has answered.
+ */
 import type { MethodName } from '../../../../core/api/methods.js';
 import { NO_BYTES, type Request } from '../../../../core/session/frames.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
@@ -14,67 +20,69 @@ import { HostNames } from '../../../../runtime/rpc/session/index.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
 import { timeoutOf } from '../../api/open-call.js';
-import type { Backend } from '../backend.js';
-import { changesFor, type Connection } from './core/discovery.js';
+import type { Backend, BackendStatus } from '../backend.js';
+import { planConnections, type Connection } from './core/discovery.js';
 import type { RouterEvent } from '../../core/types.js';
-import { LoginQueue } from './login-queue.js';
-import { Arrivals } from './core/incoming-responses.js';
-import { errorForClient } from './failures.js';
+import { LoginTurns } from './core/logins.js';
+import { IncomingResponses } from './core/incoming-responses.js';
+import { toClientError } from './failures.js';
 import { EtcdHistory } from './core/history.js';
-import { OwnLogin, tokenOf } from './login.js';
-import { EtcdMember } from './member.js';
-import { checksRightsWithinTransactions } from './routes.js';
+import { OwnLogin, clientToken } from './login.js';
+import { EtcdMember, type MemberContext } from './member.js';
+import { checksRightsWithinTransactions } from './core/releases.js';
 import { EtcdViewers } from './viewers.js';
-import { SESSION_TTL, WriteSessions } from './write-sessions.js';
+import { SESSION_TTL_SECONDS, WriteSessions } from './write-sessions.js';
 import { loadIdentity } from '../../../../runtime/lifecycle/index.js';
 import { dialSecurity } from '../../../../runtime/rpc/transport/client-tls.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
 
-/** A member is asked for its state more often than that. */
+/** A member counts as failed after this silence, which is about three polls of its status. */
 const SILENCE_MS = 500;
-const LIST_EVERY_MS = 5_000;
-const ASK_MS_MAX = 5_000;
+const REFRESH_INTERVAL_MS = 5_000;
+const CALL_TIMEOUT_MS = 5_000;
 
-export class EtcdMembers implements Omit<Backend, 'api'> {
-  readonly sessionTimeoutMs = SESSION_TTL * 1_000;
-  readonly #config: EtcdBackend;
+export class EtcdMembers implements BackendStatus, MemberContext {
+  readonly sessionTimeoutMs = SESSION_TTL_SECONDS * 1_000;
+  readonly fastHttp2: boolean;
   readonly #handle: (event: RouterEvent) => void;
   readonly #log: Log;
-  readonly #hosts: HostNames;
+  readonly hostNames: HostNames;
   readonly #identity: TlsIdentity | null;
-  readonly #login: OwnLogin;
-  readonly #sessions: WriteSessions;
-  readonly #arrivals = new Arrivals();
+  readonly login: OwnLogin;
+  readonly sessions: WriteSessions;
+  readonly incoming = new IncomingResponses();
   #lastId = 0;
-  /** By the id for the router. */
+  /** The connections by node id. */
   readonly #nodes = new Map<number, EtcdMember>();
-  readonly logins = new LoginQueue(({ user, address }) => {
-    this.#log('warn', 'wrong password', { user, address });
+  readonly logins: LoginTurns = new LoginTurns({
+    wrongPassword: ({ user, address }) => this.#log('warn', 'wrong password', { user, address }),
+    wakeAt: (time) => this.#setLoginTimer(time),
   });
+  #loginTimer: NodeJS.Timeout | undefined;
   readonly viewers = new EtcdViewers(this.#nodes);
-  /** The ids that the members have in etcd. They stay known when a member is lost. */
+  /** The member id for each node id. It stays known when the connection is lost. */
   readonly #memberIds = new Map<number, Int64>();
-  /** As the cluster lists them. */
+  /** The last list of members that etcd has sent. */
   #members: readonly Member[] = [];
-  /** 0 until a member was connected. */
+  /** This is 0 until a member has answered. */
   #clusterId: Int64 = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #refreshTimer: NodeJS.Timeout | undefined;
   /** The term of the newest leader. */
-  #term = 0;
+  #leaderTerm = 0;
   leadersSeen = 0;
-  readonly history = new EtcdHistory(() => this.#replaced());
+  readonly history = new EtcdHistory(() => this.#onReplaced());
   /** The highest term in any header. Clients such as Patroni take a lower one for a sign of stale data. */
   #highestTerm = 0;
 
   constructor(config: EtcdBackend, handle: (event: RouterEvent) => void, log: Log) {
-    this.#config = config;
+    this.fastHttp2 = config.fastHttp2;
     this.#handle = handle;
     this.#log = log;
-    this.#sessions = new WriteSessions(log);
+    this.sessions = new WriteSessions(log);
     this.#identity = loadIdentity(config.tls, log);
-    this.#login = new OwnLogin(config.user);
-    this.#hosts = new HostNames({
+    this.login = new OwnLogin(config.user);
+    this.hostNames = new HostNames({
       stale: (host, addresses, message) => {
         log('warn', 'name does not resolve', { host, message, dialsInstead: addresses });
       },
@@ -96,8 +104,8 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     };
   }
 
-  get list(): readonly { readonly id: number; readonly address: string }[] {
-    return [...this.#nodes.keys()].map((id) => ({ id, address: this.addressOf(id) }));
+  get list(): BackendStatus['list'] {
+    return Array.from(this.#nodes.values(), ({ id, address }) => ({ id, address }));
   }
 
   get clusterId(): string {
@@ -107,11 +115,14 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   connect(): void {
     this.#handle({ type: 'nodes', nodes: [...this.#nodes.keys()] });
     for (const node of this.#nodes.values()) node.dial();
-    this.#timer = setInterval(() => void this.#follow(), LIST_EVERY_MS).unref();
+    this.#refreshTimer = setInterval(
+      () => void this.#refreshMembers(),
+      REFRESH_INTERVAL_MS,
+    ).unref();
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    clearInterval(this.#refreshTimer);
     for (const node of this.#nodes.values()) node.close();
     this.#identity?.close();
   }
@@ -124,7 +135,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     return this.#nodes.get(node)?.pendingBytes ?? 0;
   }
 
-  nameOf(node: number): string {
+  displayName(node: number): string {
     return this.reportedName(node) || `member-${node}`;
   }
 
@@ -133,20 +144,36 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     return this.#members.find((member) => member.ID === id)?.name ?? '';
   }
 
-  addressOf(node: number): string {
-    return this.#nodes.get(node)?.address ?? '';
+  get voterCount(): number {
+    return this.#members.filter(({ isLearner }) => !isLearner).length;
   }
 
-  /** Whether all members check all rights within transactions. False while the version of none is known. */
+  securityFor(address: string): ReturnType<MemberContext['securityFor']> {
+    return dialSecurity(this.#identity, address);
+  }
+
+  toNodeId(memberId: Int64): number {
+    for (const [node, knownId] of this.#memberIds) if (knownId === memberId) return node;
+    return memberId === 0 ? 0 : UNKNOWN_NODE;
+  }
+
+  emit(event: RouterEvent): void {
+    this.#handle(event);
+    if (event.type === 'node-connected') void this.#refreshMembers();
+  }
+
+  /**
+   * Whether all connected members check all rights within transactions. It is false while none is connected.
+   */
   get checksRightsWithinTransactions(): boolean {
     const versions = [...this.#nodes.values()].flatMap(({ status }) => status?.version ?? []);
     return versions.length > 0 && versions.every(checksRightsWithinTransactions);
   }
 
-  /** The members that are connected. */
-  get leaderLast(): readonly EtcdMember[] {
+  /** The members that are connected, with the leader last. */
+  get connectedMembers(): readonly EtcdMember[] {
     const up = [...this.#nodes.values()].filter(({ status }) => status !== null);
-    return up.sort((one, other) => Number(one.leads) - Number(other.leads));
+    return up.sort((a, b) => Number(a.isLeader) - Number(b.isLeader));
   }
 
   get hasLeader(): boolean {
@@ -155,145 +182,127 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     return false;
   }
 
-  /** Of the largest member, which reaches the quota first. */
+  /** The size of the largest member, which reaches the quota first. */
   get size(): DataSize | null {
-    const statuses = this.leaderLast.flatMap(({ status }) => status ?? []);
-    const [largest] = statuses.sort((one, other) => other.dbSize - one.dbSize);
+    const statuses = this.connectedMembers.flatMap(({ status }) => status ?? []);
+    const [largest] = statuses.sort((a, b) => b.dbSize - a.dbSize);
     if (largest === undefined) return null;
     return { total: largest.dbSize, inUse: largest.dbSizeInUse, quota: largest.dbSizeQuota };
   }
 
-  get sendFailures(): Backend['sendFailures'] {
+  get sendFailures(): BackendStatus['sendFailures'] {
     return [...this.#nodes].flatMap(([node, { address, failuresTotal }]) => {
-      const isThere = ({ clientURLs }: Member): boolean =>
-        clientURLs.flatMap(addressesIn).includes(address);
-      const id = this.#memberIds.get(node) ?? this.#members.find(isThere)?.ID;
+      const hasAddress = ({ clientURLs }: Member): boolean =>
+        clientURLs.flatMap(parseAddress).includes(address);
+      const id = this.#memberIds.get(node) ?? this.#members.find(hasAddress)?.ID;
       return id === undefined ? [] : [[id, failuresTotal] as const];
     });
   }
 
-  /** Asks one member, past the router. Rejects with a RelevoError. */
-  async askAny(method: MethodName, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
-    const answer = this.#anyMember().ask(
+  /** Calls any connected member directly, without the router. Rejects with a RelevoError. */
+  async invokeAny(method: MethodName, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+    const answer = this.#anyMember().invoke(
       method,
       request,
-      tokenOf(call.caller),
-      timeoutOf(call) || ASK_MS_MAX,
+      clientToken(call.caller),
+      timeoutOf(call) || CALL_TIMEOUT_MS,
     );
-    return answer.catch((error: unknown) => Promise.reject(errorForClient(error)));
+    return answer.catch((error: unknown) => Promise.reject(toClientError(error)));
   }
 
-  /** See `Api.alarms`. The proxy asks as itself. A linearizable list of the members needs a majority, and no right to a key. */
+  /**
+   * Implements `Api.alarms`, with the proxy's own rights. The linearizable read is a list of the members,
+   * because that needs a majority, but no right to a key.
+   */
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
-    const ask = this.#anyMember().asProxy(timeoutOf(call));
+    const invoke = this.#anyMember().asProxy(timeoutOf(call));
     try {
       if (isLinearizable)
-        await ask('MemberList', encode(MemberListRequest, { linearizable: true }));
-      const { errors } = decode(StatusResponse, await ask('Status', NO_BYTES));
+        await invoke('MemberList', encode(MemberListRequest, { linearizable: true }));
+      const { errors } = decode(StatusResponse, await invoke('Status', NO_BYTES));
       return errors.flatMap((text) => /alarm:\s*(\w+)/.exec(text)?.slice(1) ?? []);
     } catch (error) {
-      throw errorForClient(error);
+      throw toClientError(error);
     }
   }
 
   #anyMember(): EtcdMember {
-    const member = this.leaderLast.at(-1);
+    const member = this.connectedMembers.at(-1);
     if (member === undefined) throw apiError('no-leader');
     return member;
   }
 
-  /** For answers that this proxy gives itself: as if the leader had answered. */
+  /** Builds the header for a response that the proxy makes itself. It looks as if the leader had answered. */
   header(revision: number): ResponseHeader {
-    const memberId = this.leaderLast.at(-1)?.status?.header?.memberId ?? 0;
+    const memberId = this.connectedMembers.at(-1)?.status?.header?.memberId ?? 0;
     return { clusterId: this.#clusterId, memberId, revision, raftTerm: this.#highestTerm };
   }
 
-  /** Notes the revision and the term of a response. */
-  saw(header: ResponseHeader | undefined): void {
+  /** Records the revision and the term of a response. */
+  recordHeader(header: ResponseHeader | undefined): void {
     this.history.revisions.add(header?.revision ?? 0);
     this.#highestTerm = Math.max(this.#highestTerm, header?.raftTerm ?? 0);
   }
 
   #add(address: string): EtcdMember {
-    // Never that of a removed member, whose requests the router may still have.
+    // An id is never used again, because the router may still have requests of a removed member.
     this.#lastId += 1;
     const id = this.#lastId;
-    const options = {
-      address,
-      names: this.#hosts,
-      sessions: this.#sessions,
-      arrivals: this.#arrivals,
-      security: () => dialSecurity(this.#identity, address),
-      nodeOf: (memberId: Int64) =>
-        [...this.#memberIds].find(([, known]) => known === memberId)?.[0] ??
-        (memberId === 0 ? 0 : UNKNOWN_NODE),
-      name: () => this.nameOf(id),
-      history: this.history,
-      voters: () => this.#members.filter(({ isLearner }) => !isLearner).length,
-      login: this.#login,
-      fastHttp2: this.#config.fastHttp2,
-      saw: (header: ResponseHeader) => this.saw(header),
-      heard: (status: StatusResponse) => this.#heard(id, status),
-    };
-    const handle = this.#handle;
-    const events = {
-      connected: (welcome: Extract<RouterEvent, { type: 'node-connected' }>['welcome']) => {
-        handle({ type: 'node-connected', node: id, welcome });
-        void this.#follow();
-      },
-      lost: () => handle({ type: 'node-lost', node: id }),
-      state: (state: Extract<RouterEvent, { type: 'node-state' }>['state']) =>
-        handle({ type: 'node-state', node: id, state }),
-      replies: (replies: Extract<RouterEvent, { type: 'node-replies' }>['replies']) =>
-        handle({ type: 'node-replies', node: id, replies }),
-    };
-    const member = new EtcdMember(id, options, events, this.#log);
+    const member = new EtcdMember(id, address, this, this.#log);
     this.#nodes.set(id, member);
     return member;
   }
 
-  /** The new cluster has lower revisions and terms. */
-  #replaced(): void {
-    const message = 'etcd was wiped or restored; watches from before end with an error';
-    this.#log('warn', 'cluster replaced', { message });
-    this.#term = this.#highestTerm = 0;
-    for (const node of this.#nodes.values()) node.endWatches();
+  #setLoginTimer(time: number): void {
+    clearTimeout(this.#loginTimer);
+    if (time === Infinity) return;
+    const tick = (): void => this.logins.tick(performance.now());
+    this.#loginTimer = setTimeout(tick, Math.max(0, time - performance.now())).unref();
   }
 
-  #heard(id: number, { header, leader, raftTerm }: StatusResponse): void {
+  /** A cluster that was wiped or restored may have lower revisions and terms. */
+  #onReplaced(): void {
+    const message = 'etcd was wiped or restored; watches from before end with an error';
+    this.#log('warn', 'cluster replaced', { message });
+    this.#leaderTerm = this.#highestTerm = 0;
+    for (const node of this.#nodes.values()) node.watches.failAll();
+  }
+
+  recordStatus(id: number, { header, leader, raftTerm }: StatusResponse): void {
     if (header === undefined) return;
     if (this.#clusterId !== 0 && header.clusterId !== this.#clusterId) this.history.replace();
     this.#clusterId = header.clusterId;
     this.#memberIds.set(id, header.memberId);
-    this.saw(header);
-    if (leader === 0 || raftTerm < this.#term) return;
-    if (raftTerm > this.#term) this.leadersSeen += 1;
-    this.#term = raftTerm;
+    this.recordHeader(header);
+    if (leader === 0 || raftTerm < this.#leaderTerm) return;
+    if (raftTerm > this.#leaderTerm) this.leadersSeen += 1;
+    this.#leaderTerm = raftTerm;
   }
 
   /** Asks for the list of the members, and follows it: dials new ones, and forgets those that were removed. */
-  async #follow(): Promise<void> {
+  async #refreshMembers(): Promise<void> {
     // A learner does not answer this, and a member that is cut off has an old list.
-    const asked = this.leaderLast.findLast(({ status }) => status?.isLearner === false);
-    if (asked === undefined) return;
+    const source = this.connectedMembers.findLast(({ status }) => status?.isLearner === false);
+    if (source === undefined) return;
     try {
-      const answer = await asked.asProxy(ASK_MS_MAX)('MemberList', NO_BYTES);
+      const answer = await source.asProxy(CALL_TIMEOUT_MS)('MemberList', NO_BYTES);
       this.#members = decode(MemberListResponse, answer).members;
     } catch (error) {
-      this.#log('debug', 'list of members not read', { member: asked.address, error });
+      this.#log('debug', 'list of members not read', { member: source.address, error });
       return;
     }
     const connections = [...this.#nodes].map(
       ([node, { address, status, failuresTotal }]): Connection => {
-        const state = status !== null ? 'up' : failuresTotal === 0 ? 'new' : 'down';
+        const unconnectedState = failuresTotal === 0 ? 'new' : 'down';
+        const state = status === null ? unconnectedState : 'up';
         return { node, address, memberId: this.#memberIds.get(node), state };
       },
     );
     const listed = this.#members.map(({ ID, clientURLs }) => ({
       id: ID,
-      addresses: clientURLs.flatMap(addressesIn),
+      addresses: clientURLs.flatMap(parseAddress),
     }));
-    const { close, dial } = changesFor(connections, listed);
+    const { close, dial } = planConnections(connections, listed);
     if (close.length + dial.length === 0) return;
     for (const id of close) {
       this.#nodes.get(id)?.close();
@@ -306,10 +315,10 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   }
 }
 
-/** `host:port`; none for the URL of a socket. */
-function addressesIn(url: string): string[] {
+/** Returns the `host:port` of an HTTP URL as a list of one, and an empty list for a Unix socket. */
+function parseAddress(url: string): string[] {
   return /^https?:\/\/([^/]+:\d+)\/?$/.exec(url)?.slice(1) ?? [];
 }
 
-/** A member that leads, and that this proxy does not know. */
+/** The node id for a leader to which the proxy has no connection. */
 const UNKNOWN_NODE = 2 ** 31 - 1;

@@ -8,7 +8,7 @@ import {
   WatchRequest,
 } from '../../../../proto/generated/messages.js';
 import { FIRST_LEASE } from '../../../../core/api/reserved.js';
-import { cutRecords, recordKey, RECORDS } from './reserved-keys.js';
+import { hideReservedKeys, recordKey, RECORDS } from './reserved-keys.js';
 
 const key = recordKey(FIRST_LEASE, 1);
 const record = encode(RangeRequest, { key });
@@ -20,8 +20,10 @@ function disguise(field: number): Uint8Array {
 }
 
 test.each(['Put', 'Range', 'DeleteRange'] as const)('%s cannot name a record', (method) => {
-  expect(() => cutRecords(method, record)).toThrow('reserved');
-  expect(() => cutRecords(method, Buffer.concat([record, disguise(1)]))).toThrow(MalformedMessage);
+  expect(() => hideReservedKeys(method, record)).toThrow('reserved');
+  expect(() => hideReservedKeys(method, Buffer.concat([record, disguise(1)]))).toThrow(
+    MalformedMessage,
+  );
 });
 
 test('a transaction cannot hide the key of a record behind a long tag', () => {
@@ -29,7 +31,7 @@ test('a transaction cannot hide the key of a record behind a long tag', () => {
     { failure: [{ requestPut: Buffer.concat([record, disguise(1)]) }] },
     { compare: [Buffer.concat([encode(Compare, { key }), disguise(3)])] },
   ]) {
-    expect(() => cutRecords('Txn', encode(TxnRequest, txn))).toThrow(MalformedMessage);
+    expect(() => hideReservedKeys('Txn', encode(TxnRequest, txn))).toThrow(MalformedMessage);
   }
 });
 
@@ -38,7 +40,7 @@ test('an operation that is given twice is refused, because releases of etcd read
     encode(TxnRequest, { success: [{ requestPut: { key: each } }] }).subarray(2),
   ) as [Uint8Array, Uint8Array];
   const txn = encode(TxnRequest, { success: [Buffer.concat([first, second])] });
-  expect(() => cutRecords('Txn', txn)).toThrow(MalformedMessage);
+  expect(() => hideReservedKeys('Txn', txn)).toThrow(MalformedMessage);
 });
 
 test('every range ends before the records, also in a watch and deep in a transaction', () => {
@@ -49,9 +51,9 @@ test('every range ends before the records, also in a watch and deep in a transac
     success: [{ requestRange: keys }],
     failure: [{ requestTxn: { compare: [keys], success: [{ requestDeleteRange: keys }] } }],
   });
-  const txn = cutRecords('Txn', encode(TxnRequest, txnOf(all)));
+  const txn = hideReservedKeys('Txn', encode(TxnRequest, txnOf(all)));
   expect(decode(TxnRequest, txn)).toMatchObject(txnOf(cut));
-  const watch = cutRecords('Watch', encode(WatchRequest, { createRequest: all }));
+  const watch = hideReservedKeys('Watch', encode(WatchRequest, { createRequest: all }));
   expect(decode(WatchRequest, watch).createRequest).toMatchObject(cut);
 });
 
@@ -61,16 +63,16 @@ test('etcd gets the exact numbers of a transaction, and fields that the proxy do
   const txn = encode(TxnRequest, {
     success: [{ requestRange: Buffer.concat([limit, unknownField]) }],
   });
-  expect([...cutRecords('Txn', txn)]).toEqual([...txn]);
+  expect([...hideReservedKeys('Txn', txn)]).toEqual([...txn]);
 });
 
 test.each(['LeaseGrant', 'LeaseRevoke', 'LeaseKeepAlive', 'LeaseTimeToLive'] as const)(
   '%s cannot use the lease of a proxy',
   (name) => {
     const withId = (ID: number | bigint) => encode(METHODS[name].request, { ID });
-    expect(() => cutRecords(name, withId(FIRST_LEASE + 5))).toThrow('reserved');
+    expect(() => hideReservedKeys(name, withId(FIRST_LEASE + 5))).toThrow('reserved');
     for (const other of [7587869831234567890n, -FIRST_LEASE].map(withId)) {
-      expect(cutRecords(name, other)).toBe(other);
+      expect(hideReservedKeys(name, other)).toBe(other);
     }
   },
 );

@@ -1,7 +1,11 @@
 /**
- * The proxies' own keys in etcd. They come last, so that they can be cut off from every range: clients and their watches never
- * see them. Our decoder reads the same fields in a message as etcd's, or refuses it. So a client can't show one key to the proxy, and
- * another to etcd.
+ * Keeps clients away from the keys and leases that the proxies reserve in etcd. The keys are the *records*
+ * with which a proxy deduplicates writes (core/exactly-once/README.md). `EtcdCluster` passes every request
+ * through here.
+ *
+ * The reserved keys sort last, so they can be cut off from the end of any range. Our decoder reads the same
+ * fields in a message as etcd's, or refuses it. So a client can't show one key to the proxy, and another to
+ * etcd.
  */
 import type { MethodName } from '../../../../core/api/methods.js';
 import { isReservedLease, RECORDS_PREFIX } from '../../../../core/api/reserved.js';
@@ -26,17 +30,19 @@ import {
 import { apiError } from '../../api/errors.js';
 import { decodeTxn, type Operation, type Txn } from './transactions.js';
 
+/** The first reserved key. */
 export const RECORDS = Buffer.from(RECORDS_PREFIX, 'latin1');
 
+/** Returns the key of a record, from the lease of its session and its number. */
 export function recordKey(lease: number, record: number): Uint8Array {
   return Buffer.concat([RECORDS, Buffer.from(`${lease.toString(36)}/${record.toString(36)}`)]);
 }
 
 /**
- * The request without the proxies' keys in its ranges. Throws a `RelevoError` if it names a key or a lease of the proxies, or a
- * `MalformedMessage`.
+ * Returns the request without the reserved keys in its ranges. Throws a `RelevoError` if it names a reserved
+ * key or lease, and a `MalformedMessage` if it can't be decoded.
  */
-export function cutRecords(method: MethodName, request: Uint8Array): Uint8Array {
+export function hideReservedKeys(method: MethodName, request: Uint8Array): Uint8Array {
   return CUTS[method]?.(request) ?? request;
 }
 
@@ -57,7 +63,7 @@ export interface Keys {
   readonly rangeEnd: Uint8Array;
 }
 
-/** Of a field that comes twice, the last one counts. */
+/** Appends a new end of the range. If a field comes twice in protobuf, the last value counts. */
 function cutRange(type: MessageType<unknown, Keys>, message: Uint8Array): Uint8Array {
   if (!reachesRecords(decodeViews(type, message))) return message;
   return Buffer.concat([message, encode(type, { rangeEnd: RECORDS })]);
@@ -70,7 +76,7 @@ function checkPut(request: Uint8Array): Uint8Array {
 
 function cutTxn({ compare, success, failure }: Txn): Txn {
   return {
-    compare: compare.map((each) => cutRange(Compare, each)),
+    compare: compare.map((comparison) => cutRange(Compare, comparison)),
     success: success.map(cutOperation),
     failure: failure.map(cutOperation),
   };
@@ -97,7 +103,7 @@ function checkLease(type: MessageType<unknown, { ID: Int64 }>, request: Uint8Arr
   throw apiError('invalid', 'this lease is reserved for the proxies of Relevo');
 }
 
-/** Throws if the range even begins there. */
+/** Whether the range extends into the reserved keys. Throws if it begins there. */
 function reachesRecords({ key, rangeEnd }: Keys): boolean {
   checkKey(key);
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;

@@ -1,6 +1,7 @@
 import { METHODS } from '../../../../core/api/methods.js';
 import { MalformedMessage } from '../../../../core/protobuf/index.js';
-import { checksRightsWithinTransactions, routeOverEtcd } from './routes.js';
+import { routeOverEtcd } from './routes.js';
+import { checksRightsWithinTransactions } from './core/releases.js';
 
 test('an unreadable transaction is an error of the client, and no bug of the proxy', () => {
   expect(() => routeOverEtcd(METHODS.Txn, Buffer.from('1205', 'hex'), false)).toThrow(
@@ -17,8 +18,8 @@ test.each([
   ['a transaction with a comparison', 'Txn', `${COMPARE}12051203${PUT}`, 'sentOnce'],
   ['a transaction with a failure branch', 'Txn', `1a051203${PUT}`, 'sentOnce'],
 ] as const)('%s gets a guard only if etcd then checks its rights', (_, name, hex, ifLax) => {
-  const routes = [false, true].map((isLax) =>
-    routeOverEtcd(METHODS[name], Buffer.from(hex, 'hex'), isLax),
+  const routes = [false, true].map((hasWeakChecks) =>
+    routeOverEtcd(METHODS[name], Buffer.from(hex, 'hex'), hasWeakChecks),
   );
   expect(routes).toEqual(['write', ifLax]);
 });

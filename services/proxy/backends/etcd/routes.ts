@@ -1,4 +1,8 @@
-/** Where a request goes in front of etcd, and whether it may be sent again. */
+/**
+ * Chooses the route of a request in front of etcd, for `EtcdCluster`. A write is normally wrapped in a
+ * transaction that makes its retry safe (write-codec.ts). With the route `sentOnce`, it goes to etcd
+ * unchanged, and is never retried.
+ */
 import type { Method, Route } from '../../../../core/api/methods.js';
 import { decodeViews } from '../../../../core/protobuf/index.js';
 import { PutRequest } from '../../../../proto/generated/messages.js';
@@ -6,30 +10,16 @@ import { routeOf } from '../../api/upstream.js';
 import { decodeTxn } from './transactions.js';
 
 /**
- * `isLax`: the client is logged in, and a member may not check all rights within transactions. Throws a `MalformedMessage` if the
- * route depends on the request, which can't be read.
+ * `hasWeakChecks` is true if the client is logged in, and a member may skip checks of rights within transactions
+ * (core/releases.ts). Throws a `MalformedMessage` if the route depends on a request that can't be decoded.
  */
 export function routeOverEtcd(
   method: Method,
   request: Uint8Array,
-  isLax: boolean,
+  hasWeakChecks: boolean,
 ): Route | 'sentOnce' {
   const route = method.overEtcd ?? routeOf(method, request);
-  return isLax && route === 'write' && escapesChecks(method, request) ? 'sentOnce' : route;
-}
-
-/** The first releases that check all rights within transactions (CVE-2026-33343 and CVE-2026-44283). */
-const CHECKS_WITHIN: readonly (readonly [minor: number, patch: number])[] = [
-  [4, 44],
-  [5, 30],
-  [6, 11],
-];
-
-/** `version`: of etcd, such as `3.5.7`. */
-export function checksRightsWithinTransactions(version: string): boolean {
-  const [major = 0, minor = 0, patch = 0] = version.split('.').map(Number);
-  const since = CHECKS_WITHIN.find(([of]) => of === minor)?.[1] ?? 0;
-  return major > 3 || (minor >= 4 && patch >= since);
+  return hasWeakChecks && route === 'write' && escapesChecks(method, request) ? 'sentOnce' : route;
 }
 
 /** Whether an older etcd would check fewer rights for this write within the transaction that guards it (write-codec.ts). */

@@ -1,6 +1,7 @@
 /**
- * Transactions as the proxy takes them apart in front of etcd. Their comparisons and operations stay encoded, so no value is copied,
- * and etcd gets fields that this release does not know. `encode` takes these forms as they are.
+ * Decodes only the structure of etcd's transactions, so that the proxy can wrap them and cut their ranges.
+ * Comparisons and simple operations stay encoded. So no value is copied, and etcd gets even the fields that
+ * this release does not know. `encode` accepts these half-decoded forms.
  */
 import { decodeViews, type Field, type MessageType } from '../../../../core/protobuf/index.js';
 import * as etcd from '../../../../proto/generated/messages.js';
@@ -11,7 +12,7 @@ export interface Txn {
   readonly failure: readonly Operation[];
 }
 
-/** At most one is defined. */
+/** One operation of a transaction. At most one field is defined. */
 export interface Operation {
   readonly requestRange?: Uint8Array | undefined;
   readonly requestPut?: Uint8Array | undefined;
@@ -25,7 +26,7 @@ export interface TxnResult {
   readonly responses: readonly OperationResult[];
 }
 
-/** At most one is defined. */
+/** The result of one operation. At most one field is defined. */
 export interface OperationResult {
   readonly responseRange?: Uint8Array | undefined;
   readonly responsePut?: Uint8Array | undefined;
@@ -33,7 +34,10 @@ export interface OperationResult {
   readonly responseTxn?: TxnResult | undefined;
 }
 
-/** The messages that are decoded. All others within them are read like bytes. */
+/**
+ * The *outline* of each message type that is decoded: a copy in which fields of all other message types are
+ * plain bytes. The loop below fills it in.
+ */
 const OUTLINES = new Map<MessageType, MessageType>(
   [etcd.TxnRequest, etcd.RequestOp, etcd.TxnResponse, etcd.ResponseOp, etcd.ResponseHeader].map(
     (type) => [type, type],
@@ -45,24 +49,27 @@ for (const type of OUTLINES.keys()) {
     const inner = field.type?.();
     if (inner === undefined) return field;
     if (!OUTLINES.has(inner)) return { ...field, kind: 'bytes', type: null };
-    return { ...field, type: () => outlineOf(inner) };
+    return { ...field, type: () => findOutline(inner) };
   });
   const byNumber: Field[] = [];
   for (const field of fields) byNumber[field.number] = field;
   OUTLINES.set(type, { ...type, fields, byNumber });
 }
 
-function outlineOf(type: MessageType): MessageType {
+function findOutline(type: MessageType): MessageType {
   return OUTLINES.get(type) ?? type;
 }
 
 /** Reads a TxnRequest. Throws a `MalformedMessage`. */
 export const decodeTxn = (request: Uint8Array): Txn =>
-  decodeViews(outlineOf(etcd.TxnRequest), request) as Txn;
+  decodeViews(findOutline(etcd.TxnRequest), request) as Txn;
 
 /** Reads a TxnResponse. Throws a `MalformedMessage`. */
 export const decodeTxnResult = (response: Uint8Array): TxnResult =>
-  decodeViews(outlineOf(etcd.TxnResponse), response) as TxnResult;
+  decodeViews(findOutline(etcd.TxnResponse), response) as TxnResult;
 
-/** Any response, of which only the header is read or written. A header at the end of a response replaces the one in it. */
+/**
+ * Reads or writes only the header of any response, because a CompactionResponse has no other field. A header
+ * that is appended to a response replaces the one in it.
+ */
 export const AnyResponse = etcd.CompactionResponse;

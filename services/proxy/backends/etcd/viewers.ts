@@ -7,15 +7,19 @@ import { wasRefused } from './failures.js';
 import { NOBODY } from './login.js';
 import type { EtcdMember } from './member.js';
 
-const SHOWN_METHODS = ['Status', 'MemberList'] as const;
-const ASK_MS_MAX = 3_000;
+/** The methods whose results the dashboard shows. */
+const DASHBOARD_METHODS = ['Status', 'MemberList'] as const;
+const CALL_TIMEOUT_MS = 3_000;
 const NO_ANSWER =
   'no member of etcd answers, so your rights are unknown; see the log of the proxy, and try again';
 
 export class EtcdViewers implements Viewers {
   readonly #members: ReadonlyMap<number, EtcdMember>;
-  /** The last answer for a viewer without a login. It holds while no member answers, so that the page can show an outage. */
-  #isOpen: boolean | null = null;
+  /**
+   * Whether etcd last admitted a viewer without a login. This applies while no member answers, so that the
+   * dashboard can show an outage.
+   */
+  #admitsAnonymous: boolean | null = null;
 
   constructor(members: ReadonlyMap<number, EtcdMember>) {
     this.#members = members;
@@ -24,30 +28,25 @@ export class EtcdViewers implements Viewers {
   async admits(token: string | null): Promise<boolean> {
     // Learners refuse most methods, for all users.
     const voters = [...this.#members.values()].filter(({ status }) => status?.isLearner === false);
-    const ask = async (): Promise<boolean> => {
-      const found = await Promise.any(voters.map((voter) => refusalAt(voter, token ?? NOBODY)));
-      if (found !== null) throw found;
-      return true;
-    };
-    const answer = await ask().catch((error: unknown) => {
-      if (isRefusal(error)) return false;
-      return token === null ? this.#isOpen : null;
-    });
+    const checks = voters.map((voter) => isAdmittedBy(voter, token ?? NOBODY));
+    const answer = await Promise.any(checks).catch(() =>
+      token === null ? this.#admitsAnonymous : null,
+    );
     if (answer === null) throw new Error(NO_ANSWER);
-    if (token === null) this.#isOpen = answer;
+    if (token === null) this.#admitsAnonymous = answer;
     return answer;
   }
 }
 
-/** Resolves with etcd's error if it refuses the user, and otherwise with null. Rejects if the member does not answer. */
-async function refusalAt(member: EtcdMember, token: string): Promise<Error | null> {
+/** Whether the member lets this user read its state. Rejects if the member does not answer. */
+async function isAdmittedBy(member: EtcdMember, token: string): Promise<boolean> {
   try {
-    for (const method of SHOWN_METHODS) {
-      await member.ask(method, new Uint8Array(0), token, ASK_MS_MAX);
+    for (const method of DASHBOARD_METHODS) {
+      await member.invoke(method, new Uint8Array(0), token, CALL_TIMEOUT_MS);
     }
-    return null;
+    return true;
   } catch (error) {
-    if (isRefusal(error)) return error as Error;
+    if (isRefusal(error)) return false;
     throw error;
   }
 }

@@ -1,4 +1,11 @@
-/** etcd's messages for writes that take effect once (./core/exactly-once). The requests of clients stay encoded within them. */
+/**
+ * Builds and reads etcd's messages for the protocol that deduplicates writes (core/exactly-once/README.md).
+ * `WriteCodec` describes each method.
+ *
+ * A client's write is wrapped in a transaction. Its condition, the *guard*, is that a key of the proxy, the
+ * *record*, has not changed. If the guard holds, the transaction executes the write, and puts a *tag* into
+ * the record. If not, it reads the record, which shows whether an earlier attempt was applied.
+ */
 import type { MethodName } from '../../../../core/api/methods.js';
 import { decode, decodeViews, encode, type Int64 } from '../../../../core/protobuf/index.js';
 import {
@@ -19,12 +26,12 @@ import type {
   Branch,
   Guard,
   GuardResult,
-  Recall,
+  RebuildPlan,
   Transaction,
   WriteCodec,
 } from './core/exactly-once/types.js';
 import { onlyIfChanged } from './change-conditions.js';
-import { planRecall } from './lost-responses.js';
+import { planHistoryReads } from './lost-responses.js';
 import { recordKey } from './reserved-keys.js';
 import {
   AnyResponse,
@@ -42,18 +49,18 @@ const OPERATIONS_MAX = 125;
 export class EtcdWriteCodec implements WriteCodec {
   readonly #records: RecordMessages;
 
-  /** `lease`: of the records. */
+  /** `lease` is the lease to which the session's records are attached. */
   constructor(lease: number) {
     this.#records = new RecordMessages(lease);
   }
 
   transaction(method: MethodName, message: Uint8Array): Transaction | null {
     const operation = method === 'Put' ? { requestPut: message } : { requestDeleteRange: message };
-    const wanted: Txn =
+    const txn: Txn =
       method === 'Txn' ? decodeTxn(message) : { compare: [], success: [operation], failure: [] };
-    const { compare, success, failure } = wanted;
+    const { compare, success, failure } = txn;
     if (Math.max(compare.length, success.length, failure.length) > OPERATIONS_MAX) return null;
-    return new GuardedTransaction(method, wanted, this.#records);
+    return new GuardedTransaction(method, txn, this.#records);
   }
 
   create(record: number): Uint8Array {
@@ -61,31 +68,34 @@ export class EtcdWriteCodec implements WriteCodec {
   }
 
   fence(guard: Guard, changesRecord: boolean): Uint8Array {
-    return this.#records.guarded(guard, changesRecord ? [this.#records.put(guard.record, '')] : []);
+    return this.#records.encodeGuarded(
+      guard,
+      changesRecord ? [this.#records.put(guard.record, '')] : [],
+    );
   }
 
-  resultOf(response: Uint8Array): GuardResult {
-    return guardResultOf(decodeTxnResult(response));
+  readResult(response: Uint8Array): GuardResult {
+    return readGuardResult(decodeTxnResult(response));
   }
 
-  leaseIn(method: MethodName, message: Uint8Array): Int64 {
+  readLeaseId(method: MethodName, message: Uint8Array): Int64 {
     return decode(method === 'LeaseGrant' ? LeaseGrantRequest : LeaseRevokeRequest, message).ID;
   }
 
-  grantOf(grant: Uint8Array, ID: Int64): Uint8Array {
+  withLeaseId(grant: Uint8Array, ID: Int64): Uint8Array {
     return encode(LeaseGrantRequest, { TTL: decode(LeaseGrantRequest, grant).TTL, ID });
   }
 
-  timeToLive(ID: Int64): Uint8Array {
+  encodeTimeToLive(ID: Int64): Uint8Array {
     return encode(LeaseTimeToLiveRequest, { ID });
   }
 
-  granted(timeToLive: Uint8Array): Uint8Array | null {
+  toGrantResponse(timeToLive: Uint8Array): Uint8Array | null {
     const { header, ID, TTL, grantedTTL } = decode(LeaseTimeToLiveResponse, timeToLive);
     return TTL > 0 ? encode(LeaseGrantResponse, { header, ID, TTL: grantedTTL }) : null;
   }
 
-  headerOf(response: Uint8Array): Uint8Array {
+  keepOnlyHeader(response: Uint8Array): Uint8Array {
     return encode(AnyResponse, decodeViews(AnyResponse, response));
   }
 }
@@ -93,7 +103,7 @@ export class EtcdWriteCodec implements WriteCodec {
 /** The parts of transactions that concern the records of one lease. */
 class RecordMessages {
   readonly #lease: number;
-  /** By the number of the record. */
+  /** The cached keys, by the number of their record. */
   readonly #keys: Uint8Array[] = [];
 
   constructor(lease: number) {
@@ -101,7 +111,7 @@ class RecordMessages {
   }
 
   /** A transaction that carries out `success` if the guard holds, and otherwise reads the record. */
-  guarded({ record, modRevision }: Guard, success: Operation[]): Uint8Array {
+  encodeGuarded({ record, modRevision }: Guard, success: Operation[]): Uint8Array {
     const key = this.#key(record);
     return encode(TxnRequest, {
       compare: [{ key, target: CompareTarget.MOD, modRevision }],
@@ -122,47 +132,47 @@ class RecordMessages {
 
 class GuardedTransaction implements Transaction {
   readonly #method: MethodName;
-  readonly #wanted: Txn;
+  readonly #txn: Txn;
   readonly #records: RecordMessages;
-  /** It needs no transaction within the one with the guard. */
+  /** A write without comparisons and without a failure branch needs no nested transaction. */
   readonly #isFlat: boolean;
 
-  constructor(method: MethodName, wanted: Txn, records: RecordMessages) {
+  constructor(method: MethodName, txn: Txn, records: RecordMessages) {
     this.#method = method;
-    this.#wanted = wanted;
+    this.#txn = txn;
     this.#records = records;
-    this.#isFlat = wanted.compare.length + wanted.failure.length === 0;
+    this.#isFlat = txn.compare.length + txn.failure.length === 0;
   }
 
-  attempt(guard: Guard, tagOf: (branch: Branch) => string, alwaysTags: boolean): Uint8Array {
-    const tagged = (branch: Branch): Operation[] => {
-      const operations = this.#wanted[branch];
-      const tag = this.#records.put(guard.record, tagOf(branch));
+  attempt(guard: Guard, computeTag: (branch: Branch) => string, alwaysTags: boolean): Uint8Array {
+    const withTag = (branch: Branch): Operation[] => {
+      const operations = this.#txn[branch];
+      const tag = this.#records.put(guard.record, computeTag(branch));
       return [...operations, ...(alwaysTags ? [tag] : onlyIfChanged(operations, tag))];
     };
-    const success = tagged('success');
-    if (this.#isFlat) return this.#records.guarded(guard, success);
-    const requestTxn = { compare: this.#wanted.compare, success, failure: tagged('failure') };
-    return this.#records.guarded(guard, [{ requestTxn }]);
+    const success = withTag('success');
+    if (this.#isFlat) return this.#records.encodeGuarded(guard, success);
+    const requestTxn = { compare: this.#txn.compare, success, failure: withTag('failure') };
+    return this.#records.encodeGuarded(guard, [{ requestTxn }]);
   }
 
-  resultOf(message: Uint8Array): AttemptResult {
+  readResult(message: Uint8Array): AttemptResult {
     const outer = decodeTxnResult(message);
-    const result = guardResultOf(outer);
+    const result = readGuardResult(outer);
     if (!result.held) return result;
-    const { succeeded, responses } = this.#isFlat ? outer : innerOf(outer);
-    const { length } = succeeded ? this.#wanted.success : this.#wanted.failure;
+    const { succeeded, responses } = this.#isFlat ? outer : requireNestedResult(outer);
+    const { length } = succeeded ? this.#txn.success : this.#txn.failure;
     return {
       held: true,
       revision: result.revision,
       isTagged: hasPut(responses.slice(length)),
-      response: this.#clientResponse(headerOf(outer), succeeded, responses.slice(0, length)),
+      response: this.#clientResponse(requireHeader(outer), succeeded, responses.slice(0, length)),
     };
   }
 
-  recall(branch: Branch, revision: number, seen: Uint8Array): Recall {
-    const header = { ...headerOf(decodeViews(AnyResponse, seen)), revision };
-    const plan = planRecall(this.#wanted[branch], revision);
+  planRebuild(branch: Branch, revision: number, laterResponse: Uint8Array): RebuildPlan {
+    const header = { ...requireHeader(decodeViews(AnyResponse, laterResponse)), revision };
+    const plan = planHistoryReads(this.#txn[branch], revision);
     return {
       reads: plan.reads,
       response: (read) => this.#clientResponse(header, branch === 'success', plan.responses(read)),
@@ -184,8 +194,8 @@ class GuardedTransaction implements Transaction {
   }
 }
 
-function guardResultOf(result: TxnResult): GuardResult {
-  if (result.succeeded) return { held: true, revision: headerOf(result).revision };
+function readGuardResult(result: TxnResult): GuardResult {
+  if (result.succeeded) return { held: true, revision: requireHeader(result).revision };
   const range = result.responses[0]?.responseRange;
   if (range === undefined) throw new Error('etcd did not read the record');
   const [pair] = decode(RangeResponse, range).kvs;
@@ -194,12 +204,12 @@ function guardResultOf(result: TxnResult): GuardResult {
   return { held: false, record: { createRevision, modRevision, version, value } };
 }
 
-function headerOf({ header }: Pick<TxnResult, 'header'>): ResponseHeader {
+function requireHeader({ header }: Pick<TxnResult, 'header'>): ResponseHeader {
   if (header === undefined) throw new Error('etcd answered without a header');
   return header;
 }
 
-function innerOf({ responses }: TxnResult): TxnResult {
+function requireNestedResult({ responses }: TxnResult): TxnResult {
   const inner = responses[0]?.responseTxn;
   if (inner === undefined) throw new Error('etcd did not answer the transaction');
   return inner;

@@ -1,6 +1,9 @@
 /**
- * The sessions of this proxy in etcd, for writes that take effect once (./core/exactly-once). Each session has a lease, and a record for
- * each write that is in flight. So the number of records does not grow, and they disappear when the proxy is gone.
+ * Gives the router sessions in front of etcd, which has none, so that it can retry writes safely. This file
+ * does the I/O for the protocol in core/exactly-once.
+ *
+ * A session is a lease in etcd. Attached to it are *records*: keys that show whether a write was applied, one
+ * for each write in flight. Records are reused, and disappear with the lease when the proxy is gone.
  */
 import { createHmac, createSecretKey, randomBytes, randomInt } from 'node:crypto';
 import type { Request } from '../../../../core/session/frames.js';
@@ -16,50 +19,59 @@ import type { Log } from '../../../../runtime/telemetry/index.js';
 import { apiError } from '../../api/errors.js';
 import { OnceSession, type SessionResult } from './core/exactly-once/session.js';
 import type { CallResult, EtcdCall, Member, OncePorts, Step } from './core/exactly-once/types.js';
-import { callResultOf, isLost, notConnected, unknownOutcome } from './failures.js';
-import type { Ask, AskAs } from './login.js';
+import { toCallResult, isLost, notConnected, unknownOutcome } from './failures.js';
+import type { Invoke, InvokeAs } from './login.js';
 import { EtcdWriteCodec } from './write-codec.js';
 
-/** In seconds. As long as the cluster can't be reached for less, no write has an unknown outcome. */
-export const SESSION_TTL = 600;
+/** The lifetime of a session's lease, in seconds. It is long, so that the records outlast an outage. */
+export const SESSION_TTL_SECONDS = 600;
 
-const KEY_BYTES = 32;
-/** Of base64, so 132 bits. */
+/** A write renews the lease after a third of its lifetime. */
+const RENEW_AFTER_MS = (SESSION_TTL_SECONDS * 1_000) / 3;
+
+const HMAC_KEY_BYTES = 32;
+/** The length of a tag in base64 characters, which makes 132 bits. */
 const TAG_LENGTH = 22;
 
 export class SessionExpired extends Error {}
 
-/** A member of etcd, for writes. There must be only one such object for each member. */
+/**
+ * A member of etcd as the protocol sees it. The protocol compares members by identity, so each has only one
+ * such object.
+ */
 export class WriteTarget implements Member {
-  readonly #askAs: AskAs;
+  readonly #invokeAs: InvokeAs;
   /** Makes a call as the proxy itself. */
-  readonly asProxy: Ask;
+  readonly asProxy: Invoke;
 
-  constructor(askAs: AskAs, asProxy: Ask) {
-    this.#askAs = askAs;
+  constructor(invokeAs: InvokeAs, asProxy: Invoke) {
+    this.#invokeAs = invokeAs;
     this.asProxy = asProxy;
   }
 
   call({ method, message, token }: Step, done: (result: CallResult) => void): void {
-    const asked =
-      token === null ? this.asProxy(method, message) : this.#askAs(method, message, token);
-    asked.then(
+    const pending =
+      token === null ? this.asProxy(method, message) : this.#invokeAs(method, message, token);
+    pending.then(
       (response) => done({ type: 'response', message: response }),
-      (error: unknown) => done(callResultOf(error)),
+      (error: unknown) => done(toCallResult(error)),
     );
   }
 }
 
 interface Session {
   readonly writes: OnceSession;
-  /** False if etcd has users, and the proxy is none of them. Then writes can't be sent again. */
+  /**
+   * This is false if etcd has refused the first record, for example for lack of rights. Writes are then never
+   * retried.
+   */
   readonly hasRecords: boolean;
-  /** When the lease was last kept alive. */
-  keptAt: number;
+  /** When the lease was last renewed, in the time of `performance.now()`. */
+  renewedAt: number;
 }
 
 export class WriteSessions {
-  /** By the id of their lease. */
+  /** The sessions by their id, which is the id of their lease. */
   readonly #sessions = new Map<number, Session>();
   readonly #log: Log;
 
@@ -67,14 +79,17 @@ export class WriteSessions {
     this.#log = log;
   }
 
-  /** `ask`: as the proxy itself. Returns the id of the session. */
-  async open(ask: Ask): Promise<number> {
+  /** Opens a session, and returns its id. `invoke` must call with the proxy's own rights. */
+  async open(invoke: Invoke): Promise<number> {
     const lease = FIRST_LEASE + randomInt(LEASES);
-    const ports = portsFor(lease);
+    const ports = createPorts(lease);
     let created = 0;
     try {
-      await ask('LeaseGrant', encode(LeaseGrantRequest, { ID: lease, TTL: SESSION_TTL }));
-      const result = ports.codec.resultOf(await ask('Txn', ports.codec.create(1)));
+      await invoke(
+        'LeaseGrant',
+        encode(LeaseGrantRequest, { ID: lease, TTL: SESSION_TTL_SECONDS }),
+      );
+      const result = ports.codec.readResult(await invoke('Txn', ports.codec.create(1)));
       if (!result.held) throw new Error('another client has created the first record');
       created = result.revision;
     } catch (error) {
@@ -85,37 +100,37 @@ export class WriteSessions {
       this.#log('warn', 'writes are sent once', { message });
     }
     const writes = new OnceSession(created, ports);
-    this.#sessions.set(lease, { writes, hasRecords: created > 0, keptAt: performance.now() });
+    this.#sessions.set(lease, { writes, hasRecords: created > 0, renewedAt: performance.now() });
     return lease;
   }
 
   /** Rejects with a `SessionExpired` if the lease has ended. */
-  async keepAlive(id: number, ask: Ask): Promise<void> {
-    const session = this.#session(id);
-    session.keptAt = performance.now();
-    // The next session may have them.
+  async keepAlive(id: number, invoke: Invoke): Promise<void> {
+    const session = this.#requireSession(id);
+    session.renewedAt = performance.now();
+    // A session without records ends here, so that the next session tries to create them again.
     if (!session.hasRecords) throw this.#expire(id);
-    const response = await ask('LeaseKeepAlive', encode(LeaseKeepAliveRequest, { ID: id }));
+    const response = await invoke('LeaseKeepAlive', encode(LeaseKeepAliveRequest, { ID: id }));
     if (decode(LeaseKeepAliveResponse, response).TTL <= 0) throw this.#expire(id);
   }
 
-  async close(id: number, ask: Ask): Promise<void> {
+  async close(id: number, invoke: Invoke): Promise<void> {
     if (!this.#sessions.delete(id)) return;
-    await ask('LeaseRevoke', encode(LeaseRevokeRequest, { ID: id }));
+    await invoke('LeaseRevoke', encode(LeaseRevokeRequest, { ID: id }));
   }
 
   /** Resolves with the response of etcd. Rejects with its error, with an unknown outcome, or with a `SessionExpired`. */
   write(request: Request, call: EtcdCall, target: WriteTarget): Promise<Uint8Array> {
     const { session: id, sequence, lowestAwaited } = request;
     return new Promise((resolve, reject) => {
-      const session = this.#session(id);
-      // Writes do not keep the lease alive.
-      if (performance.now() - session.keptAt > (SESSION_TTL * 1_000) / 3) {
+      const session = this.#requireSession(id);
+      // A client that writes sends no keep-alives, but writes do not renew a lease in etcd.
+      if (performance.now() - session.renewedAt > RENEW_AFTER_MS) {
         this.keepAlive(id, target.asProxy).catch(() => undefined);
       }
       session.writes.write({ sequence, lowestAwaited, call }, target, (result) => {
         if (result.type === 'response') resolve(result.message);
-        else reject(result.type === 'expired' ? this.#expire(id) : errorOf(result));
+        else reject(result.type === 'expired' ? this.#expire(id) : toError(result));
       });
     });
   }
@@ -125,16 +140,16 @@ export class WriteSessions {
     return new SessionExpired();
   }
 
-  #session(id: number): Session {
+  #requireSession(id: number): Session {
     const session = this.#sessions.get(id);
     if (session === undefined) throw new SessionExpired();
     return session;
   }
 }
 
-/** The key of the tags never leaves this process. */
-function portsFor(lease: number): OncePorts {
-  const key = createSecretKey(randomBytes(KEY_BYTES));
+/** A tag is an HMAC whose key never leaves this process, so no other client of etcd can forge a record. */
+function createPorts(lease: number): OncePorts {
+  const key = createSecretKey(randomBytes(HMAC_KEY_BYTES));
   return {
     codec: new EtcdWriteCodec(lease),
     sign: (text) => createHmac('sha256', key).update(text).digest('base64').slice(0, TAG_LENGTH),
@@ -142,7 +157,7 @@ function portsFor(lease: number): OncePorts {
   };
 }
 
-function errorOf(
+function toError(
   result: Exclude<SessionResult | CallResult, { type: 'response' | 'expired' }>,
 ): Error {
   switch (result.type) {

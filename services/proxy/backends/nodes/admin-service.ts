@@ -1,4 +1,8 @@
-/** Answers the requests of operators to this proxy (relevo.v1.Admin). */
+/**
+ * The gRPC service relevo.v1.Admin of a proxy in front of Relevo's nodes. The `relevo` command calls it to
+ * show and change the cluster. These calls are rare and unary, so they bypass the router, and go directly to
+ * a node.
+ */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import {
   AdminFailed,
@@ -6,58 +10,50 @@ import {
   type ClusterView,
 } from '../../../../runtime/rpc/admin/admin.js';
 import type { AdminServer } from '../../../../proto/generated/relevo/v1/admin.js';
-import { unaryError } from '../../../../runtime/rpc/errors.js';
 import { forwardHashKeys } from '../../../../runtime/rpc/admin/hash-keys.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { callOf, grpcErrorOf } from '../../api/grpc/server.js';
-import type { AskLeader } from './leader-calls.js';
-import { ONLY_ETCD } from '../backend.js';
+import type { CallLeader } from './leader-calls.js';
 
-const REFUSAL = { code: 'invalid', outcome: 'refused', message: ONLY_ETCD } as const;
-
-export interface AdminDependencies {
-  readonly cluster: () => ClusterView;
-  readonly askLeader: AskLeader;
-  readonly isOverEtcd: boolean;
-  /** The certificate that this proxy shows to nodes; null: no TLS. */
-  readonly identity: TlsIdentity | null;
-}
-
-export function adminService(dependencies: AdminDependencies): AdminServer {
-  const { cluster, askLeader, isOverEtcd, identity } = dependencies;
-  const atLeader = <Response>(
+/**
+ * `cluster` returns the proxy's view. `identity` is the certificate that the proxy presents to nodes, or null
+ * without TLS.
+ */
+export function createAdminService(
+  cluster: () => ClusterView,
+  callLeader: CallLeader,
+  identity: TlsIdentity | null,
+): AdminServer {
+  const forwardToLeader = <Response>(
     kind: 'read' | 'change',
     call: ServerUnaryCall<unknown, Response>,
     callback: sendUnaryData<Response>,
-    again: AdminCall<Response>,
+    invoke: AdminCall<Response>,
   ): void => {
-    const ask = async () => askLeader(kind, again, callOf(call));
-    if (isOverEtcd) callback(unaryError(REFUSAL));
-    else {
-      ask().then(
-        (response) => callback(null, response),
-        (error: unknown) => callback(error instanceof AdminFailed ? error : grpcErrorOf(error)),
-      );
-    }
+    // This is async, so that an error in the call's metadata becomes a rejection.
+    const forward = async () => callLeader(kind, invoke, callOf(call));
+    forward().then(
+      (response) => callback(null, response),
+      (error: unknown) => callback(error instanceof AdminFailed ? error : grpcErrorOf(error)),
+    );
   };
   return {
     cluster: (_call, callback) => callback(null, cluster()),
     transferLeadership: (call, callback) => {
-      atLeader('change', call, callback, (client, ...others) =>
-        client.transferLeadership(call.request, ...others),
+      forwardToLeader('change', call, callback, (client, ...rest) =>
+        client.transferLeadership(call.request, ...rest),
       );
     },
     hashKeys: (call, callback) => {
       const node = cluster().nodes.find(({ state }) => state?.nodeId === call.request.node);
-      if (isOverEtcd) callback(unaryError(REFUSAL));
-      else forwardHashKeys(call, { address: node?.address ?? '', identity }, callback);
+      forwardHashKeys(call, { address: node?.address ?? '', identity }, callback);
     },
     listMembers: (call, callback) => {
-      atLeader('read', call, callback, (client, ...others) => client.listMembers({}, ...others));
+      forwardToLeader('read', call, callback, (client, ...rest) => client.listMembers({}, ...rest));
     },
     changeMember: (call, callback) => {
-      atLeader('change', call, callback, (client, ...others) =>
-        client.changeMember(call.request, ...others),
+      forwardToLeader('change', call, callback, (client, ...rest) =>
+        client.changeMember(call.request, ...rest),
       );
     },
   };

@@ -1,6 +1,7 @@
 /**
- * Opens sessions for clients that number their own writes (extensions.proto, OpenSession). Each address has a connection of its own
- * to the router, which so limits its sessions like those of any other client.
+ * Opens sessions for API clients that number their own writes (OpenSession in extensions.proto). Each client
+ * address gets its own connection to the router, so that the router's limit on sessions applies to each
+ * address.
  */
 import {
   emptyRequest,
@@ -13,42 +14,45 @@ import { outcomeName } from '../../../../runtime/rpc/errors.js';
 import type { KnownCaller } from '../../../../runtime/rpc/caller.js';
 import { RelevoError, type Link, type Transport } from '../../../client/index.js';
 
-/** As long as the router counts a session that is not used. Then the connection is closed. */
+/** A connection is closed after this idle time. By then the router no longer counts its unused sessions. */
 const IDLE_MS = 300_000;
-/** If there are more, the oldest is closed. */
+/** With more addresses than this, the oldest connection is closed. */
 const ADDRESSES_MAX = 1_000;
 
 interface Connection {
   readonly link: Link;
-  /** By the id of the request. */
+  /** The callbacks of the requests without a reply, by request id. */
   readonly waiting: Map<number, (reply: Reply) => void>;
   lastId: number;
-  idle: NodeJS.Timeout | undefined;
+  idleTimer: NodeJS.Timeout | undefined;
 }
 
 export class ClientSessions {
   readonly #transport: Transport;
-  /** By address, the oldest first. */
+  /** The connections by client address, the oldest first. */
   readonly #connections = new Map<string, Connection>();
 
   constructor(transport: Transport) {
     this.#transport = transport;
   }
 
-  /** Returns the id of a session that belongs to the user of `caller`. `timeoutMs`: 0 for the default. Rejects with a RelevoError. */
+  /**
+   * Opens a session for the user of `caller`, and returns its id. A `timeoutMs` of 0 means the default.
+   * Rejects with a RelevoError.
+   */
   open(caller: KnownCaller, timeoutMs: number): Promise<number> {
     const { address } = caller;
     const connection = this.#connections.get(address) ?? this.#connect(address);
     connection.lastId += 1;
     const id = connection.lastId;
-    clearTimeout(connection.idle);
-    connection.idle = setTimeout(() => this.#close(address), IDLE_MS).unref();
+    clearTimeout(connection.idleTimer);
+    connection.idleTimer = setTimeout(() => this.#close(address), IDLE_MS).unref();
     return new Promise((resolve, reject) => {
       connection.waiting.set(id, ({ outcome, code, message, session }) => {
-        const word = outcomeName(outcome);
-        if (word === 'ok') resolve(session);
-        // A session that was opened without an answer is never used, and expires.
-        else reject(new RelevoError(code, word === 'refused' ? word : 'not-done', message));
+        const result = outcomeName(outcome);
+        if (result === 'ok') resolve(session);
+        // An unknown outcome counts as "not done", because a session whose id nobody knows simply expires.
+        else reject(new RelevoError(code, result === 'refused' ? result : 'not-done', message));
       });
       connection.link.send([{ ...emptyRequest(id, RequestKind.openSession), timeoutMs, caller }]);
     });
@@ -70,7 +74,7 @@ export class ClientSessions {
         }
       },
     });
-    const connection: Connection = { link, waiting, lastId: 0, idle: undefined };
+    const connection: Connection = { link, waiting, lastId: 0, idleTimer: undefined };
     this.#connections.set(address, connection);
     const [oldest = address] = this.#connections.keys();
     if (this.#connections.size > ADDRESSES_MAX) this.#close(oldest);
@@ -81,7 +85,7 @@ export class ClientSessions {
     const connection = this.#connections.get(address);
     if (connection === undefined) return;
     this.#connections.delete(address);
-    clearTimeout(connection.idle);
+    clearTimeout(connection.idleTimer);
     connection.link.close();
     for (const [id, settle] of connection.waiting) {
       settle(failure(id, Outcome.notDone, 'stopping', 'the proxy is stopping'));

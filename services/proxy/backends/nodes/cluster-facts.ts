@@ -1,38 +1,43 @@
-/** What etcd's clients want to know about the cluster, from the states that the nodes report to this proxy. */
+/**
+ * Derives the cluster's id, term, leader and revision from the states that the nodes report. etcd's clients
+ * expect these in the header of every response, but a node sends only the revision.
+ */
 import { createHash } from 'node:crypto';
 import { NodeRole, type NodeState } from '../../../../core/session/frames.js';
 import type { ResponseHeader } from '../../../../proto/generated/messages.js';
 import { KnownRevisions } from '../../api/core/known-revisions.js';
 import type { RouterView } from '../../core/types.js';
 
-/** Each response has this id. With 48 bits it is a number, which is faster to encode than a bigint. */
+/**
+ * The size of the numeric cluster id. With 48 bits it fits a number, which is faster to encode than a bigint.
+ */
 const ID_BYTES = 6;
 
-/** The same in every process, because it follows from the id and the origin of the cluster. */
-export function numberOfCluster(clusterId: string): number {
+/** Makes a numeric id, as etcd has it. All proxies of a cluster compute the same one. */
+function hashClusterId(clusterId: string): number {
   return createHash('sha256').update(clusterId, 'utf8').digest().readUIntBE(0, ID_BYTES);
 }
 
 export class ClusterFacts {
   readonly #view: () => Pick<RouterView, 'nodes'>;
   readonly #clusterId: () => string;
-  readonly answered: KnownRevisions;
-  /** The number is computed once, because each response contains it. */
+  readonly revisions: KnownRevisions;
+  /** The numeric id is cached, because each response contains it. */
   #cluster = { id: '', number: 0, term: 0 };
 
   constructor(
     view: () => Pick<RouterView, 'nodes'>,
     clusterId: () => string,
-    answered = new KnownRevisions(),
+    revisions = new KnownRevisions(),
   ) {
-    this.answered = answered;
+    this.revisions = revisions;
     this.#view = view;
     this.#clusterId = clusterId;
   }
 
-  /** `member`: the node that answered. */
+  /** Builds the header for a response of the node `member`, and records its revision. */
   header(member: number, revision: number): ResponseHeader {
-    this.answered.add(revision);
+    this.revisions.add(revision);
     const raftTerm = this.term;
     return { clusterId: this.#cluster.number, memberId: member, revision, raftTerm };
   }
@@ -43,7 +48,7 @@ export class ClusterFacts {
    */
   get term(): number {
     const id = this.#clusterId();
-    if (this.#cluster.id !== id) this.#cluster = { id, number: numberOfCluster(id), term: 0 };
+    if (this.#cluster.id !== id) this.#cluster = { id, number: hashClusterId(id), term: 0 };
     const cluster = this.#cluster;
     for (const { state } of this.#view().nodes) {
       cluster.term = Math.max(cluster.term, state?.term ?? 0);
@@ -51,9 +56,9 @@ export class ClusterFacts {
     return cluster.term;
   }
 
-  /** For answers that this proxy gives itself: as if the leader had answered. */
+  /** Builds the header for a response that the proxy makes itself. It looks as if the leader had answered. */
   ownHeader(): ResponseHeader {
-    return this.header(this.speaker?.nodeId ?? 0, this.revision);
+    return this.header(this.representative?.nodeId ?? 0, this.revision);
   }
 
   get states(): readonly NodeState[] {
@@ -62,27 +67,33 @@ export class ClusterFacts {
       .filter((state) => state !== null);
   }
 
-  /** The leader of the newest term; null: no node that is connected leads. */
+  /** The leader of the newest term, or null if no connected node leads. */
   get leader(): NodeState | null {
     const leaders = this.states.filter(({ role }) => role === NodeRole.leader);
     return leaders.reduce<NodeState | null>(
-      (newest, each) => (newest === null || each.term > newest.term ? each : newest),
+      (newest, state) => (newest === null || state.term > newest.term ? state : newest),
       null,
     );
   }
 
-  /** The leader, or the node that has applied most. */
-  get speaker(): NodeState | null {
+  /**
+   * The node whose state stands for the cluster: the leader, or else the node that has applied the most
+   * entries.
+   */
+  get representative(): NodeState | null {
     const [first, ...others] = this.states;
     if (first === undefined) return null;
     return (
       this.leader ??
-      others.reduce((most, each) => (each.appliedIndex > most.appliedIndex ? each : most), first)
+      others.reduce(
+        (furthest, state) => (state.appliedIndex > furthest.appliedIndex ? state : furthest),
+        first,
+      )
     );
   }
 
   /** The newest revision that this proxy knows. Writes through other proxies may be missing for 100 ms. */
   get revision(): number {
-    return Math.max(this.answered.newest, ...this.states.map(({ revision }) => revision));
+    return Math.max(this.revisions.newest, ...this.states.map(({ revision }) => revision));
   }
 }

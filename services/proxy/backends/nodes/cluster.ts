@@ -1,4 +1,8 @@
-/** Relevo's nodes as the back end of the API. They check and answer the requests. The proxy only completes the header. */
+/**
+ * Sends the requests of the API to Relevo's nodes, through the router. The nodes check and answer them. This
+ * class completes the header of each response, and joins the parts of a large one, without decoding the
+ * key-value pairs.
+ */
 import { METHODS, type Method, type Route } from '../../../../core/api/methods.js';
 import { mayOmitPairs } from '../../../../core/api/omitted-pairs.js';
 import type { Purpose } from '../../../../core/api/purposes.js';
@@ -34,29 +38,32 @@ import {
 import type { ClusterFacts } from './cluster-facts.js';
 import { LargeResponses } from './large-responses.js';
 
-/** Field 1, with a length. */
+/** The protobuf tag of a response's header: field 1, length-delimited. */
 const HEADER_TAG = 0x0a;
+/** The header's content follows one byte for the tag and one for the length. */
+const HEADER_START = 2;
+const ONE_BYTE_LENGTH_MAX = 0x7f;
 
 /** A stream holds the messages that are on their way to it: eight of 256 KiB, or more with large values. */
 const STREAM_BYTES = 8 * 1024 * 1024;
 
-/** `best-effort`: linearizable while the cluster has a leader, and otherwise from any node. */
+/** A `best-effort` read is linearizable while the cluster has a leader. Otherwise any node answers it. */
 type Freshness = 'linearizable' | 'best-effort';
 /** How long a best-effort read waits for a majority. */
-const FRESH_MS_MAX = 1_000;
+const BEST_EFFORT_TIMEOUT_MS = 1_000;
 
 export class NodeCluster implements Cluster {
   readonly hasExtensions = true;
   readonly facts: ClusterFacts;
   readonly watch: Cluster['watch'];
   readonly #upstream: Upstream;
-  readonly #large: LargeResponses;
+  readonly #largeResponses: LargeResponses;
 
   constructor(upstream: Upstream, facts: ClusterFacts) {
     this.facts = facts;
     this.watch = (...watch) => upstream.watch(facts.revision, ...watch);
     this.#upstream = upstream;
-    this.#large = new LargeResponses(upstream, this.#responseOf);
+    this.#largeResponses = new LargeResponses(upstream, this.#toResponse);
   }
 
   get revision(): number {
@@ -64,44 +71,45 @@ export class NodeCluster implements Cluster {
   }
 
   get highestRevision(): number {
-    return this.facts.answered.highest;
+    return this.facts.revisions.highest;
   }
 
   header(revision: number): ResponseHeader {
-    return this.facts.header(this.facts.speaker?.nodeId ?? 0, revision);
+    return this.facts.header(this.facts.representative?.nodeId ?? 0, revision);
   }
 
   answer(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
     return method.name === 'Range'
-      ? this.#range(method, request, call)
+      ? this.#readRange(method, request, call)
       : this.send(method, request, call);
   }
 
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const { name } = method;
     if (name === 'Range' || name === 'HeldRange')
-      return this.#range(method, request, call).then(joined);
-    if (name === 'LeaseTimeToLive') return this.#large.timeToLive(request, call);
+      return this.#readRange(method, request, call).then(joined);
+    if (name === 'LeaseTimeToLive') return this.#largeResponses.timeToLive(request, call);
     const route = routeOf(method, request);
     const envelope = envelopeOf(method, route, request);
-    if (name === 'Txn' && route !== 'write') return this.#large.read(envelope, call);
+    if (name === 'Txn' && route !== 'write') return this.#largeResponses.read(envelope, call);
     const response = mayOmitPairs(name)
-      ? this.#large.write(name, envelope, call)
-      : this.#upstream.send(envelope, call, this.#responseOf);
+      ? this.#largeResponses.write(name, envelope, call)
+      : this.#upstream.send(envelope, call, this.#toResponse);
     return call.requestId === null ? response : response.catch(explainExpiry);
   }
 
   /**
-   * Reads a range of any size. `take` gets RangeResponses with nothing but pairs. Resolves with the last part, which is a complete
-   * response. If the range has begun again with that part, `take` gets an empty first part before.
+   * Reads a range of any size. `onPart` gets RangeResponses that have only pairs. Resolves with the last part,
+   * which is a complete response. If the range has restarted with that part, `onPart` first gets an empty first
+   * part.
    */
-  async readInParts(request: Uint8Array, call: ApiCall, take: TakePart): Promise<Uint8Array> {
+  async readInParts(request: Uint8Array, call: ApiCall, onPart: TakePart): Promise<Uint8Array> {
     const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
     const last = await this.#upstream.held.stream(call, STREAM_BYTES, () =>
-      this.#upstream.readInParts(envelope, call, (part, isFirst) => take(pairsOf(part), isFirst)),
+      this.#upstream.readInParts(envelope, call, (part, isFirst) => onPart(pairsOf(part), isFirst)),
     );
-    if (beganAgain(last)) await take(NO_BYTES, true);
-    return this.#responseOf(last);
+    if (beganAgain(last)) await onPart(NO_BYTES, true);
+    return this.#toResponse(last);
   }
 
   /**
@@ -116,22 +124,22 @@ export class NodeCluster implements Cluster {
     await this.#upstream.send(envelope, call, () => undefined);
   }
 
-  /** The members, the alarms and the sizes. The caller needs a login. */
+  /** Reads the members, the alarms and the sizes. If the cluster has users, the caller needs a login. */
   async describe(freshness: Freshness, call: ApiCall): Promise<DescribeClusterResponse> {
-    const ask = async (route: Route, asking: ApiCall) => {
+    const read = async (route: Route, readCall: ApiCall) => {
       const envelope = envelopeOf(METHODS.DescribeCluster, route, NO_BYTES);
       return decode(
         DescribeClusterResponse,
-        await this.#upstream.send(envelope, asking, this.#responseOf),
+        await this.#upstream.send(envelope, readCall, this.#toResponse),
       );
     };
-    if (freshness === 'linearizable') return ask('read', call);
-    if (this.facts.leader?.problem !== '') return ask('staleRead', call);
+    if (freshness === 'linearizable') return read('read', call);
+    if (this.facts.leader?.problem !== '') return read('staleRead', call);
     // The majority may be lost although the leader does not know it yet.
-    const deadline = Math.min(call.deadline, Date.now() + FRESH_MS_MAX);
-    return ask('read', { ...call, deadline }).catch((error: unknown) => {
+    const deadline = Math.min(call.deadline, Date.now() + BEST_EFFORT_TIMEOUT_MS);
+    return read('read', { ...call, deadline }).catch((error: unknown) => {
       if (error instanceof RelevoError && error.outcome === 'refused') throw error;
-      return ask('staleRead', call);
+      return read('staleRead', call);
     });
   }
 
@@ -142,42 +150,48 @@ export class NodeCluster implements Cluster {
       isLinearizable ? 'read' : 'staleRead',
       NO_BYTES,
     );
-    const response = await this.#upstream.send(envelope, call, this.#responseOf);
+    const response = await this.#upstream.send(envelope, call, this.#toResponse);
     return decode(AlarmResponse, response).alarms.map(({ alarm }) => alarmName(alarm));
   }
 
-  #range(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
+  #readRange(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
     const range = decode(RangeRequest, request);
     const envelope = this.#rangeEnvelope(method, range, request);
     const upstream = this.#upstream;
     return upstream.held.read(call, (need) =>
       range.rangeEnd === ''
-        ? upstream.send(envelope, call, this.#partsOf)
+        ? upstream.send(envelope, call, this.#assembleResponse)
         : upstream
             .collect(envelope, call, need)
-            .then(([parts, last]) => this.#partsOf(last, parts)),
+            .then(([parts, last]) => this.#assembleResponse(last, parts)),
     );
   }
 
   /**
-   * A node waits for a revision that it does not have yet, if old data is allowed. Only a linearizable read finds out that no node
-   * has it.
+   * A range at a revision that the proxy has not seen is always linearizable. In a stale read, the node would
+   * wait for that revision. Only a linearizable read finds out that it does not exist.
    */
   #rangeEnvelope(method: Method, range: RangeRequest, request: Uint8Array): EncodedRequest {
     const isKnown = range.revision <= 0 || range.revision <= this.revision;
     return envelopeOf(method, isKnown ? METHODS.Range.route(range) : 'read', request);
   }
 
-  readonly #responseOf = (done: Done): Uint8Array => joined(this.#partsOf(done));
+  readonly #toResponse = (done: Done): Uint8Array => joined(this.#assembleResponse(done));
 
-  /** Encoded messages, one after the other, are one message with the pairs of all, and the last `count`. */
-  readonly #partsOf = (last: Done, parts: readonly Uint8Array[] = NO_PARTS): EncodedMessage => {
+  /**
+   * Puts a complete header before the parts of a response. In protobuf, messages in a row are one message,
+   * with the pairs of all and the last `count`.
+   */
+  readonly #assembleResponse = (
+    last: Done,
+    parts: readonly Uint8Array[] = NO_PARTS,
+  ): EncodedMessage => {
     const { payload, servedBy } = last;
-    const end = endOfHeader(payload);
-    const { revision } = decode(ResponseHeader, payload.subarray(2, end));
+    const end = findHeaderEnd(payload);
+    const { revision } = decode(ResponseHeader, payload.subarray(HEADER_START, end));
     const header = encode(OnlyHeader, { header: this.facts.header(servedBy, revision) });
     if (end === payload.length && parts.length === 0) return header;
-    const earlier = parts.map((part) => part.subarray(endOfHeader(part)));
+    const earlier = parts.map((part) => part.subarray(findHeaderEnd(part)));
     const rest = payload.subarray(end);
     return parts.length === 0 && rest.length < FRAME_BYTES_MAX
       ? Buffer.concat([header, rest])
@@ -188,14 +202,17 @@ export class NodeCluster implements Cluster {
 const NO_PARTS: readonly Uint8Array[] = [];
 
 /** The header of a node is the first field and has only the revision, so its length takes one byte. */
-function endOfHeader(response: Uint8Array): number {
+function findHeaderEnd(response: Uint8Array): number {
   const length = response[1] ?? Infinity;
-  if (response[0] === HEADER_TAG && length < 0x80) return 2 + length;
+  if (response[0] === HEADER_TAG && length <= ONE_BYTE_LENGTH_MAX) return HEADER_START + length;
   const text = 'a node sent a response without a header; install the same release on all hosts';
   throw new RelevoError('malformed', 'unknown', text);
 }
 
-/** For a write with a request id. Its client would take these errors for timeouts, and repeat the write for ever. */
+/**
+ * Rewrites the errors about an expired login or session, for a write with a request id. They would otherwise
+ * reach the client as timeouts, and it would retry forever.
+ */
 function explainExpiry(error: unknown): never {
   const code = error instanceof RelevoError ? error.code : '';
   if (code === 'login-expired' || code === 'not-authenticated') throw new LoginBeforeRepeat(code);

@@ -1,4 +1,8 @@
-/** The methods that the proxy answers itself in front of Relevo's nodes. A row with the route `proxy` must be here. */
+/**
+ * Collects the handlers for the methods that the proxy answers itself in front of Relevo's nodes, mostly by
+ * combining other requests. The compiler demands one for each method with the route `proxy`
+ * (core/api/methods.ts).
+ */
 import { METHODS, type ProxyMethodName } from '../../../../core/api/methods.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
 import {
@@ -13,33 +17,33 @@ import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/hand
 import { timeoutOf } from '../../api/open-call.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { Upstream } from '../../api/upstream.js';
-import type { AskLeader } from './leader-calls.js';
+import type { CallLeader } from './leader-calls.js';
 import type { MachineMethodName } from '../../api/core/index.js';
 import type { ClientSessions } from './client-sessions.js';
 import type { NodeCluster } from './cluster.js';
-import { maintenanceHandlers } from './maintenance.js';
-import { memberHandlers, type Addresses } from './members.js';
-import { snapshotHandler } from './snapshot.js';
+import { createMaintenanceHandlers } from './maintenance.js';
+import { createMemberHandlers, type Addresses } from './members.js';
+import { createSnapshotHandler } from './snapshot.js';
 
 export interface HandlerDependencies extends Addresses {
-  readonly askLeader: AskLeader;
+  readonly callLeader: CallLeader;
   readonly upstream: Upstream;
   readonly sessions: ClientSessions;
   /** How long a session without writes lives. */
   readonly sessionTimeoutMs: () => number;
 }
 
-export function nodeHandlers(
+export function createNodeHandlers(
   cluster: NodeCluster,
   dependencies: HandlerDependencies,
 ): Handlers<Exclude<ProxyMethodName, MachineMethodName> | 'Snapshot'> {
-  const { askLeader, sessions, sessionTimeoutMs } = dependencies;
+  const { callLeader, sessions, sessionTimeoutMs } = dependencies;
   return {
-    ...memberHandlers(cluster, dependencies, askLeader),
-    ...maintenanceHandlers(cluster, askLeader),
-    RangeStream: rangeStream(cluster),
-    Snapshot: snapshotHandler(dependencies.upstream),
-    LeaseLeases: leaseLeases(cluster),
+    ...createMemberHandlers(cluster, dependencies, callLeader),
+    ...createMaintenanceHandlers(cluster, callLeader),
+    RangeStream: createRangeStreamHandler(cluster),
+    Snapshot: createSnapshotHandler(dependencies.upstream),
+    LeaseLeases: createLeaseListHandler(cluster),
     OpenSession: decoding(METHODS.OpenSession, async (_request, call) => ({
       session: await sessions.open(call.caller, timeoutOf(call)),
       header: cluster.facts.ownHeader(),
@@ -48,8 +52,11 @@ export function nodeHandlers(
   };
 }
 
-/** As in etcd, only the last message has a header, `more` and `count`. */
-function rangeStream(cluster: NodeCluster): ServerStreamHandler {
+/**
+ * Streams the parts of a range as they arrive. As in etcd, only the last message has a header, `more` and
+ * `count`.
+ */
+function createRangeStreamHandler(cluster: NodeCluster): ServerStreamHandler {
   return async (request, call, responses) => {
     checkRangeStream(request);
     let hasBegun = false;
@@ -67,7 +74,8 @@ function rangeStream(cluster: NodeCluster): ServerStreamHandler {
   };
 }
 
-function leaseLeases(cluster: NodeCluster): UnaryHandler {
+/** etcd lists all leases in one response. A node lists them in pages, so this collects the pages. */
+function createLeaseListHandler(cluster: NodeCluster): UnaryHandler {
   return decoding(METHODS.LeaseLeases, async (_request, call) => {
     const all: { ID: Int64 }[] = [];
     let after: LeaseDescription | undefined;

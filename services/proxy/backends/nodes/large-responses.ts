@@ -1,4 +1,11 @@
-/** Responses of nodes that take several requests, or that must wait for memory. */
+/**
+ * Completes the responses that are too large for one reply of a node. `NodeCluster` uses it for puts,
+ * deletes, transactions and the keys of a lease.
+ *
+ * A node may leave the key-value pairs out of a response, and then sets `readGone`. etcd's clients expect the
+ * pairs. So the proxy reads them from the history, within its memory for large responses
+ * (docs/decisions/large-responses.md).
+ */
 import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { withoutPairs, type PairsMethod } from '../../../../core/api/omitted-pairs.js';
@@ -38,28 +45,37 @@ export class LargeResponses {
     this.#respond = respond;
   }
 
-  /** A put, a delete, or a transaction that writes. It is sent once, whatever happens to its response. */
+  /**
+   * Sends a put, a delete, or a transaction that writes. Only the reads of its pairs may be repeated, never
+   * the write.
+   */
   write(name: PairsMethod, request: EncodedRequest, call: ApiCall): Promise<Uint8Array> {
     const read = (done: Done): Uint8Array | Promise<Uint8Array> =>
       done.readGone || done.payload.length > SMALL_BYTES_MAX
-        ? this.#written(name, request, done, call)
+        ? this.#completeWrite(name, request, done, call)
         : this.#respond(done);
     // A promise that is resolved with another promise takes its result.
     return this.#upstream.send(request, call, read) as Promise<Uint8Array>;
   }
 
-  /** A transaction that only reads. */
+  /** Sends a transaction that only reads. */
   read(request: EncodedRequest, call: ApiCall): Promise<Uint8Array> {
     return this.#upstream.held.read(call, async (need) => {
-      // If its revision is compacted before all pairs are read, it begins again.
+      // If its revision is compacted before all pairs are read, the transaction starts again.
       for (;;) {
         const done = await this.#sendRead(request, call);
-        const response = await this.#completed('Txn', request, done, this.#reader(call, need));
+        const response = await this.#fillInPairs(
+          'Txn',
+          request,
+          done,
+          this.#createReader(call, need),
+        );
         if (response !== null) return response;
       }
     });
   }
 
+  /** Sends LeaseTimeToLive. If the lease has too many keys for one reply, it reads them separately. */
   timeToLive(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const send = (message: Uint8Array): Promise<Uint8Array> =>
       this.#upstream.send(
@@ -74,7 +90,7 @@ export class LargeResponses {
         if (!hasCode(error, 'response-too-large')) throw error;
       }
       const { ID } = decodeViews(LeaseTimeToLiveRequest, request);
-      const keys = await keysOfLease(ID, this.#reader(call, need));
+      const keys = await keysOfLease(ID, this.#createReader(call, need));
       const lease = decodeViews(
         LeaseTimeToLiveResponse,
         await send(encode(LeaseTimeToLiveRequest, { ID })),
@@ -83,33 +99,42 @@ export class LargeResponses {
     });
   }
 
-  /** A node evaluates compares of very many keys only for a write, which may take several steps. */
+  /**
+   * A transaction that compares very many keys is sent again as a write, because a node evaluates only writes
+   * in several steps.
+   */
   #sendRead(request: EncodedRequest, call: ApiCall): Promise<Done> {
-    return this.#upstream.send(request, call, asItIs).catch((error: unknown) => {
+    return this.#upstream.send(request, call, keepReply).catch((error: unknown) => {
       if (!hasCode(error, 'response-too-large')) throw error;
       const write = { ...request, kind: RequestKind.write };
-      return this.#upstream.send(write, { ...call, requestId: null }, asItIs);
+      return this.#upstream.send(write, { ...call, requestId: null }, keepReply);
     });
   }
 
-  /** If the response must wait for memory, it drops its pairs, and reads them again later. */
-  #written(
+  /**
+   * Completes the response of a write. If it must wait for memory, it drops its pairs, and reads them again
+   * later.
+   */
+  #completeWrite(
     name: PairsMethod,
     request: EncodedRequest,
     first: Done,
     call: ApiCall,
   ): Promise<Uint8Array> {
-    const outline = { ...first, payload: withoutPairs(name, first.payload), readGone: true };
-    const unused = first.readGone ? [] : [first];
+    const stripped = { ...first, payload: withoutPairs(name, first.payload), readGone: true };
+    // Only the first attempt takes the pairs from this list, so that they are not kept in memory during a
+    // wait.
+    const original = first.readGone ? [] : [first];
     const attempt = async (need: NeedRoom): Promise<Uint8Array> => {
-      const done = unused.pop() ?? outline;
-      const response = await this.#completed(name, request, done, this.#reader(call, need));
+      const done = original.pop() ?? stripped;
+      const response = await this.#fillInPairs(name, request, done, this.#createReader(call, need));
       return response ?? Promise.reject(readGone());
     };
     return this.#upstream.held.read(call, attempt).catch(failAfterWrite);
   }
 
-  async #completed(
+  /** Reads the pairs that the node has left out. Returns null if they are compacted. */
+  async #fillInPairs(
     name: PairsMethod,
     request: EncodedRequest,
     done: Done,
@@ -120,26 +145,29 @@ export class LargeResponses {
     return payload && this.#respond({ ...done, payload });
   }
 
-  /** For the reads of one response. Their sizes add up. */
-  #reader(call: ApiCall, need: NeedRoom): Read {
+  /**
+   * Returns the function that makes the reads for one response. It reserves memory for the sum of their
+   * sizes.
+   */
+  #createReader(call: ApiCall, need: NeedRoom): Read {
     let earlierBytes = 0;
     return async (request) => {
-      const needMore: NeedRoom = (bytes) => need(earlierBytes + bytes, false);
-      const [parts, last] = await this.#upstream.collect(request, call, needMore);
+      const reserveMore: NeedRoom = (bytes) => need(earlierBytes + bytes, false);
+      const [parts, last] = await this.#upstream.collect(request, call, reserveMore);
       const response = Buffer.concat([...parts, last.payload]);
-      needMore(response.length, false);
+      reserveMore(response.length, false);
       earlierBytes += response.length;
       return response;
     };
   }
 }
 
-const asItIs = (done: Done): Done => done;
+const keepReply = (done: Done): Done => done;
 
-/** Without the pairs, the client would conclude that a key does not exist. */
+/** A response without its pairs would tell the client that the keys do not exist, so it gets an error. */
 const readGone = (): Error => statusError(Status.unknown, READ_GONE, 'unknown');
 
-/** The error of a read would say that nothing has happened, and invite a repeat. */
+/** The error of a read would say that nothing has happened, and the client would repeat the write. */
 function failAfterWrite(error: unknown): never {
   throw error instanceof RelevoError ? readGone() : error;
 }

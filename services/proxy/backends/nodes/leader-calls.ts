@@ -1,4 +1,7 @@
-/** Passes the calls of operators to the leader. Like other requests, they wait while an election runs. */
+/**
+ * Sends the administrative calls to the leader, such as a change of the members. They bypass the router and
+ * its election queue. So this module retries them while an election runs.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import {
@@ -12,52 +15,53 @@ import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { ApiCall } from '../../api/handler.js';
 
 /**
- * Waits for at most ten seconds, and less than the deadline of the call. A `change` is sent again only if it was
- * certainly not done. Rejects with an `AdminFailed`.
+ * Makes a call at the leader. It waits for at most ten seconds, and less than the client's deadline. A
+ * `change` is retried only if it was certainly not done. Rejects with an `AdminFailed`.
  */
-export type AskLeader = <Response>(
+export type CallLeader = <Response>(
   kind: 'read' | 'change',
-  ask: AdminCall<Response>,
+  invoke: AdminCall<Response>,
   call: ApiCall,
 ) => Promise<Response>;
 
-export interface LeaderAccess {
-  /** As `host:port`; empty: there is no leader. */
+interface LeaderAccess {
+  /** Returns the leader's `host:port`, or an empty string if there is no leader. */
   readonly address: () => string;
   readonly isStopping: () => boolean;
-  /** The certificate of this proxy; null: no TLS. */
+  /** The certificate that the proxy presents to nodes, or null without TLS. */
   readonly identity: TlsIdentity | null;
 }
 
-const PAUSE_MS = 50;
-/** The rest of the time is left for the last attempt, so that the caller gets an answer before its deadline. */
+const RETRY_DELAY_MS = 50;
+/** Retries end after this share of the timeout, so that the client gets a response before its deadline. */
 const WAITING_SHARE = 0.8;
-/** Further calls fail at once. */
+/** If this many calls wait for a retry, further calls fail at once. */
 const WAITING_MAX = 64;
-const DURING_ELECTION = new Set(['no-leader', 'leader-changed']);
+const ELECTION_ERRORS = new Set(['no-leader', 'leader-changed']);
 
-export function leaderAsker({ address, isStopping, identity }: LeaderAccess): AskLeader {
+export function createLeaderCaller({ address, isStopping, identity }: LeaderAccess): CallLeader {
   let waiting = 0;
-  return async (kind, ask, call) => {
+  return async (kind, invoke, call) => {
     const allowedMs = timeLeft(call.deadline);
-    const began = performance.now();
-    const passedMs = (): number => performance.now() - began;
+    const startedAt = performance.now();
+    const elapsedMs = (): number => performance.now() - startedAt;
     const forwarding = { identity, lastHop: false, caller: call.caller };
     for (;;) {
       try {
-        const timeoutMs = allowedMs - passedMs();
-        const answer = askNode(ask, { address: address(), timeoutMs, ...forwarding });
-        // A change can't be taken back, and a transfer replaces the leader before it is answered.
-        return await (kind === 'read' ? unlessReplaced(answer, address) : answer);
+        const timeoutMs = allowedMs - elapsedMs();
+        const answer = askNode(invoke, { address: address(), timeoutMs, ...forwarding });
+        // A change can't be undone, and a transfer replaces the leader before it is answered. So both keep
+        // waiting.
+        return await (kind === 'read' ? rejectOnNewLeader(answer, address) : answer);
       } catch (error) {
         if (!(error instanceof AdminFailed)) throw error;
-        if (isBroken(error) && kind === 'change') throw unknownOutcome(error);
-        if (!isBroken(error) && !isDuringElection(error)) throw error;
+        if (isConnectionLost(error) && kind === 'change') throw unknownOutcome(error);
+        if (!isConnectionLost(error) && !isDuringElection(error)) throw error;
         if (waiting >= WAITING_MAX) throw error;
         waiting += 1;
-        await sleep(PAUSE_MS);
+        await sleep(RETRY_DELAY_MS);
         waiting -= 1;
-        if (call.signal.aborted || isStopping() || passedMs() > WAITING_SHARE * allowedMs)
+        if (call.signal.aborted || isStopping() || elapsedMs() > WAITING_SHARE * allowedMs)
           throw error;
       }
     }
@@ -65,30 +69,30 @@ export function leaderAsker({ address, isStopping, identity }: LeaderAccess): As
 }
 
 /** Rejects as soon as another node leads. A leader that is frozen or cut off neither answers nor breaks its connection. */
-function unlessReplaced<Response>(
+function rejectOnNewLeader<Response>(
   answer: Promise<Response>,
   address: () => string,
 ): Promise<Response> {
-  const asked = address();
+  const calledAddress = address();
   let timer: NodeJS.Timeout;
   const replaced = new Promise<never>((_, reject) => {
     timer = setInterval(() => {
-      if (address() === asked || address() === '') return;
-      const message = `the leader at ${asked} was replaced before it answered; try again`;
+      if (address() === calledAddress || address() === '') return;
+      const message = `the leader at ${calledAddress} was replaced before it answered; try again`;
       reject(new AdminFailed(unaryError({ code: 'leader-changed', outcome: 'not-done', message })));
-    }, PAUSE_MS);
+    }, RETRY_DELAY_MS);
   });
   return Promise.race([answer, replaced]).finally(() => clearInterval(timer));
 }
 
-/** The connection broke after the call was sent. */
-function isBroken({ code, metadata }: AdminFailed): boolean {
+/** Whether the connection broke after the call was sent. An error from a node would name an outcome. */
+function isConnectionLost({ code, metadata }: AdminFailed): boolean {
   return code === status.UNAVAILABLE && metadata.get(OUTCOME_TRAILER).length === 0;
 }
 
 function isDuringElection({ metadata }: AdminFailed): boolean {
   const [outcome] = metadata.get(OUTCOME_TRAILER);
-  return outcome === 'not-done' && DURING_ELECTION.has(String(metadata.get(CODE_TRAILER)[0]));
+  return outcome === 'not-done' && ELECTION_ERRORS.has(String(metadata.get(CODE_TRAILER)[0]));
 }
 
 function unknownOutcome({ details }: AdminFailed): AdminFailed {

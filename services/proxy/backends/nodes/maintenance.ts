@@ -1,4 +1,8 @@
-/** etcdserverpb.Maintenance. */
+/**
+ * The handlers of etcd's service Maintenance in front of Relevo's nodes. `etcdctl endpoint status`, `alarm`,
+ * `defrag` and `move-leader` call it. Methods that have no meaning in Relevo answer in a way that keeps
+ * etcd's tools working. Snapshot is in snapshot.ts.
+ */
 import { createHash } from 'node:crypto';
 import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
@@ -22,33 +26,34 @@ import { AdminFailed } from '../../../../runtime/rpc/admin/admin.js';
 import { decoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { AskLeader } from './leader-calls.js';
+import type { CallLeader } from './leader-calls.js';
 import { pairsOf } from '../../api/range-stream.js';
 import type { NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { isNodeId } from './members.js';
 
-export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) {
+export function createMaintenanceHandlers(cluster: NodeCluster, callLeader: CallLeader) {
   const { facts } = cluster;
   return {
     Status: decoding(METHODS.Status, async (_request, call) => {
-      if (facts.speaker === null) throw noNode();
-      return statusOf(facts, await cluster.describe('best-effort', call));
+      if (facts.representative === null) throw noNodeError();
+      return buildStatus(facts, await cluster.describe('best-effort', call));
     }),
     Alarm: decoding(METHODS.Alarm, (request, call) => answerAlarm(cluster, request, call)),
-    // Deleted data leaves the memory and the files by itself. As in etcd, the response has no header.
+    // There is nothing to do, because the nodes free deleted data by themselves. As in etcd, the response has
+    // no header.
     Defragment: decoding(METHODS.Defragment, async (_request, call) => {
       await cluster.checkRights('defragment', call);
       return {};
     }),
     MoveLeader: decoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
       await cluster.checkRights('move leader', call);
-      // To a node, 0 means any follower.
+      // The id 0 must not pass, because a node reads it as "any follower".
       if (!isNodeId(to)) throw apiError('bad-transferee');
       try {
-        await askLeader(
+        await callLeader(
           'change',
-          (leader, ...others) => leader.transferLeadership({ to }, ...others),
+          (leader, ...rest) => leader.transferLeadership({ to }, ...rest),
           call,
         );
       } catch (error) {
@@ -57,8 +62,8 @@ export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) 
       }
       return {};
     }),
-    Hash: decoding(METHODS.Hash, (_request, call) => hashOf(cluster, 0, call)),
-    HashKV: decoding(METHODS.HashKV, ({ revision }, call) => hashOf(cluster, revision, call)),
+    Hash: decoding(METHODS.Hash, (_request, call) => hashKeys(cluster, 0, call)),
+    HashKV: decoding(METHODS.HashKV, ({ revision }, call) => hashKeys(cluster, revision, call)),
     Downgrade: decoding(METHODS.Downgrade, async ({ action, version }, call) => {
       await cluster.checkRights('downgrade', call);
       if (action === DowngradeAction.CANCEL) {
@@ -71,7 +76,7 @@ export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) 
   };
 }
 
-const noNode = (): Error => apiError('no-leader', 'no node is connected to this proxy');
+const noNodeError = (): Error => apiError('no-leader', 'no node is connected to this proxy');
 
 async function answerAlarm(
   cluster: NodeCluster,
@@ -86,24 +91,27 @@ async function answerAlarm(
   }
   // An alarm that the cluster has raised itself ends with its cause. Until then it is also in the response to DEACTIVATE.
   const description = await cluster.describe('best-effort', call);
-  const alarms = alarmsOf(cluster.facts, description).filter((each) =>
+  const alarms = listAlarms(cluster.facts, description).filter((active) =>
     action === AlarmAction.GET
-      ? alarm === AlarmType.NONE || each.alarm === alarm
-      : each.alarm === alarm && each.memberID === memberID,
+      ? alarm === AlarmType.NONE || active.alarm === alarm
+      : active.alarm === alarm && active.memberID === memberID,
   );
   return { header: description.header, alarms };
 }
 
-/** Of all pairs as of a revision; 0: the newest. It shows whether data have changed, but differs from the hash in etcd. */
-async function hashOf(
+/**
+ * Hashes all pairs at a revision, or at the newest one for 0. The hash shows whether data has changed, but
+ * etcd would compute another value.
+ */
+async function hashKeys(
   cluster: NodeCluster,
   revision: number,
   call: ApiCall,
 ): Promise<HashKVResponse> {
   await cluster.checkRights('hash', call);
   let hash = createHash('sha256');
-  const all = encode(RangeRequest, { key: '\0', rangeEnd: '\0', revision });
-  const last = await cluster.readInParts(all, call, (pairs, isFirst) => {
+  const allKeys = encode(RangeRequest, { key: '\0', rangeEnd: '\0', revision });
+  const last = await cluster.readInParts(allKeys, call, (pairs, isFirst) => {
     if (isFirst) hash = createHash('sha256');
     hash.update(pairs);
   });
@@ -117,12 +125,12 @@ async function hashOf(
   };
 }
 
-/** Describes the leader, so that clients find it at this address. */
-function statusOf(facts: ClusterFacts, description: DescribeClusterResponse): StatusResponse {
-  const { speaker, leader } = facts;
-  if (speaker === null) throw noNode();
+/** Describes the leader, so that clients that look for the leader stay at this proxy. */
+function buildStatus(facts: ClusterFacts, description: DescribeClusterResponse): StatusResponse {
+  const { representative, leader } = facts;
+  if (representative === null) throw noNodeError();
   const { dataBytes, appliedIndex } = description;
-  const alarms = alarmsOf(facts, description).map(
+  const alarms = listAlarms(facts, description).map(
     ({ memberID, alarm }) =>
       `${memberID === 0 ? '' : `memberID:${memberID} `}alarm:${alarmName(alarm)}`,
   );
@@ -130,22 +138,25 @@ function statusOf(facts: ClusterFacts, description: DescribeClusterResponse): St
     header: facts.ownHeader(),
     version: ETCD_VERSION,
     storageVersion: `${ETCD_CLUSTER_VERSION}.0`,
-    // `etcdctl endpoint status` divides by it.
+    // The size is never 0, because `etcdctl endpoint status` divides by it.
     dbSize: Math.max(1, dataBytes),
     dbSizeInUse: Math.max(1, dataBytes),
-    dbSizeQuota: speaker.dataLimitBytes,
+    dbSizeQuota: representative.dataLimitBytes,
     leader: leader?.nodeId ?? 0,
-    raftIndex: Math.max(speaker.commitIndex, appliedIndex),
+    raftIndex: Math.max(representative.commitIndex, appliedIndex),
     raftTerm: facts.term,
-    raftAppliedIndex: Math.max(speaker.appliedIndex, appliedIndex),
+    raftAppliedIndex: Math.max(representative.appliedIndex, appliedIndex),
     errors: leader === null ? ['etcdserver: no leader', ...alarms] : alarms,
     isLearner: false,
     downgradeInfo: { enabled: false, targetVersion: '' },
   };
 }
 
-/** Those of the replicated state, and CORRUPT for each node whose data differs. That node stops by itself, so writes continue. */
-function alarmsOf(facts: ClusterFacts, { alarms }: DescribeClusterResponse): AlarmMember[] {
+/**
+ * Lists the replicated alarms, and adds CORRUPT for each node whose data differs. Such a node stops by
+ * itself, so writes continue.
+ */
+function listAlarms(facts: ClusterFacts, { alarms }: DescribeClusterResponse): AlarmMember[] {
   const differing = facts.states
     .filter(({ stateDifference }) => stateDifference !== undefined)
     .map(({ nodeId }) => ({ memberID: nodeId, alarm: AlarmType.CORRUPT }));

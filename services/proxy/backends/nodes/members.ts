@@ -1,4 +1,8 @@
-/** etcdserverpb.Cluster. Clients take the addresses of the proxies from the list of the members. */
+/**
+ * The handlers of etcd's service Cluster in front of Relevo's nodes, which `etcdctl member` calls. Changes go
+ * to the leader. Each member is listed with the addresses of the proxies, because clients take their
+ * endpoints from that list.
+ */
 import { errorRule, type ErrorCode } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import type { Int64 } from '../../../../core/protobuf/index.js';
@@ -16,11 +20,11 @@ import { RelevoError } from '../../../client/index.js';
 import { decoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { AskLeader } from './leader-calls.js';
+import type { CallLeader } from './leader-calls.js';
 import type { NodeCluster } from './cluster.js';
 
 export interface Addresses {
-  /** Those of the proxies: `host:port`. */
+  /** Returns the addresses of all proxies, as `host:port`. */
   readonly endpoints: () => readonly string[];
   /** Whether clients need TLS. */
   readonly isSecure: boolean;
@@ -33,22 +37,29 @@ const {
   MEMBER_CHANGE_TYPE_UPDATE: UPDATE,
 } = MemberChangeType;
 
-export function memberHandlers(cluster: NodeCluster, addresses: Addresses, askLeader: AskLeader) {
+export function createMemberHandlers(
+  cluster: NodeCluster,
+  addresses: Addresses,
+  callLeader: CallLeader,
+) {
   const list = async (isLinearizable: boolean, call: ApiCall) => {
     const { members } = await cluster.describe(
       isLinearizable ? 'linearizable' : 'best-effort',
       call,
     );
     // As in etcd, these headers have no revision.
-    return { header: cluster.header(0), members: members.map((each) => memberOf(each, addresses)) };
+    return {
+      header: cluster.header(0),
+      members: members.map((member) => toEtcdMember(member, addresses)),
+    };
   };
-  // A change is done, so its response must not fail for lack of a leader.
+  // The change has been applied, so its response must not fail if there is no leader now.
   const listAfterChange = (call: ApiCall) => list(true, call).catch(() => list(false, call));
-  const change = async (id: Int64, wanted: Pick<MemberChange, 'type' | 'etcd'>, call: ApiCall) => {
-    // The leader checks them too, but etcd's clients need etcd's errors to log in again.
+  const change = async (id: Int64, request: Pick<MemberChange, 'type' | 'etcd'>, call: ApiCall) => {
+    // The leader checks the rights too, but etcd's clients log in again only after etcd's own errors.
     await cluster.checkRights('change member', call);
     if (!isNodeId(id)) throw apiError('member-not-found');
-    await changeAtLeader(askLeader, { ...wanted, id, address: '' }, call);
+    await changeAtLeader(callLeader, { ...request, id, address: '' }, call);
     return listAfterChange(call);
   };
   return {
@@ -57,8 +68,8 @@ export function memberHandlers(cluster: NodeCluster, addresses: Addresses, askLe
       const peerUrls = normalizePeerUrls(peerURLs);
       if (peerUrls === null) throw apiError('bad-member-urls');
       await cluster.checkRights('change member', call);
-      const wanted = { type: ADD, id: 0, address: '', etcd: { peerUrls, isLearner } };
-      const { changed } = await changeAtLeader(askLeader, wanted, call);
+      const request = { type: ADD, id: 0, address: '', etcd: { peerUrls, isLearner } };
+      const { changed } = await changeAtLeader(callLeader, request, call);
       const member = { ID: changed, peerURLs: peerUrls, isLearner };
       return { ...(await listAfterChange(call)), member };
     }),
@@ -74,42 +85,46 @@ export function memberHandlers(cluster: NodeCluster, addresses: Addresses, askLe
   };
 }
 
-/** The id of a member has 64 bits in etcd's API, and that of a node 32. */
+/** Whether a member id of etcd's API, which has 64 bits, can be the id of a node, which has 32. */
 export function isNodeId(id: Int64): id is number {
   return id > 0 && id <= UINT32_MAX;
 }
 
 /** As in etcd, a member that has never started has no name and no client URLs. */
-function memberOf(member: MemberDescription, { endpoints, isSecure }: Addresses): Member {
+function toEtcdMember(member: MemberDescription, { endpoints, isSecure }: Addresses): Member {
   const { id, name, isLearner } = member;
   const scheme = isSecure ? 'https' : 'http';
   const clientURLs = name === '' ? [] : endpoints().map((address) => `${scheme}://${address}`);
   return { ID: id, name, isLearner, peerURLs: listPeerUrls(member, scheme), clientURLs };
 }
 
-/** A leader that is to be removed hands over first, so that writes continue. */
+/**
+ * Applies a change. If it removes the leader, the leadership is first transferred to a follower, so that
+ * writes continue.
+ */
 async function changeAtLeader(
-  askLeader: AskLeader,
+  callLeader: CallLeader,
   change: MemberChange,
   call: ApiCall,
 ): Promise<MemberList> {
-  const ask: AdminCall<MemberList> = (leader, ...others) => leader.changeMember(change, ...others);
-  const attempt = (): Promise<MemberList> => askLeader('change', ask, call).catch(asInEtcd);
+  const invoke: AdminCall<MemberList> = (leader, ...rest) => leader.changeMember(change, ...rest);
+  const attempt = (): Promise<MemberList> =>
+    callLeader('change', invoke, call).catch(throwAsEtcdError);
   try {
     return await attempt();
   } catch (error) {
     if (!(error instanceof RelevoError) || error.code !== 'member-leads') throw error;
   }
-  await askLeader(
+  await callLeader(
     'change',
-    (leader, ...others) => leader.transferLeadership({ to: 0 }, ...others),
+    (leader, ...rest) => leader.transferLeadership({ to: 0 }, ...rest),
     call,
   );
   return attempt();
 }
 
 /** Gives a refusal of the leader the status and the text of etcd. */
-function asInEtcd(error: unknown): never {
+function throwAsEtcdError(error: unknown): never {
   if (!(error instanceof AdminFailed)) throw error;
   const code = String(error.metadata.get(CODE_TRAILER)[0]);
   const isUnknown = error.metadata.get(OUTCOME_TRAILER)[0] === 'unknown';

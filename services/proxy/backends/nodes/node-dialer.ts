@@ -1,4 +1,8 @@
-/** Keeps a session stream to one node. When it breaks, dials again: first immediately, then after growing pauses. */
+/**
+ * Keeps a session stream open to one node. `Nodes` has one dialer for each. It verifies that the expected
+ * node answers at the address. When the stream breaks, it reconnects: first at once, and then with
+ * exponential backoff.
+ */
 import {
   dialSession,
   type HostNames,
@@ -7,28 +11,40 @@ import {
   type SessionEvents,
 } from '../../../../runtime/rpc/session/index.js';
 import { dialFastStream } from '../../../../runtime/rpc/http2/dial-fast-stream.js';
-import type { NodeState, Welcome } from '../../../../core/session/frames.js';
+import type { NodeState, Reply, Welcome } from '../../../../core/session/frames.js';
 import type { DialFailure } from '../../../../core/diagnostics/outage.js';
 import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
 import { shortenNodeList } from '../../../../runtime/config/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
-import type { NodeEvents } from '../backend.js';
 
-const PAUSE_MS_MIN = 20;
-const PAUSE_MS_MAX = 250;
-/** The pause after a rejection. A node that rejects us, for example one of another cluster, will do so again. */
-const PAUSE_MS_REJECTED = 2_000;
+const BACKOFF_MS_MIN = 20;
+const BACKOFF_MS_MAX = 250;
+/**
+ * The delay after a rejection is long, because its cause, such as a wrong setting, does not go away quickly.
+ */
+const REJECTED_DELAY_MS = 2_000;
+
+/** What the dialer reports about its node. */
+interface NodeEvents {
+  readonly connected: (welcome: Welcome) => void;
+  readonly lost: () => void;
+  readonly state: (state: NodeState) => void;
+  readonly replies: (replies: Reply[]) => void;
+  /** A long message is arriving slowly. */
+  readonly receiving: () => void;
+}
 
 export interface DialOptions {
+  /** The name of this proxy. */
   readonly name: string;
   /** The id or the name of the cluster that the node must belong to. */
   readonly clusterId: () => string;
-  /** Null: connections without TLS. */
+  /** The certificate that the proxy presents to the node, or null without TLS. */
   readonly identity: TlsIdentity | null;
   readonly names: HostNames;
   readonly fastHttp2: boolean;
-  /** NODES of this proxy, for error messages. */
+  /** The setting NODES of this proxy, for error messages. */
   readonly nodeList: string;
   /** Where the node may answer, as `host:port`. Attempts try them in turn. */
   readonly addresses: () => readonly string[];
@@ -40,17 +56,19 @@ export class NodeDialer {
   #address = '';
   readonly #events: NodeEvents;
   readonly #log: Log;
-  /** Null while there is no connection. */
+  /** The current stream. It is null between two attempts. */
   stream: DialedSession | null = null;
   #timer: NodeJS.Timeout | undefined;
-  /** Since the last connection. */
+  /** The number of failures since the last successful connection. */
   #failures = 0;
-  /** Why the node rejected us; the same reason is logged only once. */
   #rejection = '';
-  /** Another node than the wanted one has answered: its id. Its first state shows what its list is. */
-  #otherNode: number | null = null;
+  /**
+   * The id of an unexpected node that has answered. The error waits for its first state, which has its list
+   * of nodes.
+   */
+  #unexpectedNode: number | null = null;
   #failure: DialFailure | null = null;
-  /** Since the start. */
+  /** The number of failed attempts and broken connections since the start. */
   failuresTotal = 0;
   isUp = false;
   #isClosed = false;
@@ -62,12 +80,12 @@ export class NodeDialer {
     this.#log = log;
   }
 
-  /** The last failed attempt; null: none has failed since the last connection. */
+  /** The last failure, or null if there was none since the last successful connection. */
   get failure(): DialFailure | null {
     return this.#failure;
   }
 
-  /** Why the node last rejected us; empty: it has not since the last connection. */
+  /** The reason for the last rejection since the last successful connection, or an empty string. */
   get rejection(): string {
     return this.#rejection;
   }
@@ -75,15 +93,15 @@ export class NodeDialer {
   dial(): void {
     if (this.#isClosed) return;
     const events: SessionEvents = {
-      connected: (welcome) => this.#connected(welcome),
-      lost: (end) => this.#lost(end.message, end.rejected),
-      state: (state) => this.#state(state),
+      connected: (welcome) => this.#onWelcome(welcome),
+      lost: (end) => this.#onLost(end.message, end.rejected),
+      state: (state) => this.#onState(state),
       replies: this.#events.replies,
-      receiving: () => this.#events.receiving?.(),
+      receiving: this.#events.receiving,
     };
     const { name, addresses, fastHttp2, ...options } = this.#options;
-    const known = addresses();
-    this.#address = known[this.#failures % known.length] ?? '';
+    const candidates = addresses();
+    this.#address = candidates[this.#failures % candidates.length] ?? '';
     const kind = PeerKind.PEER_KIND_PROXY;
     const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: options.clusterId() };
     const dial = fastHttp2 ? dialFastStream : undefined;
@@ -98,19 +116,19 @@ export class NodeDialer {
   }
 
   /** Closes the connection. Dials again later, because the node may have changed by then. */
-  leave(why: string): void {
+  reject(reason: string): void {
     this.stream?.close();
-    this.#lost(why, true);
+    this.#onLost(reason, true);
   }
 
-  #connected(welcome: Welcome): void {
+  #onWelcome(welcome: Welcome): void {
     const id = this.#id;
     if (welcome.nodeId === 0) {
-      this.leave(`${this.#address} is a proxy, not node ${id}; correct NODES on the proxy`);
+      this.reject(`${this.#address} is a proxy, not node ${id}; correct NODES on the proxy`);
       return;
     }
     if (welcome.nodeId !== id) {
-      this.#otherNode = welcome.nodeId;
+      this.#unexpectedNode = welcome.nodeId;
       return;
     }
     this.#failures = 0;
@@ -121,20 +139,20 @@ export class NodeDialer {
     this.#events.connected(welcome);
   }
 
-  #state(state: NodeState): void {
-    if (this.#otherNode === null) {
+  #onState(state: NodeState): void {
+    if (this.#unexpectedNode === null) {
       this.#events.state(state);
       return;
     }
-    this.leave(
-      `${this.#address} is node ${this.#otherNode}, not node ${this.#id}; NODES is ${shortenNodeList(this.#options.nodeList)} on the ` +
+    this.reject(
+      `${this.#address} is node ${this.#unexpectedNode}, not node ${this.#id}; NODES is ${shortenNodeList(this.#options.nodeList)} on the ` +
         `proxy, but ${shortenNodeList(state.members)} on that node. Use the same list, in the same order, on all hosts`,
     );
   }
 
-  #lost(message: string, rejected: boolean): void {
+  #onLost(message: string, rejected: boolean): void {
     this.stream = null;
-    this.#otherNode = null;
+    this.#unexpectedNode = null;
     if (this.isUp) {
       this.isUp = false;
       this.#log('warn', 'node lost', { id: this.#id, address: this.#address, message });
@@ -147,8 +165,11 @@ export class NodeDialer {
     this.#failures += 1;
     this.failuresTotal += 1;
     this.#failure = { message, isRejection: rejected, count: this.#failures };
-    const doubled = PAUSE_MS_MIN * 2 ** Math.min(this.#failures - 2, 8);
-    const again = this.#failures === 1 ? 0 : Math.min(PAUSE_MS_MAX, doubled);
-    this.#timer = setTimeout(() => this.dial(), rejected ? PAUSE_MS_REJECTED : again);
+    const delayMs = rejected ? REJECTED_DELAY_MS : backoffMs(this.#failures);
+    this.#timer = setTimeout(() => this.dial(), delayMs);
   }
+}
+
+function backoffMs(failures: number): number {
+  return failures === 1 ? 0 : Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** (failures - 2));
 }

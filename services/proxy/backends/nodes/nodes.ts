@@ -1,4 +1,8 @@
-/** The proxy's connections to the nodes: to those in NODES first, and then to the members of the cluster. */
+/**
+ * The back end for Relevo's own nodes. It keeps a connection to each node, and turns their messages into
+ * events of the router. It starts with the setting NODES, and then follows the list of members that the nodes
+ * report.
+ */
 import {
   endpointText,
   listsConflict,
@@ -19,55 +23,38 @@ import type {
   Welcome,
 } from '../../../../core/session/frames.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import { KnownRevisions } from '../../api/core/known-revisions.js';
 import type { RouterEvent } from '../../core/types.js';
-import type { Api } from '../../api/dispatch.js';
-import type { ApiDependencies, Backend } from '../backend.js';
+import type { Backend, BackendServices, BackendStatus, ProxyContext } from '../backend.js';
+import { createAdminService } from './admin-service.js';
+import { ClientSessions } from './client-sessions.js';
 import { ClusterFacts } from './cluster-facts.js';
 import { NodeCluster } from './cluster.js';
-import { nodeHandlers } from './handlers.js';
+import { ClusterIdentity } from './core/cluster-identity.js';
+import { createNodeHandlers } from './handlers.js';
+import { createLeaderCaller } from './leader-calls.js';
 import { NodeDialer } from './node-dialer.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
 
-/** Used until a node has reported how long an idle session lives. */
+/** This applies until a node has reported how long an idle session lives. */
 const SESSION_TIMEOUT_MS = 60_000;
 
-const OTHER_ORIGIN =
-  'its data has another origin than that of the others: they are from before and after a wipe or a restore; its log says what to do';
-
-export class Nodes implements Backend {
+export class Nodes implements Backend, BackendStatus {
   readonly #config: ProxyConfig;
-  /** Null: connections without TLS. */
+  /** The certificate that the proxy presents to the nodes, or null without TLS. */
   readonly #identity: TlsIdentity | null;
   readonly #handle: (event: RouterEvent) => void;
   readonly #log: Log;
   readonly #hosts: HostNames;
-  readonly #watch: ConnectionWatch;
+  readonly #connectionWatch: ConnectionWatch;
   readonly #dialers = new Map<number, NodeDialer>();
   /** The names of all nodes that were ever connected. */
   readonly #names = new Map<number, string>();
-  /** As the nodes report it (`NodeState.members`). */
-  #members = '';
   #list: readonly NodeAddress[];
   /** The reported lists that contradict NODES. Each is logged once. */
   readonly #conflicts = new Set<string>();
-  /** The applied index of the node that reported the list. */
-  #asOf = 0;
-  #clusterId: string;
-  /** See `NodeState.origin`. */
-  #origin = 0;
-  /** The id and the origin. A wiped cluster keeps its id, because that follows from the settings. */
-  #fullId = '';
-  readonly #answered = new KnownRevisions();
-  /** A connected node of this cluster has had a leader. Until then, nodes of several clusters may be connected. */
-  #isLed = false;
-  /** The id of the cluster of each connected node. */
-  readonly #clusters = new Map<number, string>();
+  readonly #cluster: ClusterIdentity;
   /** The last state of each connected node of this cluster. */
   readonly #states = new Map<number, NodeState>();
-  /** The term of the newest leader. */
-  #ledTerm = 0;
-  leadersSeen = 0;
   sessionTimeoutMs = SESSION_TIMEOUT_MS;
 
   constructor(
@@ -81,17 +68,28 @@ export class Nodes implements Backend {
     this.#handle = handle;
     this.#log = log;
     this.#list = config.nodes;
-    this.#clusterId = config.clusterName;
+    this.#cluster = new ClusterIdentity(config.clusterName, {
+      reject: (node, reason) => this.#dialers.get(node)?.reject(reason),
+      isOutnumbered: () => this.#isOutnumbered(),
+      reportReplaced: (origin) => {
+        const message = 'the nodes were wiped or restored; watches from before end with an error';
+        log('warn', 'cluster replaced', { cluster: this.clusterId, origin, message });
+      },
+    });
     this.#hosts = new HostNames({
       stale: (host, addresses, message) => {
         log('warn', 'name does not resolve', { host, message, dialsInstead: addresses });
       },
     });
-    this.#watch = new ConnectionWatch(() => this.#missing(), this.#hosts, log);
+    this.#connectionWatch = new ConnectionWatch(
+      () => this.#listMissingConnections(),
+      this.#hosts,
+      log,
+    );
   }
 
   get connectionProblems(): ConnectionProblems | undefined {
-    return this.#watch.problems;
+    return this.#connectionWatch.problems;
   }
 
   get hasLeader(): boolean {
@@ -99,14 +97,16 @@ export class Nodes implements Backend {
   }
 
   get size(): DataSize | null {
-    const [newest] = [...this.#states.values()].sort(
-      (one, other) => other.appliedIndex - one.appliedIndex,
-    );
+    const [newest] = [...this.#states.values()].sort((a, b) => b.appliedIndex - a.appliedIndex);
     if (newest === undefined) return null;
     return { total: newest.dataBytes, inUse: newest.dataBytes, quota: newest.dataLimitBytes };
   }
 
-  get sendFailures(): Backend['sendFailures'] {
+  get leadersSeen(): number {
+    return this.#cluster.leadersSeen;
+  }
+
+  get sendFailures(): BackendStatus['sendFailures'] {
     return Array.from(this.#dialers, ([id, { failuresTotal }]) => [id, failuresTotal]);
   }
 
@@ -114,14 +114,12 @@ export class Nodes implements Backend {
     return { nodes: this.#list.map(({ id }) => id) };
   }
 
-  /** The nodes, ascending by id, with their addresses for clients. */
-  get list(): readonly { readonly id: number; readonly address: string }[] {
-    return this.#list.map(({ id }) => ({ id, address: this.addressOf(id) }));
+  get list(): BackendStatus['list'] {
+    return this.#list.map(({ id }) => ({ id, address: this.#firstAddress(id) }));
   }
 
-  /** The id of the cluster. Until a node was connected, only its name. */
   get clusterId(): string {
-    return this.#clusterId;
+    return this.#cluster.id;
   }
 
   /** Connects to the nodes in the list, and closes the connections to all others. */
@@ -134,13 +132,13 @@ export class Nodes implements Backend {
       this.#states.delete(id);
     }
     const added = ids.filter((id) => !this.#dialers.has(id));
-    for (const id of added) this.#dialers.set(id, this.#dialerOf(id));
+    for (const id of added) this.#dialers.set(id, this.#createDialer(id));
     this.#handle({ type: 'nodes', nodes: ids });
     for (const id of added) this.#dialers.get(id)?.dial();
   }
 
   close(): void {
-    this.#watch.close();
+    this.#connectionWatch.close();
     for (const dialer of this.#dialers.values()) dialer.close();
   }
 
@@ -148,45 +146,57 @@ export class Nodes implements Backend {
     this.#dialers.get(node)?.stream?.send(requests);
   }
 
-  /** The bytes for this node that wait in the send buffer. */
   pendingBytes(node: number): number {
     return this.#dialers.get(node)?.stream?.pendingBytes ?? 0;
   }
 
-  nameOf(node: number): string {
+  displayName(node: number): string {
     return this.#names.get(node) ?? `node-${node}`;
   }
 
-  /** The name that the node has reported; empty: none yet. */
   reportedName(node: number): string {
     return this.#names.get(node) ?? '';
   }
 
-  /** The address for clients, as `host:port`; empty if it is unknown. */
-  addressOf(node: number): string {
-    return this.#addressesOf(node)[0] ?? '';
-  }
-
-  api(dependencies: ApiDependencies): Api {
+  createServices(context: ProxyContext): BackendServices {
+    const { router, upstream, endpoints, isSecure, isStopping } = context;
     const facts = new ClusterFacts(
-      dependencies.view,
-      () => this.#fullId || this.#clusterId,
-      this.#answered,
+      () => router,
+      () => this.#cluster.fullId,
+      this.#cluster.revisions,
     );
-    const cluster = new NodeCluster(dependencies.upstream, facts);
-    const handlers = nodeHandlers(cluster, {
-      ...dependencies,
+    const cluster = new NodeCluster(upstream, facts);
+    const sessions = new ClientSessions(context.transport);
+    const address = (): string => this.#firstAddress(router.view().leader);
+    const callLeader = createLeaderCaller({ address, isStopping, identity: this.#identity });
+    const handlers = createNodeHandlers(cluster, {
+      upstream,
+      endpoints,
+      isSecure,
+      callLeader,
+      sessions,
       sessionTimeoutMs: () => this.sessionTimeoutMs,
     });
-    return { cluster, handlers, alarms: cluster.alarms.bind(cluster) };
+    return {
+      api: { cluster, handlers, alarms: cluster.alarms.bind(cluster) },
+      admin: createAdminService(context.clusterView, callLeader, this.#identity),
+      close: () => sessions.close(),
+    };
   }
 
-  /** What the cluster says comes first, then NODES. */
-  #addressesOf(node: number): string[] {
-    return this.#entriesOf(node).map(({ host, port }) => endpointText(host, port));
+  #firstAddress(node: number): string {
+    return this.#listAddresses(node)[0] ?? '';
   }
 
-  #entriesOf(node: number): NodeAddress[] {
+  /**
+   * Returns where a node may answer, as `host:port`. The address that the cluster reports comes before that
+   * in NODES.
+   */
+  #listAddresses(node: number): string[] {
+    return this.#findEntries(node).map(({ host, port }) => endpointText(host, port));
+  }
+
+  #findEntries(node: number): NodeAddress[] {
     const listed = this.#list.filter(({ id }) => id === node);
     const isOther = (entry: NodeAddress): boolean =>
       entry.id === node &&
@@ -194,10 +204,11 @@ export class Nodes implements Backend {
     return [...listed, ...this.#config.nodes.filter(isOther)];
   }
 
-  #missing(): MissingConnection[] {
+  /** Lists the nodes without a connection, so that `ConnectionWatch` can diagnose the cause. */
+  #listMissingConnections(): MissingConnection[] {
     const down = [...this.#dialers].filter(([, { isUp }]) => !isUp);
     return down.map(([node, { failure, rejection }]) => {
-      const destinations = this.#entriesOf(node).map(({ host, port, peerPort }) => {
+      const destinations = this.#findEntries(node).map(({ host, port, peerPort }) => {
         return { kind: 'node', host, port, otherPort: peerPort } as const;
       });
       return {
@@ -210,87 +221,34 @@ export class Nodes implements Backend {
     });
   }
 
-  /**
-   * A node that started with a wrong list of nodes may have a cluster of its own, which has no leader. The first cluster with a leader
-   * counts, and nodes of others are left.
-   */
-  #heard(node: number, { leader, origin = 0 }: NodeState): boolean {
-    const clusterId = this.#clusters.get(node) ?? '';
-    if (leader === 0 && this.#isOutnumbered) this.#isLed = false;
-    if (leader !== 0 && !this.#isLed) {
-      this.#joined(clusterId);
-      this.#beginAgain(origin);
-      this.#isLed = true;
-      for (const [id, other] of this.#clusters) {
-        if (other !== clusterId) this.#leave(id);
-      }
-    }
-    if (this.#isLed && origin !== 0 && origin !== this.#origin) {
-      this.#dialers.get(node)?.leave(OTHER_ORIGIN);
-      return false;
-    }
-    return clusterId === this.#clusterId;
+  #isOutnumbered(): boolean {
+    const rejected = [...this.#dialers.values()].filter(({ failure }) => failure?.isRejection);
+    return 2 * rejected.length > this.#dialers.size && !this.hasLeader;
   }
 
-  /** Most addresses now have nodes of another cluster. A node that was forgotten in a restore must not keep the proxy from them. */
-  get #isOutnumbered(): boolean {
-    const others = [...this.#dialers.values()].filter(
-      ({ failure }) => failure?.isRejection === true,
-    );
-    return 2 * others.length > this.#dialers.size && !this.hasLeader;
+  #onConnected(node: number, welcome: Welcome): void {
+    if (!this.#cluster.connect(node, welcome.clusterId)) return;
+    this.sessionTimeoutMs = welcome.sessionTimeoutMs;
+    this.#names.set(node, welcome.name);
+    this.#handle({ type: 'node-connected', node, welcome });
   }
 
-  /** While this proxy reached no node, the cluster may have been wiped or restored. Its indexes and revisions may be lower now. */
-  #beginAgain(origin: number): void {
-    if (this.#origin !== 0 && origin !== this.#origin) {
-      const message = 'the nodes were wiped or restored; watches from before end with an error';
-      this.#log('warn', 'cluster replaced', { cluster: this.#clusterId, origin, message });
-      this.#ledTerm = 0;
-    }
-    this.#origin = origin;
-    this.#fullId = `${this.#clusterId}/${origin}`;
-    this.#asOf = 0;
-    this.#answered.reset();
-  }
-
-  #leave(node: number): void {
-    const why =
-      `it belongs to cluster ${this.#clusters.get(node) ?? ''}, but the others to ${this.#clusterId}; its log shows ` +
-      'which setting differs';
-    this.#dialers.get(node)?.leave(why);
-  }
-
-  #lost(node: number): void {
-    this.#clusters.delete(node);
+  #onLost(node: number): void {
     this.#states.delete(node);
-    if ([...this.#clusters.values()].includes(this.#clusterId)) return;
-    this.#isLed = false;
-    this.#answered.reset();
+    this.#cluster.disconnect(node);
+    this.#handle({ type: 'node-lost', node });
   }
 
-  /** After a recovery the nodes are of a new cluster, whose log begins again. */
-  #joined(clusterId: string): void {
-    if (clusterId === this.#clusterId) return;
-    this.#clusterId = clusterId;
-    this.#asOf = 0;
-    this.#ledTerm = 0;
-    this.#members = '';
-  }
-
-  #note(node: number, state: NodeState): void {
+  #onState(node: number, state: NodeState): void {
+    const verdict = this.#cluster.checkState(node, state);
+    if (verdict !== 'ignored') this.#handle({ type: 'node-state', node, state });
+    if (verdict !== 'ours') return;
     this.#states.set(node, state);
-    this.#answered.add(state.revision);
-    if (state.leader === 0 || state.term <= this.#ledTerm) return;
-    this.#ledTerm = state.term;
-    this.leadersSeen += 1;
+    if (this.#cluster.recordState(state)) this.#followMembers(state.members);
   }
 
-  /** Follows the newest state. */
-  #follow({ members, appliedIndex }: NodeState): void {
-    if (appliedIndex < this.#asOf) return;
-    this.#asOf = appliedIndex;
-    if (members === this.#members) return;
-    this.#members = members;
+  /** `members` is the list of the cluster, in the format of NODES. */
+  #followMembers(members: string): void {
     const list = parseNodeList(members);
     if (list === null) return;
     if (listsConflict(list, this.#config.nodes) && !this.#conflicts.has(members)) {
@@ -302,45 +260,23 @@ export class Nodes implements Backend {
     this.connect();
   }
 
-  #dialerOf(id: number): NodeDialer {
+  #createDialer(id: number): NodeDialer {
     const handle = this.#handle;
     return new NodeDialer(
       id,
       {
         name: this.#config.name,
         nodeList: this.#config.nodeList,
-        clusterId: () => (this.#isLed ? this.#clusterId : this.#config.clusterName),
+        clusterId: () => (this.#cluster.isChosen ? this.clusterId : this.#config.clusterName),
         identity: this.#identity,
         names: this.#hosts,
         fastHttp2: this.#config.fastHttp2,
-        addresses: () => this.#addressesOf(id),
+        addresses: () => this.#listAddresses(id),
       },
       {
-        connected: (welcome: Welcome) => {
-          this.#clusters.set(id, welcome.clusterId);
-          if (!this.#isLed) this.#joined(welcome.clusterId);
-          else if (welcome.clusterId !== this.#clusterId) {
-            this.#leave(id);
-            return;
-          }
-          this.sessionTimeoutMs = welcome.sessionTimeoutMs;
-          this.#names.set(id, welcome.name);
-          handle({ type: 'node-connected', node: id, welcome });
-        },
-        lost: () => {
-          this.#lost(id);
-          handle({ type: 'node-lost', node: id });
-        },
-        state: (state) => {
-          // The origin follows in a moment. Without it, the first responses would have another cluster id than all later ones.
-          if (!this.#isLed && state.leader !== 0 && state.origin === 0) return;
-          const isOurs = this.#heard(id, state);
-          if (!isOurs && this.#isLed) return;
-          handle({ type: 'node-state', node: id, state });
-          if (!isOurs) return;
-          this.#note(id, state);
-          this.#follow(state);
-        },
+        connected: (welcome) => this.#onConnected(id, welcome),
+        lost: () => this.#onLost(id),
+        state: (state) => this.#onState(id, state),
         receiving: () => handle({ type: 'node-receiving', node: id }),
         replies: (replies) => handle({ type: 'node-replies', node: id, replies }),
       },

@@ -1,4 +1,7 @@
-/** Maintenance.Snapshot. One node sends its state as etcd's database, and the proxy adds the checksum, as etcd does. */
+/**
+ * The handler of Maintenance.Snapshot, which `etcdctl snapshot save` calls. One node sends its state in the
+ * format of etcd's database. The proxy streams it to the client, and appends its SHA-256, as etcd does.
+ */
 import { createHash } from 'node:crypto';
 import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
@@ -11,17 +14,23 @@ import { statusError } from '../../api/errors.js';
 import type { Responses, ServerStreamHandler } from '../../api/handler.js';
 import { beganAgain, envelopeOf, type Upstream } from '../../api/upstream.js';
 
-/** The parts that are on their way to the client: up to 24 of about 256 KiB. */
-const HELD_BYTES = 8 * 1024 * 1024;
+/** The memory for the parts that are on their way to the client: up to 24 of about 256 KiB. */
+const STREAM_BYTES = 8 * 1024 * 1024;
 
-/** Without a leader it is the state of any node, as in etcd: an operator needs a snapshot most when the majority is lost. */
-export function snapshotHandler(upstream: Upstream): ServerStreamHandler {
-  return async (request, given, responses) => {
-    const call = { ...given, deadline: Math.min(given.deadline, Date.now() + SNAPSHOT_MS_MAX) };
+/**
+ * Without a leader, any node sends its state, as in etcd. An operator needs a snapshot most when the majority
+ * is lost.
+ */
+export function createSnapshotHandler(upstream: Upstream): ServerStreamHandler {
+  return async (request, clientCall, responses) => {
+    const call = {
+      ...clientCall,
+      deadline: Math.min(clientCall.deadline, Date.now() + SNAPSHOT_MS_MAX),
+    };
     const download = new Download(responses);
     const read = async (route: 'read' | 'staleRead'): Promise<void> => {
       const envelope = envelopeOf(METHODS.Snapshot, route, request);
-      await upstream.held.stream(call, HELD_BYTES, async () => {
+      await upstream.held.stream(call, STREAM_BYTES, async () => {
         const last = await upstream.readInParts(envelope, call, (...part) => download.add(...part));
         await download.add(last.payload, beganAgain(last));
       });
@@ -34,6 +43,7 @@ export function snapshotHandler(upstream: Upstream): ServerStreamHandler {
   };
 }
 
+/** Writes the parts of one snapshot to the client, and computes their checksum. */
 class Download {
   readonly #responses: Responses;
   readonly #hash = createHash('sha256');
@@ -43,7 +53,10 @@ class Download {
     this.#responses = responses;
   }
 
-  /** `isFirst`: a node begins a file. Resolves when the client can take more. */
+  /**
+   * Writes a part, and resolves when the client can take more. `isFirst` means that a node starts from the
+   * beginning. That is an error if the client already has a part from another node.
+   */
   add(part: Uint8Array, isFirst: boolean): Promise<void> {
     if (isFirst && this.#hasBegun) {
       const text = 'the node that sent this snapshot was lost; take another one';

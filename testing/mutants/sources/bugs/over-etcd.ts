@@ -13,9 +13,9 @@ export const OVER_ETCD: readonly SourceBug[] = [
     file: 'services/proxy/backends/etcd/core/exactly-once/records.ts',
     edits: [
       {
-        text: 'const { result } = yield* repeat({ method: TXN, token, message: recall.reads });',
+        text: 'const { result } = yield* repeat({ method: TXN, token, message: plan.reads });',
         replacement:
-          "const result = yield { method: TXN, token, message: recall.reads }; if (result.type === 'lost') return null;",
+          "const result = yield { method: TXN, token, message: plan.reads }; if (result.type === 'lost') return null;",
       },
     ],
     test: SIMULATOR,

@@ -1,4 +1,4 @@
-import { changesFor, type Connection } from './discovery.js';
+import { planConnections, type Connection } from './discovery.js';
 
 const at = (
   node: number,
@@ -9,14 +9,14 @@ const at = (
 const listed = (...ids: number[]) => ids.map((id) => ({ id, addresses: [`e${id}:2379`] }));
 
 test('an address that has never answered does not stop the discovery of a new member', () => {
-  expect(changesFor([at(1, 'up', 1), at(3, 'down')], listed(1, 4))).toEqual({
+  expect(planConnections([at(1, 'up', 1), at(3, 'down')], listed(1, 4))).toEqual({
     close: [],
     dial: ['e4:2379'],
   });
 });
 
 test('that address is given up when all members are reached', () => {
-  expect(changesFor([at(1, 'up', 1), at(3, 'down'), at(4, 'up', 4)], listed(1, 4))).toEqual({
+  expect(planConnections([at(1, 'up', 1), at(3, 'down'), at(4, 'up', 4)], listed(1, 4))).toEqual({
     close: [3],
     dial: [],
   });
@@ -24,24 +24,24 @@ test('that address is given up when all members are reached', () => {
 
 test('a member that is down or has never started is not dialled again', () => {
   const members = [...listed(1, 2, 3), { id: 4, addresses: [] }];
-  expect(changesFor([at(1, 'up', 1), at(2, 'down', 2, 'alias:1'), at(3, 'down')], members)).toEqual(
-    { close: [], dial: [] },
-  );
+  expect(
+    planConnections([at(1, 'up', 1), at(2, 'down', 2, 'alias:1'), at(3, 'down')], members),
+  ).toEqual({ close: [], dial: [] });
 });
 
 test('nothing is dialled while an address may still turn out to be that member', () => {
   expect(
-    changesFor([at(1, 'up', 1), at(2, 'new', undefined, 'alias:1')], listed(1, 2)).dial,
+    planConnections([at(1, 'up', 1), at(2, 'new', undefined, 'alias:1')], listed(1, 2)).dial,
   ).toEqual([]);
 });
 
 test('a removed member, and a second connection to a member, are closed', () => {
   const connections = [at(1, 'up', 1), at(2, 'up', 2), at(3, 'up', 1, 'alias:1')];
-  expect(changesFor(connections, listed(1)).close).toEqual([2, 3]);
+  expect(planConnections(connections, listed(1)).close).toEqual([2, 3]);
 });
 
 test('a new member at the address of a removed one is dialled', () => {
-  expect(changesFor([at(1, 'up', 1), at(9, 'down', 9, 'e2:2379')], listed(1, 2))).toEqual({
+  expect(planConnections([at(1, 'up', 1), at(9, 'down', 9, 'e2:2379')], listed(1, 2))).toEqual({
     close: [9],
     dial: ['e2:2379'],
   });

@@ -1,23 +1,27 @@
-/** Decides which connections a proxy needs, from the list of the members that etcd gives. */
+/**
+ * Compares the proxy's connections with etcd's list of members, and decides which to close and which to open.
+ * `EtcdMembers` calls it regularly, so that the proxy follows a change of the members without a restart.
+ */
 import type { Int64 } from '../../../../../core/protobuf/index.js';
 
 export interface Connection {
-  /** Its id for the router. */
+  /** The router's id for this connection. */
   readonly node: number;
-  /** `host:port`. */
+  /** The dialled address, as `host:port`. */
   readonly address: string;
-  /** The member that has answered there; undefined: none has yet. */
+  /** The member that has answered at this address, if one has. */
   readonly memberId: Int64 | undefined;
-  /** `new`: its first attempt has not ended. */
+  /** A connection is `new` until its first attempt has succeeded or failed. */
   readonly state: 'new' | 'up' | 'down';
 }
 
 export interface ListedMember {
   readonly id: Int64;
-  /** Where it answers clients, as `host:port`; none if it has never started. */
+  /** Its client addresses, as `host:port`. A member that has never started has none. */
   readonly addresses: readonly string[];
 }
 
+/** The node ids of the connections to close, and the addresses to dial. */
 export interface Changes {
   readonly close: readonly number[];
   readonly dial: readonly string[];
@@ -27,21 +31,23 @@ export interface Changes {
  * An address in BACKEND may be another name for a member, and only its answer shows which. So a listed address is dialled only
  * for a member that no connection reaches, and the connections that turn out to be needless are closed.
  */
-export function changesFor(
+export function planConnections(
   connections: readonly Connection[],
   members: readonly ListedMember[],
 ): Changes {
-  const reaching = (id: Int64): Connection | undefined =>
+  const findConnection = (id: Int64): Connection | undefined =>
     connections.find(({ memberId, state }) => memberId === id && state === 'up');
-  const missing = members.filter(({ id }) => reaching(id) === undefined);
-  const isNeedless = ({ node, memberId, state }: Connection): boolean => {
+  const missing = members.filter(({ id }) => findConnection(id) === undefined);
+  const isRedundant = ({ node, memberId, state }: Connection): boolean => {
     if (memberId === undefined) return state === 'down' && missing.length === 0;
     return (
-      !members.some(({ id }) => id === memberId) || (reaching(memberId)?.node ?? node) !== node
+      !members.some(({ id }) => id === memberId) ||
+      (findConnection(memberId)?.node ?? node) !== node
     );
   };
-  const kept = connections.filter((each) => !isNeedless(each));
-  const close = connections.filter(isNeedless).map(({ node }) => node);
+  const kept = connections.filter((connection) => !isRedundant(connection));
+  const close = connections.filter(isRedundant).map(({ node }) => node);
+  // A new connection may still turn out to reach a missing member.
   if (kept.some(({ state }) => state === 'new')) return { close, dial: [] };
   const dial = missing
     .filter(({ id }) => !kept.some(({ memberId }) => memberId === id))

@@ -1,13 +1,13 @@
 /**
- * Notices that the etcd cluster behind the proxy was wiped or restored. etcd has no epochs, and often keeps its id. But a linearizable
- * read never has a lower revision than an earlier response, whichever member answers it, and whoever leads.
+ * Notices that the etcd cluster behind the proxy was wiped or restored. The proxy then ends the old watches,
+ * which would otherwise miss events silently.
+ *
+ * A replaced cluster often keeps its id. But within one history, a linearizable read never has a lower
+ * revision than an earlier response, whichever member answers it. The proxy numbers the histories that it has
+ * seen, and calls them *epochs*. These numbers mean nothing to another process.
  */
-import { RECORDS_PREFIX } from '../../../../../core/api/reserved.js';
 import type { SeenRevision } from '../../../../../core/kv/index.js';
-import { decode, encode } from '../../../../../core/protobuf/index.js';
-import { RangeRequest, RangeResponse } from '../../../../../proto/generated/messages.js';
 import { KnownRevisions } from '../../../api/core/known-revisions.js';
-import type { Ask } from '../login.js';
 
 export class EtcdHistory {
   readonly revisions = new KnownRevisions();
@@ -18,33 +18,38 @@ export class EtcdHistory {
     this.#onReplaced = onReplaced;
   }
 
-  /** What this proxy has seen so far. Its epochs count the replacements, and mean nothing to another process. */
+  /** The newest revision that this proxy has seen, with its epoch. */
   get seen(): SeenRevision {
     return { seenRevision: this.revisions.newest, seenEpoch: this.#epoch };
   }
 
-  /** Forgets the history that was known. */
+  /** Forgets the known history, and starts a new epoch. */
   replace(): void {
     this.#epoch += 1;
     this.revisions.reset();
     this.#onReplaced();
   }
 
-  /** Checks a member that has connected, and reports this revision. `before`: `seen` when it was dialled. Rejects as `ask`. */
-  async check(before: SeenRevision, reported: number, ask: Ask): Promise<void> {
-    const isCurrent = (): boolean => before.seenEpoch === this.#epoch;
-    if (reported >= before.seenRevision || !isCurrent()) return;
-    if ((await revisionAt(ask)) < before.seenRevision && isCurrent()) this.replace();
+  /**
+   * Whether a member's revision is lower than what the proxy had seen `before` it dialled that member. The
+   * member may only be lagging, so the caller must make a linearizable read, and call `verify`.
+   */
+  isBehind(before: SeenRevision, revision: number): boolean {
+    return before.seenEpoch === this.#epoch && revision < before.seenRevision;
   }
 
-  /** Whether a watch that has seen this can continue. Rejects as `ask`, which it needs only after a replacement. */
-  async has({ seenRevision, seenEpoch }: SeenRevision, ask: Ask): Promise<boolean> {
+  /** Starts a new epoch if even a linearizable read has a lower revision than the proxy had seen. */
+  verify(before: SeenRevision, linearizableRevision: number): void {
+    if (this.isBehind(before, linearizableRevision)) this.replace();
+  }
+
+  /**
+   * Whether the current history contains what a watch has seen. Epoch 0 means that a client has named the
+   * revision. Returns null if only a linearizable read can tell whether the cluster has reached that
+   * revision.
+   */
+  contains({ seenRevision, seenEpoch }: SeenRevision): boolean | null {
     if (seenEpoch !== 0) return seenEpoch === this.#epoch;
-    return seenRevision <= this.revisions.newest || seenRevision <= (await revisionAt(ask));
+    return seenRevision <= this.revisions.newest ? true : null;
   }
-}
-
-async function revisionAt(ask: Ask): Promise<number> {
-  const response = await ask('Range', encode(RangeRequest, { key: RECORDS_PREFIX }));
-  return decode(RangeResponse, response).header?.revision ?? 0;
 }

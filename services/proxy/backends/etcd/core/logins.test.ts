@@ -6,13 +6,13 @@ import { LoginCall, LoginTurns } from './logins.js';
 const FAILED = 'etcdserver: authentication failed, invalid user ID or password';
 
 function logins() {
-  const proxy = { wakeAt: Infinity };
+  const proxy = { wakeAt: Infinity, wrong: [] as object[] };
   const turns = new LoginTurns({
     wakeAt: (time) => (proxy.wakeAt = time),
-    wrongPassword: () => undefined,
+    wrongPassword: (attempt) => void proxy.wrong.push(attempt),
   });
-  const logIn = (name = 'root'): RecordedCall => {
-    const call = new RecordedCall((ports) => new LoginCall(ports, turns, { address: '10.0.0.1' }));
+  const logIn = (name = 'root', address = '10.0.0.1'): RecordedCall => {
+    const call = new RecordedCall((ports) => new LoginCall(ports, turns, { address }));
     call.request(AuthenticateRequest, { name });
     return call;
   };
@@ -29,6 +29,14 @@ test('a guess counts although it is cancelled, and a login that is cancelled bef
   expect([waiting.sent, proxy.wakeAt]).toEqual([[], 50]);
   turns.tick(50);
   expect([waiting.sent.length, cancelled.sent.length]).toEqual([1, 0]);
+});
+
+test('only a wrong password is reported, and delays the next login of its address', () => {
+  const { proxy, logIn } = logins();
+  logIn('root', 'good').fail(1, 'no-leader', 'etcdserver: no leader');
+  logIn('root', 'evil').fail(1, 'login-failed', FAILED);
+  expect(['evil', 'good'].map((address) => logIn('root', address).sent.length)).toEqual([0, 1]);
+  expect(proxy.wrong).toEqual([{ address: 'evil', user: 'root' }]);
 });
 
 test('long names that begin alike share their pause', () => {

@@ -1,8 +1,9 @@
 import { emptyRequest, RequestKind, type Reply } from '../../../../../core/session/frames.js';
 import { decode, encode, type Encodable } from '../../../../../core/protobuf/index.js';
 import { Position, WatchRequest, WatchResponse } from '../../../../../proto/generated/messages.js';
-import { hasOrderedProgress, MemberWatch } from './member-watch.js';
+import { MemberWatch } from './member-watch.js';
 import { ProgressRounds } from './progress-rounds.js';
+import { hasOrderedProgress } from './releases.js';
 
 /** etcd's end of a watch that was created at revision 10. */
 class EtcdStream {
@@ -23,7 +24,7 @@ class EtcdStream {
       send: (message: Uint8Array) => void this.requests.push(decode(WatchRequest, message)),
       read: (isReading: boolean) => void (this.isReading = isReading),
       close: () => undefined,
-      saw: () => undefined,
+      recordHeader: () => undefined,
       reply: (reply: Reply) => void this.replies.push(reply),
     };
     this.watch = new MemberWatch(request, ports, {
@@ -49,7 +50,7 @@ class EtcdStream {
   }
 
   respond(revision: number, fields: Encodable<WatchResponse<Uint8Array>>): void {
-    this.watch.take(encode(WatchResponse, { header: { revision }, ...fields }));
+    this.watch.receive(encode(WatchResponse, { header: { revision }, ...fields }));
   }
 }
 

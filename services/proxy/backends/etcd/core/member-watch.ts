@@ -1,4 +1,9 @@
-/** A watch at one member of etcd. It gives the router what a node of Relevo gives: each message has the position from which another member continues. */
+/**
+ * Translates one watch at a member of etcd into the messages that the router expects from a node. Each
+ * message gets a *position*, from which another member can resume the watch. So a watch survives the loss of
+ * its member without missing or repeating an event. ../member-watches.ts connects this class to a gRPC
+ * stream.
+ */
 import {
   emptyReply,
   failure,
@@ -16,13 +21,13 @@ import {
 } from '../../../../../proto/generated/messages.js';
 import { revisionOf, updateOf, type WatchUpdate } from '../../../api/core/watches/watch-updates.js';
 
-/** In responses that concern all watches of a stream. */
+/** etcd uses this watch id in responses that concern all watches of a stream. */
 const ALL_WATCHES = -1;
 
 export interface WatchOptions {
   /** The newest revision that a client can know. */
   readonly newest: number;
-  /** For `Position.seenEpoch`. */
+  /** The current epoch of `EtcdHistory`, which goes into each position. */
   readonly epoch: number;
   /** Whether the member answers a request for the progress of all watches only after it has sent their events. */
   readonly isOrdered: boolean;
@@ -32,75 +37,64 @@ export interface WatchOptions {
 export interface MemberWatchPorts {
   /** Sends an encoded WatchRequest. */
   send(request: Uint8Array): void;
-  /** False: stops reading the responses of the member. */
+  /** Resumes or pauses the reading of the member's responses. */
   read(isReading: boolean): void;
   close(): void;
-  /** The header of each response, as the member has sent it. */
-  readonly saw: (header: ResponseHeader) => void;
+  /** Gets the header of each response, as the member has sent it. */
+  readonly recordHeader: (header: ResponseHeader) => void;
   readonly reply: (reply: Reply) => void;
-}
-
-/** The first releases that always do this. The fixes in 3.4.25 and 3.5.8 were incomplete. */
-const ORDERED: readonly (readonly [minor: number, patch: number])[] = [
-  [4, 31],
-  [5, 13],
-];
-
-/** `version`: such as `3.5.7`. */
-export function hasOrderedProgress(version: string): boolean {
-  const [major = 0, minor = 0, patch = 0] = version.split('.').map(Number);
-  const since = ORDERED.find(([of]) => of === minor)?.[1] ?? 0;
-  return major > 3 || (minor >= 4 && patch >= since);
 }
 
 export class MemberWatch {
   readonly #id: number;
   readonly #ports: MemberWatchPorts;
   readonly #options: WatchOptions;
-  /** How many messages the router takes; it sets no limit if it begins with 0. */
+  /** How many more messages the router takes. In a request, 0 means that there is no limit. */
   #credit: number;
-  /** The next revision whose events were not sent; 0: not known yet. */
-  #next: number;
-  #isBegun: boolean;
+  /** The first revision whose events were not sent yet. It is 0 until it is known. */
+  #nextRevision: number;
+  #hasBegun: boolean;
   /** The member was behind when the watch began, so its next events are older than the watch. */
-  #isLate = false;
-  #isOver = false;
+  #skipsOldEvents = false;
+  #hasEnded = false;
 
-  /** Sends the request at once. Throws a `MalformedMessage` for its payload or its position. */
+  /**
+   * Sends the request at once. Throws a `MalformedMessage` if its payload or its position can't be decoded.
+   */
   constructor(
     { id, payload, position, credit }: Request,
     ports: MemberWatchPorts,
     options: WatchOptions,
   ) {
-    const wanted = decode(WatchRequest, payload).createRequest;
+    const original = decode(WatchRequest, payload).createRequest;
     this.#id = id;
     this.#ports = ports;
     this.#options = options;
     this.#credit = credit === 0 ? Infinity : credit;
     const resumesAt = position === undefined ? 0 : decode(Position, position).revision;
-    this.#isBegun = resumesAt > 0;
-    this.#next = resumesAt || (wanted?.startRevision ?? 0);
+    this.#hasBegun = resumesAt > 0;
+    this.#nextRevision = resumesAt || (original?.startRevision ?? 0);
     const createRequest = {
-      ...wanted,
-      key: wanted === undefined || wanted.key === '' ? '\0' : wanted.key,
-      startRevision: this.#next,
-      // The progress moves the position.
+      ...original,
+      key: original === undefined || original.key === '' ? '\0' : original.key,
+      startRevision: this.#nextRevision,
+      // Progress notifications keep the position of an idle watch up to date.
       progressNotify: true,
     };
     ports.send(encode(WatchRequest, { createRequest }));
   }
 
-  /** 0 asks for a message, even if nothing has changed. */
+  /** Allows more messages. A credit of 0 asks for a message, even if nothing has changed. */
   grant(credit: number): void {
-    if (credit === 0) this.#askProgress();
+    if (credit === 0) this.#requestProgress();
     this.#credit += credit;
     if (this.#credit > 0) this.#ports.read(true);
   }
 
   /** Asks for the progress if the watch is behind this revision. Only the member's response moves the position. */
   catchUp(revision: number): void {
-    const isBehind = this.#isBegun && this.#next <= revision;
-    if (isBehind && this.#options.isOrdered && this.#credit > 0) this.#askProgress();
+    const isBehind = this.#hasBegun && this.#nextRevision <= revision;
+    if (isBehind && this.#options.isOrdered && this.#credit > 0) this.#requestProgress();
   }
 
   /** Ends the watch. The router keeps its call until it gets this result. */
@@ -110,50 +104,50 @@ export class MemberWatch {
 
   /** Ends the watch with this result, unless it has one. */
   end(result: Reply): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
     this.#ports.reply(result);
     this.#ports.close();
   }
 
-  /** Takes an encoded WatchResponse of the member. */
-  take(response: Uint8Array): void {
+  /** Handles an encoded WatchResponse of the member. */
+  receive(response: Uint8Array): void {
     const update = updateOf(response);
-    if (update.header === undefined || this.#isOver) return;
-    this.#ports.saw(update.header);
+    if (update.header === undefined || this.#hasEnded) return;
+    this.#ports.recordHeader(update.header);
     if (update.canceled) {
-      this.end(this.#resultOf(update));
+      this.end(this.#toResult(update));
       return;
     }
-    const events = this.#isLate
-      ? update.events.filter((event) => revisionOf(event) >= this.#next)
+    const events = this.#skipsOldEvents
+      ? update.events.filter((event) => revisionOf(event) >= this.#nextRevision)
       : update.events;
     const newest = events.at(-1);
     if (newest !== undefined) {
-      this.#next = revisionOf(newest) + 1;
-      this.#isLate = false;
+      this.#nextRevision = revisionOf(newest) + 1;
+      this.#skipsOldEvents = false;
     } else if (update.events.length > 0) return;
-    else this.#takeProgress(update);
-    this.#pass(events, update);
+    else this.#recordProgress(update);
+    this.#forward(events, update);
   }
 
-  #takeProgress({ created, revision, watchId }: WatchUpdate): void {
+  #recordProgress({ created, revision, watchId }: WatchUpdate): void {
     const { newest, isOrdered } = this.#options;
     if (created) {
-      this.#isLate = this.#next === 0 && revision < newest;
-      this.#next ||= Math.max(revision, newest) + 1;
+      this.#skipsOldEvents = this.#nextRevision === 0 && revision < newest;
+      this.#nextRevision ||= Math.max(revision, newest) + 1;
     } else if (watchId !== ALL_WATCHES || isOrdered) {
-      this.#next = Math.max(this.#next, revision + 1);
+      this.#nextRevision = Math.max(this.#nextRevision, revision + 1);
     }
   }
 
-  #pass(events: WatchUpdate['events'], { created, revision, watchId }: WatchUpdate): void {
+  #forward(events: WatchUpdate['events'], { created, revision, watchId }: WatchUpdate): void {
     const reply = emptyReply(this.#id, Outcome.ok);
     reply.more = true;
-    reply.number = this.#isBegun ? 1 : 0;
+    reply.number = this.#hasBegun ? 1 : 0;
     const response = encode(WatchResponse, {
       // etcd gives its newest revision, but the client must know up to where it has all events.
-      header: { revision: this.#next - 1 },
+      header: { revision: this.#nextRevision - 1 },
       events: events.flatMap((event) => splitFields(event).map(({ content }) => content)),
     });
     const details = encode(WatchDetails, {
@@ -163,28 +157,31 @@ export class MemberWatch {
     reply.payload = new Uint8Array(response.length + details.length);
     reply.payload.set(response);
     reply.payload.set(details, response.length);
-    // A copy, because the router keeps it until the next message.
+    // The position is copied out of the encoder's buffer, because the router keeps it until the next message.
     const position = {
-      revision: this.#next,
+      revision: this.#nextRevision,
       seenRevision: revision,
       seenEpoch: this.#options.epoch,
     };
     reply.position = encode(Position, position).slice();
-    this.#isBegun = true;
+    this.#hasBegun = true;
     this.#credit -= 1;
     if (this.#credit <= 0) this.#ports.read(false);
     this.#ports.reply(reply);
   }
 
-  /** A member that has restarted knows no logins. */
-  #resultOf({ cancelReason, payload }: WatchUpdate): Reply {
-    if (this.#isBegun && cancelReason.includes('invalid auth token')) {
+  /**
+   * Converts a cancellation by the member. A member that has restarted has forgotten all tokens, so the
+   * client must log in again.
+   */
+  #toResult({ cancelReason, payload }: WatchUpdate): Reply {
+    if (this.#hasBegun && cancelReason.includes('invalid auth token')) {
       return failure(this.#id, Outcome.refused, 'login-expired', cancelReason);
     }
     return { ...emptyReply(this.#id, Outcome.ok), payload };
   }
 
-  #askProgress(): void {
+  #requestProgress(): void {
     this.#ports.send(encode(WatchRequest, { progressRequest: {} }));
   }
 }

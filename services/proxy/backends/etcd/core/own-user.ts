@@ -1,16 +1,22 @@
-/** The user of the proxy itself in etcd (BACKEND_USER). */
+/**
+ * Keeps the proxy logged in to etcd as BACKEND_USER, for its own calls, such as status polls. It holds the
+ * token, and decides when to get a new one. It is pure code: `OwnLogin` and the simulator make the calls.
+ */
 import { decode, encode } from '../../../../../core/protobuf/index.js';
 import {
   AuthenticateRequest,
   AuthenticateResponse,
 } from '../../../../../proto/generated/messages.js';
 
-/** Either the caller's own request, with this token (empty: none), or an encoded AuthenticateRequest. */
+/**
+ * The next call to make: the caller's request with this token, which may be empty, or an encoded
+ * AuthenticateRequest.
+ */
 export type LoginStep =
   | { readonly type: 'request'; readonly token: string }
   | { readonly type: 'authenticate'; readonly request: Uint8Array };
 
-/** Whether this error says that etcd wants a login, or knows this one no more. */
+/** Whether this error of etcd says that the token is missing or no longer valid. */
 export function wantsLogin(error: unknown): boolean {
   return /user name is empty|invalid auth token|auth store is old|revision in header is old/.test(
     String(error),
@@ -21,14 +27,15 @@ export class OwnUser {
   readonly #user: AuthenticateRequest | null;
   #token = '';
 
-  /** Null: the proxy has no user. */
+  /** `user` is null if BACKEND_USER is not set. */
   constructor(user: AuthenticateRequest | null) {
     this.#user = user;
   }
 
   /**
-   * The steps of one request of this user. The caller passes in the response to each step, or throws its error into the generator.
-   * It logs in when etcd asks for it, because a login ends after some minutes, and a member that has restarted knows none.
+   * Yields the steps of one request. The caller passes in the response to each step, or throws its error into
+   * the generator. It logs in whenever etcd demands it, because a token expires after some minutes, and a
+   * restarted member has forgotten it.
    */
   *steps(): Generator<LoginStep, Uint8Array, Uint8Array> {
     const token = this.#token;

@@ -1,6 +1,10 @@
 /**
- * Runs a protocol at the member to which the write was last sent. Only one call counts at a time. If the write moves to another
- * member, the call at the old one counts as lost, whatever becomes of it. So the protocols have no concurrency.
+ * Runs the protocol of one write: a generator that yields calls to etcd, and gets their results
+ * (protocols.ts). The session has one exchange for each write, and calls `send` whenever the router sends or
+ * retries it.
+ *
+ * Only one call counts at a time. If the write moves to another member, the call at the old one counts as
+ * lost, whatever its result. So the protocols need not handle concurrency.
  */
 import {
   UNKNOWN,
@@ -14,8 +18,8 @@ import {
 
 const MOVED = { type: 'lost', error: null } as const;
 
-/** The requests that wait at one member. */
-interface Visit<Result> {
+/** The member that has the write, and the callbacks of the router's attempts that wait for it. */
+interface Assignment<Result> {
   readonly member: Member;
   readonly replies: Reply<Result | Unknown>[];
 }
@@ -24,18 +28,22 @@ export class Exchange<Result> {
   readonly #protocol: Protocol<Result | Unknown>;
   /** The next call, or the result. */
   #next: IteratorResult<Step, Result | Unknown>;
-  /** Null: no call that counts is in flight. */
-  #visit: Visit<Result> | null = null;
+  /** This is null while no call that counts is in flight. */
+  #assignment: Assignment<Result> | null = null;
 
   constructor(protocol: Protocol<Result | Unknown>) {
     this.#protocol = protocol;
     this.#next = this.#resume();
   }
 
+  /**
+   * Continues the protocol at this member, and calls `reply` once. It joins the call in flight if that is at
+   * the same member, or must not be repeated.
+   */
   send(member: Member, reply: Reply<Result | Unknown>): void {
-    if (this.#visit !== null && this.#next.done !== true) {
-      if (this.#visit.member === member || this.#next.value.isUnguarded === true) {
-        this.#visit.replies.push(reply);
+    if (this.#assignment !== null && this.#next.done !== true) {
+      if (this.#assignment.member === member || this.#next.value.isUnguarded === true) {
+        this.#assignment.replies.push(reply);
         return;
       }
       this.#next = this.#resume(MOVED);
@@ -43,32 +51,33 @@ export class Exchange<Result> {
     this.#continue({ member, replies: [reply] });
   }
 
-  /** The protocol makes no further call. Its result stays; without one, the outcome is unknown. */
+  /** Stops the protocol. If it has no result yet, the outcome is unknown. */
   end(): void {
-    this.#visit = null;
+    this.#assignment = null;
     if (this.#next.done !== true) this.#next = this.#protocol.return(UNKNOWN);
   }
 
-  #continue(visit: Visit<Result>): void {
+  #continue(assignment: Assignment<Result>): void {
     const next = this.#next;
-    this.#visit = next.done === true ? null : visit;
-    if (next.done === true) for (const reply of visit.replies) reply(next.value);
-    else visit.member.call(next.value, (result) => this.#take(visit, result));
+    this.#assignment = next.done === true ? null : assignment;
+    if (next.done === true) for (const reply of assignment.replies) reply(next.value);
+    else assignment.member.call(next.value, (result) => this.#receiveResult(assignment, result));
   }
 
-  #take(visit: Visit<Result>, result: CallResult): void {
-    if (this.#visit !== visit) {
-      // Not earlier: the router takes any reply as a sign that the member answers.
-      for (const reply of visit.replies) reply(MOVED);
+  #receiveResult(assignment: Assignment<Result>, result: CallResult): void {
+    if (this.#assignment !== assignment) {
+      // The write has moved. These replies had to wait until now, because the router takes any reply as a
+      // sign that the member works.
+      for (const reply of assignment.replies) reply(MOVED);
       return;
     }
-    this.#visit = null;
+    this.#assignment = null;
     this.#next = this.#resume(result);
-    if (result.type !== 'lost' || this.#next.done === true) this.#continue(visit);
-    else for (const reply of visit.replies) reply(result);
+    if (result.type !== 'lost' || this.#next.done === true) this.#continue(assignment);
+    else for (const reply of assignment.replies) reply(result);
   }
 
-  /** A message that the codec can't read ends this write, and nothing else. */
+  /** Runs the protocol to its next call. An error, such as a malformed message, ends only this write. */
   #resume(...result: [] | [CallResult]): IteratorResult<Step, Result | Unknown> {
     try {
       return this.#protocol.next(...result);
@@ -78,7 +87,10 @@ export class Exchange<Result> {
   }
 }
 
-/** Makes a call until etcd answers it. `wasLost`: an earlier attempt may have been applied, or may be applied later. */
+/**
+ * Repeats a call until etcd answers it. `wasLost` tells whether an earlier attempt may have been applied, or
+ * may still be.
+ */
 export function* repeat(step: Step): Protocol<{
   readonly result: Exclude<CallResult, { type: 'lost' }>;
   readonly wasLost: boolean;

@@ -1,4 +1,10 @@
-/** How each kind of write is sent, so that it takes effect at most once. */
+/**
+ * Chooses how each kind of write is sent to etcd, so that it takes effect at most once. Each protocol is a
+ * generator that yields calls and gets their results. `Exchange` runs it.
+ *
+ * Writes to keys are deduplicated with records (records.ts). Compactions and most lease operations have
+ * simpler ways. Everything else is sent once, and has an unknown outcome if its response is lost.
+ */
 import type { Int64 } from '../../../../../../core/protobuf/index.js';
 import { repeat } from './exchange.js';
 import type { Records } from './records.js';
@@ -11,12 +17,12 @@ import {
   type WriteResult,
 } from './types.js';
 
-/** The leases that proxies grant for clients have random ids from here on. They are exact in JavaScript. */
+/** The proxy picks lease ids for clients at random from this range. They are safe integers in JavaScript. */
 const FIRST_RANDOM_LEASE = 2 ** 52;
 const RANDOM_LEASES = 2 ** 48 - 1;
 
-/** `records`: null if etcd does not let this proxy have any. */
-export function protocolFor(
+/** `records` is null if etcd does not let this proxy create any. */
+export function chooseProtocol(
   call: EtcdCall,
   records: Records | null,
   ports: OncePorts,
@@ -30,10 +36,12 @@ export function protocolFor(
     case 'Compact':
       return sendUntilDone(call, 'compacted', ports);
     case 'LeaseGrant':
-      return ports.codec.leaseIn(method, message) === 0 ? grant(call, ports) : sendOnce(call);
+      return ports.codec.readLeaseId(method, message) === 0
+        ? grantLease(call, ports)
+        : sendOnce(call);
     case 'LeaseRevoke':
       // An id that a client chose may be granted again. A second attempt would then revoke the new lease.
-      return isRandomLease(ports.codec.leaseIn(method, message))
+      return isRandomLease(ports.codec.readLeaseId(method, message))
         ? sendUntilDone(call, 'lease-not-found', ports)
         : sendOnce(call);
     default:
@@ -58,41 +66,53 @@ function* sendOnce({ method, token, message }: EtcdCall): Protocol<WriteResult> 
   return result.type === 'lost' ? { type: 'unknown', error: result.error } : result;
 }
 
-/** For a write that etcd itself refuses the second time, for the reason `done`. */
-function* sendUntilDone(call: EtcdCall, done: Reason, { codec }: OncePorts): Protocol<WriteResult> {
+/**
+ * Retries a write that etcd itself refuses the second time. After a lost attempt, the refusal `alreadyDone` means
+ * success.
+ */
+function* sendUntilDone(
+  call: EtcdCall,
+  alreadyDone: Reason,
+  { codec }: OncePorts,
+): Protocol<WriteResult> {
   const { result, wasLost } = yield* repeat(call);
   if (result.type === 'response' || !wasLost) return result;
-  if (result.reason !== done) return UNKNOWN;
-  // The response is only a header, which any small call has too.
+  if (result.reason !== alreadyDone) return UNKNOWN;
+  // The lost response had only a header, so the header of any cheap call can replace it.
   const step: EtcdCall = {
     method: 'LeaseTimeToLive',
     token: call.token,
-    message: codec.timeToLive(0),
+    message: codec.encodeTimeToLive(0),
   };
-  const { result: any } = yield* repeat(step);
-  if (any.type === 'refused') return UNKNOWN;
-  return { type: 'response', message: codec.headerOf(any.message) };
+  const { result: probe } = yield* repeat(step);
+  if (probe.type === 'refused') return UNKNOWN;
+  return { type: 'response', message: codec.keepOnlyHeader(probe.message) };
 }
 
 /**
- * The proxy chooses the id, so that it can look for the lease after a lost attempt. It never sends an id twice: a late attempt
- * would bring the lease back after its end. A late attempt can thus only leave an empty lease, which no client knows.
+ * Grants a lease. The proxy chooses the id, so that it can look for the lease after a lost attempt. It never
+ * sends an id twice, because a late attempt could bring the lease back after its end. A late attempt can only
+ * leave an empty lease that no client knows.
  */
-function* grant(call: EtcdCall, ports: OncePorts): Protocol<WriteResult> {
+function* grantLease(call: EtcdCall, ports: OncePorts): Protocol<WriteResult> {
   const { method, token } = call;
   const { codec } = ports;
   for (;;) {
     const lease = FIRST_RANDOM_LEASE + ports.random(RANDOM_LEASES);
-    const result = yield { method, token, message: codec.grantOf(call.message, lease) };
+    const result = yield { method, token, message: codec.withLeaseId(call.message, lease) };
     if (result.type !== 'lost') return result;
-    const step: EtcdCall = { method: 'LeaseTimeToLive', token, message: codec.timeToLive(lease) };
+    const step: EtcdCall = {
+      method: 'LeaseTimeToLive',
+      token,
+      message: codec.encodeTimeToLive(lease),
+    };
     const { result: found } = yield* repeat(step);
-    const message = found.type === 'response' ? codec.granted(found.message) : null;
+    const message = found.type === 'response' ? codec.toGrantResponse(found.message) : null;
     if (message !== null) return { type: 'response', message };
   }
 }
 
 function isRandomLease(id: Int64): boolean {
-  const place = Number(id) - FIRST_RANDOM_LEASE;
-  return place >= 0 && place < RANDOM_LEASES;
+  const offset = Number(id) - FIRST_RANDOM_LEASE;
+  return offset >= 0 && offset < RANDOM_LEASES;
 }

@@ -1,9 +1,11 @@
 /**
- * Applies a transaction at most once, however often it is sent. README.md explains why this is safe.
+ * Applies a transaction in etcd at most once, however often it is retried. protocols.ts uses this for puts,
+ * deletes and transactions. README.md explains why it is safe.
  *
- * Each attempt has a guard: a record, which is a key of this proxy, must still have a known revision. An attempt that changes
- * anything also changes the record. etcd never uses a revision again, so at most one attempt with the same guard changes anything.
- * A write gets a new guard only if it is certain that no attempt with the old guard was applied, or can be.
+ * Each attempt has a *guard*: a *record*, which is a key of this proxy, must still have a known revision. An
+ * attempt that changes anything also puts a *tag* into the record, which identifies the write. etcd never
+ * reuses a revision, so at most one attempt with the same guard changes anything. A write gets a new guard
+ * only if it is certain that no attempt with the old guard was applied, or can be.
  */
 import { repeat } from './exchange.js';
 import {
@@ -18,14 +20,14 @@ import {
   type Unknown,
 } from './types.js';
 
-/** Without a forger, a write needs two guards at most. */
+/** A write needs at most two guards, unless another client of etcd keeps changing the record. */
 const GUARDS_MAX = 4;
 const BRANCHES: readonly Branch[] = ['success', 'failure'];
 const TXN = 'Txn';
 
 /** No attempt was applied, and none can be. The write may be sent in another way. */
 const NOT_APPLIED = { type: 'not-applied' } as const;
-/** The same, because the record had changed. */
+/** No attempt was applied, because the record had changed. The write needs a new guard. */
 const STALE_GUARD = { type: 'stale-guard' } as const;
 const EXPIRED = { type: 'expired' } as const;
 
@@ -36,10 +38,10 @@ type Verdict =
   | typeof EXPIRED
   | Unknown;
 
-/** One write at a time uses it. */
+/** A record is used by one write at a time. */
 interface WriteRecord {
   readonly number: number;
-  /** The newest state that this proxy knows; null: the record must be created. */
+  /** The newest state that this proxy knows. It is null if the record must be created. */
   state: RecordState | null;
 }
 
@@ -47,7 +49,7 @@ interface GuardedWrite {
   readonly transaction: Transaction;
   readonly token: string;
   readonly record: WriteRecord;
-  readonly tagOf: (branch: Branch) => string;
+  readonly computeTag: (branch: Branch) => string;
 }
 
 /** The records of one session. There are as many as writes were in flight at the same time. */
@@ -57,22 +59,22 @@ export class Records {
   #count = 1;
   #writes = 0;
 
-  /** `created`: the revision at which record 1 was created. */
+  /** `created` is the revision at which record 1 was created. */
   constructor(ports: OncePorts, created: number) {
     this.#ports = ports;
     this.#free = [{ number: 1, state: createdAt(created) }];
   }
 
-  /** `token`: the login of the client. */
+  /** Applies the transaction with the rights of the client's `token`. */
   *apply(transaction: Transaction, token: string): Protocol<Verdict> {
     const record = this.#free.pop() ?? { number: ++this.#count, state: null };
     const name = ++this.#writes;
-    const tagOf = (branch: Branch): string => this.#ports.sign(`${name} ${branch}`);
+    const computeTag = (branch: Branch): string => this.#ports.sign(`${name} ${branch}`);
     try {
       for (let guards = 0; guards < GUARDS_MAX; guards++) {
         const guard = record.state ?? (yield* this.#create(record));
         if ('type' in guard) return guard;
-        const verdict = yield* this.#attempt({ transaction, token, record, tagOf }, guard);
+        const verdict = yield* this.#attempt({ transaction, token, record, computeTag }, guard);
         if (verdict.type !== 'stale-guard') return verdict;
       }
       return NOT_APPLIED;
@@ -92,19 +94,23 @@ export class Records {
     if (result.type === 'refused') {
       return result.reason === 'lease-not-found' ? EXPIRED : NOT_APPLIED;
     }
-    const created = codec.resultOf(result.message);
+    const created = codec.readResult(result.message);
     record.state = created.held ? createdAt(created.revision) : created.record;
     return record.state ?? NOT_APPLIED;
   }
 
   *#attempt(write: GuardedWrite, state: RecordState): Protocol<Verdict | typeof STALE_GUARD> {
-    const { transaction, token, record, tagOf } = write;
+    const { transaction, token, record, computeTag } = write;
     const guard = { record: record.number, modRevision: state.modRevision };
     let wasLost = false;
     let result: CallResult;
     for (;;) {
       // After a lost attempt the record must change in any case, or that attempt could be applied after the answer.
-      result = yield { method: TXN, token, message: transaction.attempt(guard, tagOf, wasLost) };
+      result = yield {
+        method: TXN,
+        token,
+        message: transaction.attempt(guard, computeTag, wasLost),
+      };
       if (result.type !== 'lost') break;
       wasLost = true;
     }
@@ -112,19 +118,20 @@ export class Records {
       const mayBeApplied = wasLost || result.reason === 'no-space';
       return mayBeApplied ? yield* this.#fence(write, state, wasLost) : NOT_APPLIED;
     }
-    const attempt = transaction.resultOf(result.message);
+    const attempt = transaction.readResult(result.message);
     if (attempt.held) {
       if (attempt.isTagged) record.state = changedAt(state, attempt.revision);
       return { type: 'applied', response: attempt.response };
     }
     record.state = attempt.record;
     if (!wasLost) return STALE_GUARD;
-    return (yield* this.#judge(write, state, attempt, result.message)) ?? STALE_GUARD;
+    return (yield* this.#resolveOutcome(write, state, attempt, result.message)) ?? STALE_GUARD;
   }
 
   /**
-   * A refusal says nothing about earlier attempts. This finds out whether one was applied, and shuts out those that are still on
-   * their way. The proxy calls as itself, because etcd may have refused the login of the client.
+   * A refusal says nothing about earlier attempts. The fence finds out whether one was applied, and changes
+   * the record, so that those still on their way fail. It uses the proxy's rights, because etcd may have
+   * refused the client's token.
    */
   *#fence(write: GuardedWrite, state: RecordState, wasLost: boolean): Protocol<Verdict> {
     const { codec } = this.#ports;
@@ -132,32 +139,35 @@ export class Records {
     const message = codec.fence({ record: record.number, modRevision: state.modRevision }, wasLost);
     const { result } = yield* repeat({ method: TXN, token: null, message });
     if (result.type === 'refused') return UNKNOWN;
-    const fence = codec.resultOf(result.message);
+    const fence = codec.readResult(result.message);
     if (fence.held) {
       if (wasLost) record.state = changedAt(state, fence.revision);
       return NOT_APPLIED;
     }
     record.state = fence.record;
-    return (yield* this.#judge(write, state, fence, result.message)) ?? NOT_APPLIED;
+    return (yield* this.#resolveOutcome(write, state, fence, result.message)) ?? NOT_APPLIED;
   }
 
-  /** The guard `state` does not hold any more. Returns null if it is certain that no attempt of this write has changed that. */
-  *#judge(
-    { transaction, token, tagOf }: GuardedWrite,
+  /**
+   * Finds out who has changed the record since `state`. If this write did, it rebuilds the lost response.
+   * Returns null if it is certain that this write did not.
+   */
+  *#resolveOutcome(
+    { transaction, token, computeTag }: GuardedWrite,
     state: RecordState,
     { record: found }: Extract<GuardResult, { held: false }>,
     response: Uint8Array,
   ): Protocol<Verdict | null> {
     // Only the first change after the guard can be ours. A later change or a deletion hides what the first one was.
     if (found === null || !isNextChange(state, found)) return UNKNOWN;
-    const branch = BRANCHES.find((each) => tagOf(each) === found.value);
+    const branch = BRANCHES.find((candidate) => computeTag(candidate) === found.value);
     if (branch === undefined) return null;
-    const recall = transaction.recall(branch, found.modRevision, response);
-    if (recall.reads === null) return { type: 'applied', response: recall.response(null) };
-    // As the client, so that etcd checks its right to read.
-    const { result } = yield* repeat({ method: TXN, token, message: recall.reads });
+    const plan = transaction.planRebuild(branch, found.modRevision, response);
+    if (plan.reads === null) return { type: 'applied', response: plan.response(null) };
+    // The read uses the client's token, so that etcd checks the client's right to read.
+    const { result } = yield* repeat({ method: TXN, token, message: plan.reads });
     const read = result.type === 'response' ? result.message : null;
-    return { type: 'applied', response: recall.response(read) };
+    return { type: 'applied', response: plan.response(read) };
   }
 }
 

@@ -1,9 +1,10 @@
 /**
- * The writes of one session of the proxy in front of etcd, by their sequence numbers. A deterministic state machine without I/O:
- * README.md is its contract.
+ * Deduplicates the writes of one session in front of etcd. When the router retries a write under the same
+ * sequence number, the write's `Exchange` continues where it was, or returns its stored result. This is pure
+ * code, which write-sessions.ts and the simulator run. README.md has its contract.
  */
 import { Exchange } from './exchange.js';
-import { protocolFor } from './protocols.js';
+import { chooseProtocol } from './protocols.js';
 import { Records } from './records.js';
 import {
   UNKNOWN,
@@ -18,7 +19,7 @@ type Write = Exchange<WriteResult>;
 
 export interface NumberedCall {
   readonly sequence: number;
-  /** Nobody needs the answers of lower sequence numbers any more. */
+  /** The client no longer waits for any write with a lower sequence number. */
   readonly lowestAwaited: number;
   readonly call: EtcdCall;
 }
@@ -31,7 +32,7 @@ export type SessionResult = WriteResult | typeof NUMBER_TAKEN;
 export class OnceSession {
   readonly #ports: OncePorts;
   readonly #records: Records | null;
-  /** By sequence number, until the client has the answer. */
+  /** The writes by sequence number, until the client has acknowledged their results. */
   readonly #writes = new Map<number, { readonly call: EtcdCall; readonly write: Write }>();
   #lowestAwaited = 0;
 
@@ -44,7 +45,7 @@ export class OnceSession {
     this.#records = created > 0 ? new Records(ports, created) : null;
   }
 
-  /** Sends a write to this member, also again. Calls `reply` once, perhaps before it returns. */
+  /** Sends or retries a write at this member. Calls `reply` once, perhaps before it returns. */
   write(numbered: NumberedCall, member: Member, reply: Reply<SessionResult>): void {
     const { sequence, lowestAwaited, call } = numbered;
     this.#forgetBelow(lowestAwaited);
@@ -52,12 +53,12 @@ export class OnceSession {
     // The router may still send a write again that its client has given up. It must not count as a new one.
     if (sequence < this.#lowestAwaited) reply(UNKNOWN);
     else if (known === undefined) this.#begin(sequence, call).send(member, reply);
-    else if (isSame(known.call, call)) known.write.send(member, reply);
+    else if (isSameCall(known.call, call)) known.write.send(member, reply);
     else reply(NUMBER_TAKEN);
   }
 
   #begin(sequence: number, call: EtcdCall): Write {
-    const write = new Exchange<WriteResult>(protocolFor(call, this.#records, this.#ports));
+    const write = new Exchange<WriteResult>(chooseProtocol(call, this.#records, this.#ports));
     this.#writes.set(sequence, { call, write });
     return write;
   }
@@ -72,11 +73,11 @@ export class OnceSession {
   }
 }
 
-function isSame(one: EtcdCall, other: EtcdCall): boolean {
+function isSameCall(a: EtcdCall, b: EtcdCall): boolean {
   return (
-    one.method === other.method &&
-    one.token === other.token &&
-    one.message.length === other.message.length &&
-    one.message.every((byte, at) => byte === other.message[at])
+    a.method === b.method &&
+    a.token === b.token &&
+    a.message.length === b.message.length &&
+    a.message.every((byte, index) => byte === b.message[index])
   );
 }

@@ -1,11 +1,18 @@
-/** What the protocol for writes in front of etcd uses of the world: the members of etcd, and etcd's messages. */
+/**
+ * The types that connect the deduplication protocol to the outside: `Member` makes calls to etcd, and
+ * `WriteCodec` builds and reads etcd's messages. They keep the protocol pure, so that the simulator can run
+ * it.
+ *
+ * A *record* is a key of the proxy in etcd. A *guard* is the condition that a record has not changed. A *tag*
+ * is the value with which a write marks its record. README.md explains how they work together.
+ */
 import type { MethodName } from '../../../../../../core/api/methods.js';
 import type { Int64 } from '../../../../../../core/protobuf/index.js';
 
 /** A call of etcd's API. */
 export interface EtcdCall {
   readonly method: MethodName;
-  /** The login of the user who calls. */
+  /** The token of the user who calls. */
   readonly token: string;
   /** The encoded request of this method. */
   readonly message: Uint8Array;
@@ -13,9 +20,9 @@ export interface EtcdCall {
 
 /** A call that the protocol makes. */
 export interface Step extends Omit<EtcdCall, 'token'> {
-  /** Null: the proxy calls as itself. */
+  /** With null, the proxy calls with its own rights. */
   readonly token: string | null;
-  /** Nothing protects it against a second application, so the protocol waits for its end. */
+  /** A retry could apply this call twice, so the protocol waits for its result, even if the write moves. */
   readonly isUnguarded?: true;
 }
 
@@ -30,11 +37,14 @@ export type CallResult =
   | { readonly type: 'lost'; readonly error: unknown };
 
 export interface Member {
-  /** Calls `done` once, and not before it has returned. */
+  /** Makes a call at this member. It calls `done` once, and never before it has returned. */
   call(step: Step, done: (result: CallResult) => void): void;
 }
 
-/** The write was applied at most once, or will be. `error`: null, or the cause, if the client should see it. */
+/**
+ * The write may have been applied, or may still be, but at most once. `error` is the cause for the client, or
+ * null.
+ */
 export interface Unknown {
   readonly type: 'unknown';
   readonly error: unknown;
@@ -49,10 +59,13 @@ export type WriteResult =
   /** It was not applied, and never will be: the lease of the records has ended. */
   | { readonly type: 'expired' };
 
-/** `lost`: there is no answer yet, and the write may be sent again. */
+/** Takes the result of one attempt. With `lost`, the write has no result yet, and may be retried. */
 export type Reply<Result> = (result: Result | Extract<CallResult, { type: 'lost' }>) => void;
 
-/** One call after the other. After a lost call, the next one waits until the write is sent again. */
+/**
+ * Yields one call at a time, and gets its result. After a lost call, the next one waits until the router
+ * retries the write.
+ */
 export type Protocol<Result> = Generator<Step, Result, CallResult>;
 
 /** A record as etcd has it. etcd counts these numbers itself, so no client can set them. */
@@ -74,7 +87,7 @@ export type Branch = 'success' | 'failure';
 /** etcd's response to a transaction with a guard. */
 export type GuardResult =
   | { readonly held: true; readonly revision: number }
-  /** `record` null: it does not exist. */
+  /** `record` is null if it does not exist. */
   | { readonly held: false; readonly record: (RecordState & { readonly value: string }) | null };
 
 /** One write of a client, in the form of a transaction. */
@@ -83,11 +96,14 @@ export interface Transaction {
    * The transaction with a guard. It also puts the tag of the branch that it takes into the record. Unless `alwaysTags`, it
    * does so only if the branch changes something, so that it uses a revision only if etcd would.
    */
-  attempt(guard: Guard, tagOf: (branch: Branch) => string, alwaysTags: boolean): Uint8Array;
+  attempt(guard: Guard, computeTag: (branch: Branch) => string, alwaysTags: boolean): Uint8Array;
   /** Reads the response to an attempt. */
-  resultOf(response: Uint8Array): AttemptResult;
-  /** Plans how to rebuild the responses of an attempt that was applied at `revision`. `seen`: any later response. */
-  recall(branch: Branch, revision: number, seen: Uint8Array): Recall;
+  readResult(response: Uint8Array): AttemptResult;
+  /**
+   * Plans how to rebuild the response of an attempt that was applied at `revision`. `laterResponse` supplies the rest
+   * of the header.
+   */
+  planRebuild(branch: Branch, revision: number, laterResponse: Uint8Array): RebuildPlan;
 }
 
 export type AttemptResult =
@@ -97,8 +113,8 @@ export type AttemptResult =
       readonly response: Uint8Array | null;
     });
 
-export interface Recall {
-  /** A transaction that reads the history; null: nothing has to be read, or can be. */
+export interface RebuildPlan {
+  /** A transaction that reads the history. It is null if nothing has to be read, or nothing can be. */
   readonly reads: Uint8Array | null;
   /**
    * Builds the client's response from the response to `reads`, if any. Returns null if that is impossible.
@@ -106,31 +122,37 @@ export interface Recall {
   response(read: Uint8Array | null): Uint8Array | null;
 }
 
-/** etcd's messages for the records of one session. It throws if a message is malformed. */
+/** Builds and reads etcd's messages for one session. Its methods throw if a message is malformed. */
 export interface WriteCodec {
   /** Turns a request into a transaction. Returns null if it has too many operations to add a guard. */
   transaction(method: MethodName, message: Uint8Array): Transaction | null;
-  /** A transaction that holds if the record does not exist, and then creates it. */
+  /** Builds a transaction that creates the record, unless it exists. */
   create(record: number): Uint8Array;
-  /** A transaction with only this guard. If `changesRecord`, no attempt with this guard can be applied after it. */
+  /**
+   * Builds a transaction with only this guard. With `changesRecord`, no attempt with this guard can be
+   * applied after it.
+   */
   fence(guard: Guard, changesRecord: boolean): Uint8Array;
   /** Reads the response to `create` or `fence`. */
-  resultOf(response: Uint8Array): GuardResult;
-  /** The id in a request that grants or revokes a lease; 0: it has none. */
-  leaseIn(method: MethodName, message: Uint8Array): Int64;
-  /** The same grant with this id. */
-  grantOf(grant: Uint8Array, lease: Int64): Uint8Array;
-  timeToLive(lease: Int64): Uint8Array;
-  /** The response to a grant, from the response to `timeToLive`; null: there is no such lease. */
-  granted(timeToLive: Uint8Array): Uint8Array | null;
-  /** A response that has only the header of this one. */
-  headerOf(response: Uint8Array): Uint8Array;
+  readResult(response: Uint8Array): GuardResult;
+  /** Returns the lease id in a grant or a revocation, or 0 if it has none. */
+  readLeaseId(method: MethodName, message: Uint8Array): Int64;
+  /** Returns the same grant with this lease id. */
+  withLeaseId(grant: Uint8Array, lease: Int64): Uint8Array;
+  encodeTimeToLive(lease: Int64): Uint8Array;
+  /**
+   * Builds the response to a grant from the response to `encodeTimeToLive`. Returns null if the lease does not
+   * exist.
+   */
+  toGrantResponse(timeToLive: Uint8Array): Uint8Array | null;
+  /** Returns a response that has only the header of this one. */
+  keepOnlyHeader(response: Uint8Array): Uint8Array;
 }
 
 export interface OncePorts {
   readonly codec: WriteCodec;
-  /** A tag for this text that only this session can compute. */
+  /** Returns a tag for this text, which only this session can compute. */
   sign(text: string): string;
-  /** A random integer from 0 up to `bound`, without `bound`. */
+  /** Returns a random integer that is at least 0 and less than `bound`. */
   random(bound: number): number;
 }

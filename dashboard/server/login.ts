@@ -7,7 +7,7 @@ import { METHODS } from '../../core/api/methods.js';
 import { encode } from '../../core/protobuf/index.js';
 import type { NodeState } from '../../core/session/frames.js';
 import { DEFAULT_CALL, RelevoError, type Calls } from '../../services/client/index.js';
-import { envelopeOf } from '../../services/proxy/api/upstream.js';
+import { createEnvelope } from '../../services/proxy/api/upstream.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
 import type { ClusterAccess } from './status/cluster-watch.js';
 
@@ -96,7 +96,7 @@ export class DashboardLogin {
   async #isRoot(token: string, address: string): Promise<boolean> {
     const settings = { ...DEFAULT_CALL, timeoutMs: CHECK_TIMEOUT_MS, caller: { token, address } };
     // Any node can answer this, so the dashboard also shows a cluster without a leader.
-    const request = envelopeOf(METHODS.CheckRights, 'staleRead', ROOT_CHECK_REQUEST);
+    const request = createEnvelope(METHODS.CheckRights, 'staleRead', ROOT_CHECK_REQUEST);
     try {
       return await this.#calls.call(request, settings, () => true);
     } catch (error) {

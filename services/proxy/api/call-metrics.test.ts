@@ -1,6 +1,6 @@
 import { METHODS } from '../../../core/api/methods.js';
 import { Metrics } from '../../../runtime/telemetry/index.js';
-import { measured } from './call-metrics.js';
+import { measureEndpoints } from './call-metrics.js';
 import { apiError } from './errors.js';
 import type { UnaryHandler } from './handler.js';
 import { OpenCall } from './open-call.js';
@@ -9,7 +9,7 @@ test('each call counts once, with the status that its client sees', async () => 
   const metrics = new Metrics({ proxy: 'p' });
   const handle: UnaryHandler = (request) =>
     request.length > 0 ? Promise.resolve(new Uint8Array(7)) : Promise.reject(apiError('no-space'));
-  const [put] = measured([{ method: METHODS.Put, kind: 'unary', handle }], metrics);
+  const [put] = measureEndpoints([{ method: METHODS.Put, kind: 'unary', handle }], metrics);
   const send = (bytes: number, deadline = Infinity, isEnded = false): Promise<unknown> => {
     const call = new OpenCall({ address: 'a' }, deadline, []);
     const response = (put?.handle as UnaryHandler)(new Uint8Array(bytes), call);
@@ -38,7 +38,7 @@ test('each call counts once, with the status that its client sees', async () => 
 test('calls count by the version of their client, which causes no series with other texts', async () => {
   const metrics = new Metrics({ proxy: 'p' });
   const handle = (): Promise<never> => Promise.reject(apiError('no-space'));
-  const endpoints = measured(
+  const endpoints = measureEndpoints(
     [
       { method: METHODS.Put, kind: 'unary', handle },
       { method: METHODS.Range, kind: 'unary', handle },

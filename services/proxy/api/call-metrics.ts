@@ -1,4 +1,8 @@
-/** Counts the calls of the API under the names of etcd's metrics. As in etcd, calls through the JSON gateway count too. */
+/**
+ * Measures the calls of the API, by wrapping each endpoint. The metrics have etcd's names and labels, so that
+ * existing dashboards and alerts for etcd work with the proxy. As in etcd, calls through the JSON gateway
+ * count too.
+ */
 import { Status } from '../../../core/api/errors.js';
 import type { Method } from '../../../core/api/methods.js';
 import { addDuration, newDurations } from '../../../core/diagnostics/durations.js';
@@ -8,7 +12,7 @@ import type { Endpoint } from './dispatch.js';
 import { statusOfError } from './errors.js';
 import type { ApiCall, Responses } from './handler.js';
 
-/** By gRPC status, as Go spells them. */
+/** The names of the gRPC statuses as Go spells them, by their number. */
 const CODES = [
   'OK',
   'Canceled',
@@ -34,7 +38,7 @@ const LABELS = ['grpc_type', 'grpc_service', 'grpc_method'];
 /** Prometheus' default buckets, which etcd has here. */
 const BOUNDS_MS = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000];
 /** These calls wait for other clients, so their time would only set off the alert for slow requests. */
-const WAITING: ReadonlySet<Method['name']> = new Set(['Lock', 'Campaign']);
+const BLOCKING_METHODS: ReadonlySet<Method['name']> = new Set(['Lock', 'Campaign']);
 /** A client cancels at its deadline, which comes a little before the one that the server has computed. */
 const DEADLINE_SLACK_MS = 100;
 /** Only these versions of clients get a series, so a client can't cause more than 20 for each type. */
@@ -48,7 +52,7 @@ class MethodCounters {
   started = 0;
   /** The calls that have begun, by the version of their client. */
   readonly byVersion = new Map<string, number>();
-  /** By gRPC status. */
+  /** The calls that have ended, by gRPC status. */
   readonly handled = CODES.map(() => 0);
   readonly durations = newDurations(BOUNDS_MS);
   messagesReceived = 0;
@@ -59,51 +63,53 @@ class MethodCounters {
   constructor({ kind, method: { path, name } }: Endpoint) {
     const [, service = '', method = ''] = path.split('/');
     this.labels = { grpc_type: TYPES[kind], grpc_service: service, grpc_method: method };
-    this.isTimed = kind === 'unary' && !WAITING.has(name);
+    this.isTimed = kind === 'unary' && !BLOCKING_METHODS.has(name);
   }
 
-  received(request: Uint8Array): Uint8Array {
+  countRequest(request: Uint8Array): Uint8Array {
     this.messagesReceived += 1;
     this.bytesReceived += request.length;
     return request;
   }
 
-  sent(response: Uint8Array): Uint8Array {
+  countResponse(response: Uint8Array): Uint8Array {
     this.messagesSent += 1;
     this.bytesSent += response.length;
     return response;
   }
 
-  /** Returns the promise of `handle` itself, so the response is not delayed. */
+  /**
+   * Counts a call now, and again at its end. Returns the same promise, so that the response is not delayed.
+   */
   count<Result>(call: ApiCall, handled: Promise<Result>): Promise<Result> {
-    const began = performance.now();
+    const startedAt = performance.now();
     this.started += 1;
     const version = API_VERSIONS.has(call.apiVersion) ? String(call.apiVersion) : 'unknown';
     this.byVersion.set(version, (this.byVersion.get(version) ?? 0) + 1);
     handled.then(
       (response) => {
-        if (response instanceof Uint8Array) this.sent(response);
-        this.#ended(call, began, OK);
+        if (response instanceof Uint8Array) this.countResponse(response);
+        this.#countEnd(call, startedAt, OK);
       },
-      (error: unknown) => this.#ended(call, began, statusOfError(error)),
+      (error: unknown) => this.#countEnd(call, startedAt, statusOfError(error)),
     );
     return handled;
   }
 
-  #ended({ signal, deadline }: ApiCall, began: number, answered: number): void {
-    let status = answered;
+  #countEnd({ signal, deadline }: ApiCall, startedAt: number, handlerStatus: number): void {
+    let status = handlerStatus;
     if (signal.aborted) {
       status =
         Date.now() + DEADLINE_SLACK_MS >= deadline ? Status.deadlineExceeded : Status.cancelled;
     }
-    const at = status < CODES.length ? status : Status.unknown;
-    this.handled[at] = (this.handled[at] ?? 0) + 1;
-    addDuration(this.durations, performance.now() - began);
+    const index = status < CODES.length ? status : Status.unknown;
+    this.handled[index] = (this.handled[index] ?? 0) + 1;
+    addDuration(this.durations, performance.now() - startedAt);
   }
 }
 
 /** Returns the same endpoints, which now count their calls. */
-export function measured(endpoints: readonly Endpoint[], metrics: Metrics): Endpoint[] {
+export function measureEndpoints(endpoints: readonly Endpoint[], metrics: Metrics): Endpoint[] {
   const all = endpoints.map((endpoint) => ({ endpoint, counters: new MethodCounters(endpoint) }));
   const methods = all.map(({ counters }) => counters);
   addCallMetrics(metrics, methods);
@@ -113,7 +119,7 @@ export function measured(endpoints: readonly Endpoint[], metrics: Metrics): Endp
     () => ['unary', 'stream'].flatMap((type) => callsByVersion(methods, type)),
     ['client_api_version', 'type'],
   );
-  return all.map(({ endpoint, counters }) => counting(endpoint, counters));
+  return all.map(({ endpoint, counters }) => wrapEndpoint(endpoint, counters));
 }
 
 function callsByVersion(all: readonly MethodCounters[], type: string) {
@@ -129,13 +135,13 @@ function callsByVersion(all: readonly MethodCounters[], type: string) {
   }));
 }
 
-function counting(endpoint: Endpoint, counters: MethodCounters): Endpoint {
-  const written = (responses: Responses): Responses => ({
+function wrapEndpoint(endpoint: Endpoint, counters: MethodCounters): Endpoint {
+  const countResponses = (responses: Responses): Responses => ({
     ...responses,
-    write: (response) => responses.write(counters.sent(response)),
+    write: (response) => responses.write(counters.countResponse(response)),
   });
-  async function* read(requests: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const request of requests) yield counters.received(request);
+  async function* countRequests(requests: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const request of requests) yield counters.countRequest(request);
   }
   switch (endpoint.kind) {
     case 'unary':
@@ -143,7 +149,7 @@ function counting(endpoint: Endpoint, counters: MethodCounters): Endpoint {
         method: endpoint.method,
         kind: 'unary',
         handle: (request, call) =>
-          counters.count(call, endpoint.handle(counters.received(request), call)),
+          counters.count(call, endpoint.handle(counters.countRequest(request), call)),
       };
     case 'serverStream':
       return {
@@ -152,7 +158,7 @@ function counting(endpoint: Endpoint, counters: MethodCounters): Endpoint {
         handle: (request, call, responses) =>
           counters.count(
             call,
-            endpoint.handle(counters.received(request), call, written(responses)),
+            endpoint.handle(counters.countRequest(request), call, countResponses(responses)),
           ),
       };
     case 'duplex':
@@ -160,7 +166,10 @@ function counting(endpoint: Endpoint, counters: MethodCounters): Endpoint {
         method: endpoint.method,
         kind: 'duplex',
         handle: (requests, call, responses) =>
-          counters.count(call, endpoint.handle(read(requests), call, written(responses))),
+          counters.count(
+            call,
+            endpoint.handle(countRequests(requests), call, countResponses(responses)),
+          ),
       };
   }
 }
@@ -176,7 +185,7 @@ function addCallMetrics(metrics: Metrics, all: readonly MethodCounters[]): void 
     metrics.counter(
       name,
       help,
-      () => all.map((each) => ({ labels: each.labels, value: each[field] })),
+      () => all.map((counters) => ({ labels: counters.labels, value: counters[field] })),
       LABELS,
     );
   }
@@ -189,16 +198,16 @@ function addCallMetrics(metrics: Metrics, all: readonly MethodCounters[]): void 
     ['etcd_network_client_grpc_sent_bytes_total', 'Bytes of the messages to clients.', 'bytesSent'],
   ] as const;
   for (const [name, help, field] of totals) {
-    metrics.counter(name, help, () => all.reduce((sum, each) => sum + each[field], 0));
+    metrics.counter(name, help, () => all.reduce((sum, counters) => sum + counters[field], 0));
   }
   metrics.counter(
     'grpc_server_handled_total',
     'Calls that have ended, by status.',
     () =>
       all.flatMap(({ labels, handled }) =>
-        CODES.map((code, at) => ({
+        CODES.map((code, index) => ({
           labels: { ...labels, grpc_code: code },
-          value: handled[at] ?? 0,
+          value: handled[index] ?? 0,
         })),
       ),
     [...LABELS, 'grpc_code'],

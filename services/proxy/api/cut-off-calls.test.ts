@@ -3,7 +3,7 @@ import { METHODS, type MethodName } from '../../../core/api/methods.js';
 import { NO_BYTES } from '../../../core/session/frames.js';
 import type { CutOffReason } from '../core/types.js';
 import { CutOffCalls, NotBegun } from './cut-off-calls.js';
-import { failureOf } from './errors.js';
+import { toApiFailure } from './errors.js';
 import { OpenCall } from './open-call.js';
 
 const NO_LEADER = '14 leader-required etcdserver: no leader';
@@ -51,7 +51,7 @@ class Calls {
     const ended = handle(NO_BYTES as never, call, RESPONSES).then(
       () => (this.ends[name] = 'ok'),
       (error: unknown) => {
-        const { status, code, message } = failureOf(error);
+        const { status, code, message } = toApiFailure(error);
         this.ends[name] = `${status} ${code} ${message}`;
         if (error instanceof NotBegun) this.notBegun.push(name);
       },

@@ -1,4 +1,8 @@
-/** Gives each row of the table of methods its handler. Unless a back end has its own, the request goes to the cluster as it is. */
+/**
+ * Builds the endpoints that gRPC and the JSON gateway serve: one for each row of the table of methods
+ * (core/api/methods.ts). A method gets the back end's own handler, or a state machine (machines.ts). Without
+ * either, its request goes to the cluster unchanged.
+ */
 import { ALL_METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
 import {
   decode,
@@ -18,9 +22,9 @@ import type {
   ServerStreamHandler,
   UnaryHandler,
 } from './handler.js';
-import { machineHandlers, type WatchStreams } from './machines.js';
+import { createMachineHandlers, type WatchStreams } from './machines.js';
 import { REQUEST_ID } from './open-call.js';
-import { Turns } from './limits/concurrency-limit.js';
+import { ConcurrencyLimit } from './limits/concurrency-limit.js';
 
 /** A method as the transports serve it. `handle` may reject, but does not throw. */
 export type Endpoint = { readonly method: Method } & (
@@ -29,59 +33,67 @@ export type Endpoint = { readonly method: Method } & (
   | { readonly kind: 'duplex'; readonly handle: DuplexHandler }
 );
 
-/** They wait for other clients, so only their steps take turns (machines.ts). */
-const WAITING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
+/**
+ * These calls wait for other clients, so only their single steps count toward the concurrency limit
+ * (machines.ts).
+ */
+const BLOCKING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
 
 /** What a back end gives to the API. */
 export interface Api {
   readonly cluster: Cluster;
   /** The methods that the proxy answers itself with this back end, besides those of machines.ts. */
   readonly handlers: Partial<Handlers<MethodName>>;
-  /** For health checks: reads the names of the active alarms, without a login. Rejects with a RelevoError. */
+  /**
+   * Reads the names of the active alarms for the health checks, without a login. Rejects with a RelevoError.
+   */
   readonly alarms: (isLinearizable: boolean, call: ApiCall) => Promise<readonly string[]>;
 }
 
-/** `held` counts the responses that clients have not read. */
-export function endpointsOf(
+/** Creates all endpoints. `unread` counts the responses that clients have not read. */
+export function createEndpoints(
   { cluster, handlers }: Pick<Api, 'cluster' | 'handlers'>,
-  held: UnreadResponses,
+  unread: UnreadResponses,
   watchStreams: WatchStreams,
 ): readonly Endpoint[] {
-  const own: Partial<Record<MethodName, AnyHandler>> = {
-    ...machineHandlers(cluster, held.events, watchStreams),
+  const ownHandlers: Partial<Record<MethodName, AnyHandler>> = {
+    ...createMachineHandlers(cluster, unread.events, watchStreams),
     ...handlers,
   };
   const endpoints = ALL_METHODS.map((method): Endpoint => {
-    const handler = own[method.name];
+    const handler = ownHandlers[method.name];
     if (handler === undefined) {
       if (method.responseStream) throw new TypeError(`the stream ${method.name} needs a handler`);
       const send: UnaryHandler = (request, call) =>
         cluster.answer?.(method, request, call) ?? cluster.send(method, request, call);
-      return { method, kind: 'unary', handle: counted(send, held) };
+      return { method, kind: 'unary', handle: trackMemory(send, unread) };
     }
-    const handle = withoutRequestId(method, handler);
+    const handle = refuseRequestIds(method, handler);
     if (method.requestStream) return { method, kind: 'duplex', handle: handle as DuplexHandler };
     if (method.responseStream) {
       return { method, kind: 'serverStream', handle: handle as ServerStreamHandler };
     }
-    return { method, kind: 'unary', handle: counted(handle as UnaryHandler, held) };
+    return { method, kind: 'unary', handle: trackMemory(handle as UnaryHandler, unread) };
   });
-  return endpoints.map(takingTurns);
+  return endpoints.map(limitConcurrency);
 }
 
-function takingTurns(endpoint: Endpoint): Endpoint {
-  if (endpoint.kind !== 'unary' || WAITING_METHODS.has(endpoint.method.name)) return endpoint;
+function limitConcurrency(endpoint: Endpoint): Endpoint {
+  if (endpoint.kind !== 'unary' || BLOCKING_METHODS.has(endpoint.method.name)) return endpoint;
   const { method, handle } = endpoint;
-  const turns = new Turns();
+  const limit = new ConcurrencyLimit();
   return {
     method,
     kind: 'unary',
-    handle: (request, call) => turns.run(method, call, () => handle(request, call)),
+    handle: (request, call) => limit.run(method, call, () => handle(request, call)),
   };
 }
 
-/** A handler for decoded messages. Bytes fields of the request are byte strings. */
-export function decoding<Request, Response>(
+/**
+ * Makes a handler from a function on decoded messages. It gets fields of type `bytes` as strings with one
+ * character for each byte.
+ */
+export function withDecoding<Request, Response>(
   method: Rpc<MessageType<Request>, MessageType<unknown, Response>>,
   answer: (request: Request, call: ApiCall) => Promise<NoInfer<Encodable<Response>>>,
 ): UnaryHandler {
@@ -91,18 +103,22 @@ export function decoding<Request, Response>(
 
 type AnyHandler = (input: never, call: ApiCall, responses: Responses) => Promise<unknown>;
 
-/** The proxy's own handlers make any number of writes, so they can't keep the promise of a request id. */
-function withoutRequestId({ name }: Method, handler: AnyHandler): AnyHandler {
+/**
+ * Refuses calls with a request id. The proxy's own handlers make any number of writes, which one id can't
+ * deduplicate.
+ */
+function refuseRequestIds({ name }: Method, handler: AnyHandler): AnyHandler {
   return async (input, call, responses) => {
     if (call.requestId === null) return handler(input, call, responses);
     throw apiError('invalid', `${name} can't be repeated safely; send it without ${REQUEST_ID}`);
   };
 }
 
-function counted(handler: UnaryHandler, held: UnreadResponses): UnaryHandler {
+/** Counts the memory of each response until its call ends. */
+function trackMemory(handler: UnaryHandler, unread: UnreadResponses): UnaryHandler {
   return async (request, call) => {
     const response = await handler(request, call);
-    held.hold(response, call);
+    unread.hold(response, call);
     return response;
   };
 }

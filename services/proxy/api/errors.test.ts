@@ -2,18 +2,23 @@ import { status } from '@grpc/grpc-js';
 import { ERRORS, type ErrorCode } from '../../../core/api/errors.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { RelevoError } from '../../client/index.js';
-import { apiError, failureOf, statusError } from './errors.js';
+import { apiError, toApiFailure, statusError } from './errors.js';
 
 const CODES = Object.keys(ERRORS) as ErrorCode[];
 
 test.each(CODES)("%s has the status of its row, and etcd's text if there is one", (code) => {
   const { status: expected, outcome, etcdText } = ERRORS[code];
   const message = etcdText ?? 'ours';
-  expect(failureOf(apiError(code, 'ours'))).toEqual({ status: expected, code, outcome, message });
+  expect(toApiFailure(apiError(code, 'ours'))).toEqual({
+    status: expected,
+    code,
+    outcome,
+    message,
+  });
 });
 
 test('a write that may have happened never has a status that means a refusal', () => {
-  const statuses = CODES.map((code) => failureOf(new RelevoError(code, 'unknown', '')).status);
+  const statuses = CODES.map((code) => toApiFailure(new RelevoError(code, 'unknown', '')).status);
   expect(new Set(statuses.map((each) => status[each]))).toEqual(
     new Set(['UNAVAILABLE', 'UNKNOWN', 'CANCELLED', 'INTERNAL']),
   );
@@ -24,12 +29,14 @@ test.each([
   ['timeout', 'etcdserver: request timed out'],
   ['login-expired', 'etcdserver: request timed out'],
 ])('an unknown outcome after %s is "%s"', (code, message) => {
-  const failure = failureOf(new RelevoError(code, 'unknown', 'ours'));
+  const failure = toApiFailure(new RelevoError(code, 'unknown', 'ours'));
   expect(failure).toEqual({ status: status.UNAVAILABLE, code, outcome: 'unknown', message });
 });
 
 test('an error of etcd keeps its status and its text', () => {
-  expect(failureOf(statusError(status.DATA_LOSS, 'etcdserver: corrupt', 'unknown'))).toMatchObject({
+  expect(
+    toApiFailure(statusError(status.DATA_LOSS, 'etcdserver: corrupt', 'unknown')),
+  ).toMatchObject({
     status: status.DATA_LOSS,
     outcome: 'unknown',
     message: 'etcdserver: corrupt',
@@ -37,16 +44,16 @@ test('an error of etcd keeps its status and its text', () => {
 });
 
 test('unreadable bytes are refused, and a bug shows nothing of itself', () => {
-  expect(failureOf(new MalformedMessage('it ends'))).toMatchObject({
+  expect(toApiFailure(new MalformedMessage('it ends'))).toMatchObject({
     status: status.INTERNAL,
     code: 'malformed',
     outcome: 'refused',
   });
-  const bug = failureOf(new TypeError('a secret'));
+  const bug = toApiFailure(new TypeError('a secret'));
   expect(bug).toMatchObject({ status: status.INTERNAL, code: 'internal', outcome: 'unknown' });
   expect(bug.message).not.toContain('secret');
 });
 
 test('a code of a newer node that is no valid header becomes `unknown`', () => {
-  expect(failureOf(new RelevoError('a\r\nb', 'refused', '')).code).toBe('unknown');
+  expect(toApiFailure(new RelevoError('a\r\nb', 'refused', '')).code).toBe('unknown');
 });

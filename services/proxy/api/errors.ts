@@ -1,4 +1,8 @@
-/** Turns errors into what a client of the API gets. The statuses and etcd's texts are in core/api/errors.ts. */
+/**
+ * Creates the errors that handlers throw, and converts them to what a client gets over gRPC or the gateway.
+ * etcd's clients decide by status and text whether to retry, so both must be etcd's. They are in the table of
+ * errors (core/api/errors.ts).
+ */
 import { errorRule, Status, type ErrorCode, ERRORS } from '../../../core/api/errors.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { AdminFailed } from '../../../runtime/rpc/admin/admin.js';
@@ -12,10 +16,12 @@ export interface ApiFailure extends Failure {
   readonly status: number;
 }
 
-/** The code of an error that has no row in the table. Its gRPC status follows. */
-const STATUS_CODE = 'status-';
+/**
+ * An error without a row in the table has this prefix and its gRPC status as its code, such as `status-14`.
+ */
+const STATUS_PREFIX = 'status-';
 
-/** An error of the table. `message`: for the codes for which etcd has no text. */
+/** Creates an error of the table. Clients get `message` only if etcd has no text for this code. */
 export function apiError(code: ErrorCode, message = ERRORS[code].etcdText ?? code): RelevoError {
   return new RelevoError(code, ERRORS[code].outcome, message);
 }
@@ -26,14 +32,15 @@ export function statusError(
   text: string,
   outcome: Failure['outcome'] = 'refused',
 ): RelevoError {
-  return new RelevoError(`${STATUS_CODE}${status}`, outcome, text);
+  return new RelevoError(`${STATUS_PREFIX}${status}`, outcome, text);
 }
 
 /**
- * A write with a request id may have happened, but only the user of its session can find that out. Only etcd's own error makes a
- * client log in again. Some then repeat the write by themselves, which is safe only with a request id.
+ * The login of a write with a request id has expired, and an earlier attempt may have been applied. The
+ * client gets etcd's error, which makes it log in again, but with the outcome "unknown". Its retry is safe
+ * because of the request id.
  */
-export class LoginBeforeRepeat extends Error {
+export class LoginBeforeRetry extends Error {
   override readonly name = 'LoginBeforeRepeat';
 
   constructor(readonly code: 'login-expired' | 'not-authenticated') {
@@ -50,18 +57,20 @@ export class WithoutStatus extends Error {
   }
 }
 
-/** What a client gets for anything that a handler throws. Logs the errors that are bugs. */
-export function failureOf(error: unknown): ApiFailure {
+/**
+ * Converts anything that a handler throws to what the client gets. It logs unexpected errors, which are bugs.
+ */
+export function toApiFailure(error: unknown): ApiFailure {
   if (error instanceof WithoutStatus)
-    return { ...failureOf(error.refusal), status: Status.unknown };
-  if (error instanceof LoginBeforeRepeat) {
-    return { ...failureOf(apiError(error.code)), outcome: 'unknown' };
+    return { ...toApiFailure(error.refusal), status: Status.unknown };
+  if (error instanceof LoginBeforeRetry) {
+    return { ...toApiFailure(apiError(error.code)), outcome: 'unknown' };
   }
-  const { code: given, outcome, message } = relevoErrorOf(error);
+  const { code: rawCode, outcome, message } = toRelevoError(error);
   // A newer node may send a code that is not a valid value of a header.
-  const code = /^[a-z0-9-]{1,64}$/.test(given) ? given : 'unknown';
-  if (code.startsWith(STATUS_CODE)) {
-    return { status: Number(code.slice(STATUS_CODE.length)), code, outcome, message };
+  const code = /^[a-z0-9-]{1,64}$/.test(rawCode) ? rawCode : 'unknown';
+  if (code.startsWith(STATUS_PREFIX)) {
+    return { status: Number(code.slice(STATUS_PREFIX.length)), code, outcome, message };
   }
   const rule = errorRule(code);
   if (outcome !== 'unknown') {
@@ -70,20 +79,21 @@ export function failureOf(error: unknown): ApiFailure {
   if (code === 'cancelled' || code === 'internal') {
     return { status: ERRORS[code].status, code, outcome, message };
   }
-  // A repeat would fail in the same way, so the status must not invite one.
+  // A retry would fail in the same way, so the status must not be one that clients retry.
   if (rule?.outcome === 'refused' && rule.etcdText === null) {
     return { status: Status.unknown, code, outcome, message };
   }
+  // etcd reports every unknown outcome as a timeout.
   const text = `etcdserver: request timed out${CAUSES.get(code) ?? ''}`;
   return { status: Status.unavailable, code, outcome, message: text };
 }
 
-/** The gRPC status of `failureOf`, without its log. */
+/** Returns the gRPC status of an error for the metrics. It logs nothing. */
 export function statusOfError(error: unknown): number {
-  const isKnown = [RelevoError, MalformedMessage, AdminFailed, LoginBeforeRepeat].some(
+  const isKnown = [RelevoError, MalformedMessage, AdminFailed, LoginBeforeRetry].some(
     (kind) => error instanceof kind,
   );
-  return isKnown ? failureOf(error).status : Status.internal;
+  return isKnown ? toApiFailure(error).status : Status.internal;
 }
 
 /** How etcd explains that a write may have been carried out. */
@@ -92,16 +102,17 @@ const CAUSES = new Map([
   ['connection-lost', ', possibly due to connection lost'],
 ]);
 
-function relevoErrorOf(error: unknown): RelevoError {
+function toRelevoError(error: unknown): RelevoError {
   if (error instanceof RelevoError) return error;
   if (error instanceof MalformedMessage) {
-    const text = `the request is not a valid message for this method (see the folder proto/): ${error.message}`;
+    const text = `the request is not a valid message for this method (see the directory proto/): ${error.message}`;
     return apiError('malformed', text);
   }
   if (error instanceof AdminFailed) {
     const status: number = error.code;
-    const [told] = error.metadata.get(OUTCOME_TRAILER);
-    if (told === 'not-done' || told === 'unknown') return statusError(status, error.message, told);
+    const [outcome] = error.metadata.get(OUTCOME_TRAILER);
+    if (outcome === 'not-done' || outcome === 'unknown')
+      return statusError(status, error.message, outcome);
     const isUnknown = status === Status.unknown || status === Status.deadlineExceeded;
     return statusError(status, error.message, isUnknown ? 'unknown' : 'refused');
   }

@@ -1,26 +1,35 @@
 /**
- * What the handlers of the API see. gRPC and the JSON gateway are two adapters in front of this, and Relevo's nodes and an
- * etcd cluster are two back ends behind it. All messages are encoded.
+ * The interfaces around a handler of the API. The two transports, gRPC and the JSON gateway, give it an
+ * `ApiCall`. The two back ends, Relevo's nodes and etcd, give it a `Cluster`. So each handler is written only
+ * once. All messages are encoded.
  */
 import type { Method, MethodName, METHODS } from '../../../core/api/methods.js';
-import type { ResponseHeader } from '../../../proto/generated/messages.js';
 import type { KnownCaller } from '../../../runtime/rpc/caller.js';
 import type { EncodedMessage } from '../../../runtime/rpc/transport/encoded-message.js';
 import type { MessageReader } from '../../client/library/calls.js';
 import type { CallSettings, CancelSignal, OpenWatch } from '../../client/index.js';
+import type { Headers } from './core/machine.js';
 
-/** The caller and the time limit of a call. `{ ...call, signal }` is a call for the same client with another end. */
+/**
+ * The context of one call. A handler may copy it with another deadline or signal, for a request of its own.
+ */
 export interface ApiCall {
   readonly caller: KnownCaller;
-  /** In the time of `Date.now()`; Infinity: none. */
+  /** The deadline in the time of `Date.now()`, or Infinity if there is none. */
   readonly deadline: number;
-  /** Aborted at the end of every call, also after a complete response. It takes any number of listeners. */
+  /**
+   * The signal aborts at the end of every call, also after a complete response. It takes any number of
+   * listeners.
+   */
   readonly signal: CancelSignal;
-  /** From the metadata `relevo-request-id`; null: there is none. Only a write that goes to the back end as it is can have one. */
+  /**
+   * The metadata `relevo-request-id`, with which a client makes the retry of a write safe. It is null if
+   * there is none.
+   */
   readonly requestId: CallSettings['requestId'];
-  /** From the metadata `hasleader` (cut-off-calls.ts). */
+  /** Whether the call has the metadata `hasleader: true` (cut-off-calls.ts). */
   readonly requiresLeader?: boolean;
-  /** From gRPC's metadata `client-api-version`, unchecked. */
+  /** The unchecked metadata `client-api-version`, which etcd's Go client sends. */
   readonly apiVersion?: unknown;
 }
 
@@ -52,6 +61,7 @@ export type DuplexHandler = (
   responses: Responses,
 ) => Promise<void>;
 
+/** The kind of handler that a method needs. */
 export type HandlerOf<Name extends MethodName> = (typeof METHODS)[Name] extends {
   readonly requestStream: true;
 }
@@ -63,19 +73,22 @@ export type HandlerOf<Name extends MethodName> = (typeof METHODS)[Name] extends 
 export type Handlers<Names extends MethodName> = { readonly [Name in Names]: HandlerOf<Name> };
 
 /** What both back ends offer to handlers. */
-export interface Cluster {
-  /** It knows the methods of extensions.proto. */
+export interface Cluster extends Headers {
+  /** Whether the back end knows the methods of extensions.proto. */
   readonly hasExtensions: boolean;
   /**
    * Sends one request of a method that has a route. Resolves with the whole response, as the client may get it: with a complete
    * header. Throws, or rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the signal.
    */
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array>;
-  /** The same for a response that goes to a client. It may be in parts. Absent: `send` does this too. */
+  /**
+   * Works like `send`, but may leave a large response in parts, which saves a copy on its way to the client.
+   */
   answer?(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage>;
   /**
-   * Begins one watch. `request`: a WatchRequest with a `createRequest`. The messages and the result are WatchResponses, as
-   * session.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch these keys.
+   * Begins one watch, from a WatchRequest with a `createRequest`. The messages and the result are
+   * WatchResponses, as session.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the
+   * client may not watch these keys.
    */
   watch(
     request: Uint8Array,
@@ -84,10 +97,4 @@ export interface Cluster {
     onMessage: MessageReader,
     position?: Uint8Array,
   ): OpenWatch;
-  /** For a response that the proxy makes itself. */
-  header(revision: number): ResponseHeader;
-  /** See `Headers`. */
-  readonly highestRevision: number;
-  /** The newest revision that this proxy knows. */
-  readonly revision: number;
 }

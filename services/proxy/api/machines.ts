@@ -1,9 +1,13 @@
-/** Runs the state machines of core/api as handlers. It only turns promises and signals into events; the machines decide. */
+/**
+ * Runs the pure state machines of core/ as handlers of the API: watch streams, keep-alive streams, locks and
+ * elections. It turns promises, timers and abort signals into their events, and implements their ports with
+ * the back end.
+ */
 import { performance } from 'node:perf_hooks';
 import { NO_BYTES } from '../../../core/session/frames.js';
 import { RelevoError, type Done, type OpenWatch } from '../../client/index.js';
 import {
-  machineFor,
+  createMachine,
   WatchUpdates,
   type CallEvent,
   type CallMachine,
@@ -12,22 +16,29 @@ import {
   type UnreadLimit,
   type WatchConfig,
 } from './core/index.js';
-import { failureOf, WithoutStatus } from './errors.js';
+import { toApiFailure, WithoutStatus } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
-import { CallEnd } from './open-call.js';
-import { Turns } from './limits/concurrency-limit.js';
+import { CallSignal } from './open-call.js';
+import { ConcurrencyLimit } from './limits/concurrency-limit.js';
 
-type MakeMachine = (ports: CallPorts, call: ApiCall) => CallMachine;
+type MachineFactory = (ports: CallPorts, call: ApiCall) => CallMachine;
 
-/** For the steps of all machines. They are not those of whole calls (dispatch.ts), which would wait for their own steps. */
-const STEP_TURNS = new Turns();
-/** Each candidate of a lock reads the keys of all others. If thousands did that at the same time, all would time out. */
-const RANGE_TURNS = new Turns(32, 'address');
+/**
+ * The limit for the requests of all machines. Calls have another one (dispatch.ts), or they could block their
+ * own requests.
+ */
+const STEP_LIMIT = new ConcurrencyLimit();
+/**
+ * Each candidate of a lock makes a node scan the keys of all others. If thousands did that at the same time,
+ * all would time out.
+ */
+const RANGES_PER_ADDRESS = 32;
+const RANGE_LIMIT = new ConcurrencyLimit(RANGES_PER_ADDRESS, 'address');
 
-/** The open watch streams of a proxy. */
+/** Tracks the open watch streams, so that the proxy can end them when it stops or is cut off. */
 export class WatchStreams {
   readonly config: WatchConfig;
-  /** Each with the promise of its end. */
+  /** Each stream has a promise that settles at its end. */
   readonly #open = new Map<RunningCall, Promise<void>>();
 
   constructor(config: WatchConfig) {
@@ -40,7 +51,7 @@ export class WatchStreams {
     return ended;
   }
 
-  /** Lets each stream tell its watches how far they are. Resolves when all have ended. */
+  /** Makes each stream report its progress and end. Resolves when all have ended. */
   async stop(): Promise<void> {
     const ends = [...this.#open.values()];
     for (const stream of this.#open.keys()) stream.stop();
@@ -48,13 +59,16 @@ export class WatchStreams {
   }
 }
 
-/** For both back ends. `unread`: limits the events that clients have not read. */
-export function machineHandlers(
+/**
+ * Creates the handlers, which are the same for both back ends. `unread` limits the events that clients have
+ * not read.
+ */
+export function createMachineHandlers(
   cluster: Cluster,
   unread: UnreadLimit,
   watchStreams: WatchStreams,
 ): Handlers<MachineMethodName> {
-  const updates = new WatchUpdates((one, other) => Buffer.compare(one, other) === 0);
+  const updates = new WatchUpdates((a, b) => Buffer.compare(a, b) === 0);
   const { hasExtensions } = cluster;
   const dependencies = {
     config: watchStreams.config,
@@ -63,28 +77,28 @@ export function machineHandlers(
     unread,
     hasExtensions,
   };
-  const maker = (method: MachineMethodName): MakeMachine => {
-    return (ports, { caller }) => machineFor(method, ports, dependencies, caller.address);
+  const factoryFor = (method: MachineMethodName): MachineFactory => {
+    return (ports, { caller }) => createMachine(method, ports, dependencies, caller.address);
   };
   const stream =
     (method: MachineMethodName) =>
     (requests: AsyncIterable<Uint8Array> | Uint8Array, call: ApiCall, responses: Responses) =>
-      new RunningCall(cluster, call, responses, maker(method)).run(requests);
-  const ownership = (method: MachineMethodName): UnaryHandler => {
-    const handle = unaryMachineHandler(cluster, maker(method));
+      new RunningCall(cluster, call, responses, factoryFor(method)).run(requests);
+  const lockHandler = (method: MachineMethodName): UnaryHandler => {
+    const handle = unaryMachineHandler(cluster, factoryFor(method));
     return (request, call) => handle(request, call).catch(withUnknownStatus);
   };
   return {
     Watch: (requests, call, responses) =>
-      watchStreams.run(new RunningCall(cluster, call, responses, maker('Watch')), requests),
+      watchStreams.run(new RunningCall(cluster, call, responses, factoryFor('Watch')), requests),
     LeaseKeepAlive: stream('LeaseKeepAlive'),
     Observe: stream('Observe'),
-    Lock: ownership('Lock'),
-    Unlock: ownership('Unlock'),
-    Campaign: ownership('Campaign'),
-    Proclaim: ownership('Proclaim'),
-    Leader: ownership('Leader'),
-    Resign: ownership('Resign'),
+    Lock: lockHandler('Lock'),
+    Unlock: lockHandler('Unlock'),
+    Campaign: lockHandler('Campaign'),
+    Proclaim: lockHandler('Proclaim'),
+    Leader: lockHandler('Leader'),
+    Resign: lockHandler('Resign'),
   };
 }
 
@@ -95,7 +109,7 @@ function withUnknownStatus(error: unknown): never {
 }
 
 /** Makes a unary handler from a state machine that writes one response. */
-export function unaryMachineHandler(cluster: Cluster, make: MakeMachine): UnaryHandler {
+export function unaryMachineHandler(cluster: Cluster, make: MachineFactory): UnaryHandler {
   return async (request, call) => {
     let response: Uint8Array = NO_BYTES;
     const write = (written: Uint8Array): boolean => {
@@ -110,14 +124,15 @@ export function unaryMachineHandler(cluster: Cluster, make: MakeMachine): UnaryH
 }
 
 interface RunningWatch {
-  readonly stop: CallEnd;
+  readonly stop: CallSignal;
   open: OpenWatch | null;
-  /** The machine has not taken the last message. */
-  isUnread: boolean;
-  /** Lets the next message come. */
-  onTaken: (() => void) | null;
+  /** The machine has not acknowledged the last message. */
+  isUnacknowledged: boolean;
+  /** Resolves the promise for which the next message waits. */
+  onAcknowledged: (() => void) | null;
 }
 
+/** One call with its machine. `CallPorts` describes the public methods. */
 class RunningCall implements CallPorts {
   readonly #cluster: Cluster;
   readonly #call: ApiCall;
@@ -126,14 +141,14 @@ class RunningCall implements CallPorts {
   readonly #watches = new Map<number, RunningWatch>();
   readonly #ended: Promise<void>;
   #settle: (error: Error | null) => void = () => undefined;
-  #isOver = false;
+  #hasEnded = false;
   #isFull = false;
   #timer: NodeJS.Timeout | undefined;
   #tickAt = Infinity;
-  /** Lets the next request come. */
+  /** Resolves the promise for which the client's next request waits. */
   #onReady: (() => void) | null = null;
 
-  constructor(cluster: Cluster, call: ApiCall, responses: Responses, make: MakeMachine) {
+  constructor(cluster: Cluster, call: ApiCall, responses: Responses, make: MachineFactory) {
     this.#cluster = cluster;
     this.#call = call;
     this.#responses = responses;
@@ -171,42 +186,42 @@ class RunningCall implements CallPorts {
   };
 
   readonly end: CallPorts['end'] = (failure) => {
-    this.#isOver = true;
+    this.#hasEnded = true;
     for (const id of this.#watches.keys()) this.cancel(id);
     this.#settle(failure && new RelevoError(failure.code, failure.outcome, failure.message));
   };
 
-  readonly send: CallPorts['send'] = (id, method, request, isSteady) => {
+  readonly send: CallPorts['send'] = (id, method, request, isDetached) => {
     const { caller, deadline, signal } = this.#call;
-    const call: ApiCall = isSteady
-      ? { caller, deadline: Infinity, signal: new CallEnd(), requestId: null }
+    const call: ApiCall = isDetached
+      ? { caller, deadline: Infinity, signal: new CallSignal(), requestId: null }
       : { caller, deadline, signal, requestId: null };
     const send = (): Promise<Uint8Array> => this.#cluster.send(method, request, call);
-    const turns = method.name === 'Range' ? RANGE_TURNS : STEP_TURNS;
-    this.#report(id, () => turns.run(method, this.#call, send));
+    const limit = method.name === 'Range' ? RANGE_LIMIT : STEP_LIMIT;
+    this.#deliverResult(id, () => limit.run(method, this.#call, send));
   };
 
   watch(id: number, request: Uint8Array, from?: Uint8Array): void {
-    const stop = new CallEnd();
-    const watch: RunningWatch = { stop, open: null, isUnread: false, onTaken: null };
+    const stop = new CallSignal();
+    const watch: RunningWatch = { stop, open: null, isUnacknowledged: false, onAcknowledged: null };
     this.#watches.set(id, watch);
-    const take = (payload: Uint8Array, _isFirst: boolean, position: Uint8Array) => {
-      watch.isUnread = true;
+    const onMessage = (payload: Uint8Array, _isFirst: boolean, position: Uint8Array) => {
+      watch.isUnacknowledged = true;
       this.#handle({ type: 'message', id, payload, position });
-      return untilTaken(watch);
+      return waitForAcknowledgement(watch);
     };
-    this.#report(id, () => {
-      watch.open = this.#cluster.watch(request, this.#call.caller, stop, take, from);
+    this.#deliverResult(id, () => {
+      watch.open = this.#cluster.watch(request, this.#call.caller, stop, onMessage, from);
       return watch.open.ended;
     });
   }
 
-  taken(id: number): void {
+  acknowledge(id: number): void {
     const watch = this.#watches.get(id);
     if (watch === undefined) return;
-    watch.isUnread = false;
-    watch.onTaken?.();
-    watch.onTaken = null;
+    watch.isUnacknowledged = false;
+    watch.onAcknowledged?.();
+    watch.onAcknowledged = null;
   }
 
   askProgress(id: number): void {
@@ -214,14 +229,14 @@ class RunningCall implements CallPorts {
   }
 
   cancel(id: number): void {
-    this.taken(id);
+    this.acknowledge(id);
     this.#watches.get(id)?.stop.end();
     this.#watches.delete(id);
   }
 
   async #read(requests: AsyncIterable<Uint8Array>): Promise<void> {
     for await (const message of requests) {
-      if (this.#isOver || this.#call.signal.aborted) return;
+      if (this.#hasEnded || this.#call.signal.aborted) return;
       this.#handle({ type: 'request', message });
       if (!this.#isReady) await new Promise<void>((resolve) => (this.#onReady = resolve));
     }
@@ -229,13 +244,13 @@ class RunningCall implements CallPorts {
   }
 
   get #isReady(): boolean {
-    return this.#isOver || this.#machine.takesRequests;
+    return this.#hasEnded || this.#machine.takesRequests;
   }
 
   /** Gives the machine the result of a request, also if `start` throws. */
-  #report(id: number, start: () => Promise<Uint8Array | Done>): void {
+  #deliverResult(id: number, start: () => Promise<Uint8Array | Done>): void {
     const fail = (error: unknown): void =>
-      this.#handle({ type: 'result', id, result: failureOf(error) });
+      this.#handle({ type: 'result', id, result: toApiFailure(error) });
     try {
       start().then((done) => {
         const payload = done instanceof Uint8Array ? done : done.payload;
@@ -259,7 +274,7 @@ class RunningCall implements CallPorts {
   }
 
   #setTimer(): void {
-    const tickAt = this.#isOver ? Infinity : (this.#machine.deadline ?? Infinity);
+    const tickAt = this.#hasEnded ? Infinity : (this.#machine.deadline ?? Infinity);
     if (tickAt === this.#tickAt) return;
     this.#tickAt = tickAt;
     clearTimeout(this.#timer);
@@ -271,19 +286,19 @@ class RunningCall implements CallPorts {
     this.#timer = setTimeout(tick, Math.max(1, Math.ceil(tickAt - performance.now())));
   }
 
-  /** An error ends this call, and nothing else. */
+  /** Ends this call after an error, and lets the machine clean up. Other calls are not affected. */
   #fail(error: unknown): void {
     this.#settle(error as Error);
-    const wasOver = this.#isOver;
+    const hadEnded = this.#hasEnded;
     this.end(null);
-    if (!wasOver) this.#handle({ type: 'cancelled' });
+    if (!hadEnded) this.#handle({ type: 'cancelled' });
   }
 
   #cancel(): void {
-    if (!this.#isOver) this.#handle({ type: 'cancelled' });
+    if (!this.#hasEnded) this.#handle({ type: 'cancelled' });
   }
 }
 
-function untilTaken(watch: RunningWatch): Promise<void> | null {
-  return watch.isUnread ? new Promise((resolve) => (watch.onTaken = resolve)) : null;
+function waitForAcknowledgement(watch: RunningWatch): Promise<void> | null {
+  return watch.isUnacknowledged ? new Promise((resolve) => (watch.onAcknowledged = resolve)) : null;
 }

@@ -1,33 +1,39 @@
-/** A call of a client, from its request to its end. Both transports make one for each call. */
+/**
+ * Implements `ApiCall`: the caller, the deadline, the metadata and the abort signal of one call. gRPC and the
+ * JSON gateway create one for each call, and end it when the response is sent or the client has left.
+ */
 import type { KnownCaller } from '../../../runtime/rpc/caller.js';
 import { parseRequestId, type CancelSignal } from '../../client/index.js';
 import { apiError } from './errors.js';
 import type { ApiCall } from './handler.js';
 
-/** The name in gRPC's metadata, and of the HTTP header. */
+/** The gRPC metadata, or HTTP header, with which a client makes the retry of a write safe. */
 export const REQUEST_ID = 'relevo-request-id';
-/** The same for etcd's request to fail without a leader. In HTTP it has the prefix `grpc-metadata-`. */
+/**
+ * The metadata with which etcd's clients ask to fail if there is no leader. In HTTP it has the prefix
+ * `grpc-metadata-`.
+ */
 export const HAS_LEADER = 'hasleader';
 /** etcd's Go client sends its version under this name, such as `3.7`. */
 export const API_VERSION = 'client-api-version';
 /** How many earlier responses of a session are kept for repeated writes (extensions.proto). */
 const RESPONSES_KEPT = 100;
 
-/** Signals the end of a call or a watch. An AbortController takes more time and memory than the rest of either. */
-export class CallEnd implements CancelSignal {
+/** A light abort signal. An AbortController would take more time and memory than all the rest of a call. */
+export class CallSignal implements CancelSignal {
   aborted = false;
   #listeners: (() => void)[] = [];
 
   addEventListener(_type: 'abort', listener: () => void): void {
     if (this.aborted) return;
-    // Most have one listener, and `push` would reserve room for 17.
+    // Most signals have one listener, and `push` would make V8 reserve room for 17.
     if (this.#listeners.length === 0) this.#listeners = [listener];
     else this.#listeners.push(listener);
   }
 
   removeEventListener(_type: 'abort', listener: () => void): void {
-    const place = this.#listeners.lastIndexOf(listener);
-    if (place >= 0) this.#listeners.splice(place, 1);
+    const index = this.#listeners.lastIndexOf(listener);
+    if (index >= 0) this.#listeners.splice(index, 1);
   }
 
   end(): void {
@@ -36,8 +42,8 @@ export class CallEnd implements CancelSignal {
   }
 }
 
-/** It is its own signal. */
-export class OpenCall extends CallEnd implements ApiCall {
+/** A call is its own abort signal, which saves an object for each request. */
+export class OpenCall extends CallSignal implements ApiCall {
   readonly caller: KnownCaller;
   readonly deadline: number;
   readonly requestId: ApiCall['requestId'];
@@ -46,8 +52,8 @@ export class OpenCall extends CallEnd implements ApiCall {
   readonly signal: CancelSignal = this;
 
   /**
-   * `requestIds`: the values of `REQUEST_ID`. Throws a RelevoError unless there is none, or one that is well-formed.
-   * `hasLeader`: the value of `HAS_LEADER`. `apiVersion`: that of `API_VERSION`.
+   * The last three parameters are the values of the metadata `REQUEST_ID`, `HAS_LEADER` and `API_VERSION`.
+   * Throws a RelevoError if the request id is malformed, or if there are several.
    */
   constructor(
     caller: KnownCaller,
@@ -61,16 +67,16 @@ export class OpenCall extends CallEnd implements ApiCall {
     this.requiresLeader = hasLeader === 'true';
     this.caller = caller;
     this.deadline = deadline;
-    this.requestId = requestIds.length === 0 ? null : requestIdIn(requestIds.join(', '));
+    this.requestId = requestIds.length === 0 ? null : readRequestId(requestIds.join(', '));
   }
 }
 
-/** Until the deadline of the call, in milliseconds; 0: it has none. */
-export function timeoutOf({ deadline }: Pick<ApiCall, 'deadline'>): number {
+/** Returns the milliseconds until the deadline of the call, or 0 if it has none. */
+export function timeLeftMs({ deadline }: Pick<ApiCall, 'deadline'>): number {
   return Number.isFinite(deadline) ? Math.max(1, Math.ceil(deadline - Date.now())) : 0;
 }
 
-function requestIdIn(text: string): ApiCall['requestId'] {
+function readRequestId(text: string): ApiCall['requestId'] {
   try {
     const { session, sequence } = parseRequestId(text);
     return { session, sequence, lowestAwaited: Math.max(1, sequence - RESPONSES_KEPT) };

@@ -1,9 +1,15 @@
-/** What etcd refuses in a RangeStream, and how it splits the response. */
+/**
+ * The parts of etcd's method RangeStream that both back ends share. RangeStream returns a range as several
+ * messages. These functions refuse the same requests as etcd, and split an encoded response without decoding
+ * its key-value pairs.
+ */
 import { decodeViews, splitFields } from '../../../core/protobuf/index.js';
 import { RangeRequest, SortOrder, SortTarget } from '../../../proto/generated/messages.js';
 import { apiError } from './errors.js';
 
-/** Throws a RelevoError or a MalformedMessage. */
+/**
+ * Throws a RelevoError for a request that etcd refuses, and a MalformedMessage for one that can't be decoded.
+ */
 export function checkRangeStream(request: Uint8Array): void {
   const range = decodeViews(RangeRequest, request);
   const { key, sortOrder, sortTarget } = range;
@@ -16,22 +22,19 @@ export function checkRangeStream(request: Uint8Array): void {
     throw apiError('unimplemented', 'RangeStream does not support custom sort orders');
   }
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = range;
-  if (
-    [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
-      (bound) => bound !== 0,
-    )
-  ) {
+  const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
+  if (filters.some((revision) => revision !== 0)) {
     throw apiError('unimplemented', 'RangeStream does not support revision filters');
   }
 }
 
-/** Of RangeResponse. */
+/** The number of the field `kvs` in RangeResponse. */
 const PAIRS_FIELD = 2;
 /** As in etcd, a RangeStream with more pairs has more than one message. */
 const FIRST_PAIRS = 10;
 
-/** A RangeResponse with only the pairs of this one. */
-export function pairsOf(response: Uint8Array): Uint8Array {
+/** Returns a RangeResponse that has only the pairs of this one. */
+export function extractPairs(response: Uint8Array): Uint8Array {
   const pairs = splitFields(response).filter(({ number }) => number === PAIRS_FIELD);
   return Buffer.concat(pairs.map(({ whole }) => whole));
 }

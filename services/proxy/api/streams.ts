@@ -1,21 +1,27 @@
-/** Runs the handler of a stream on streams of Node, which both transports have. */
+/**
+ * Adapts the streams of Node.js to what a streaming handler takes: an iterable of requests, and `Responses`.
+ * gRPC and the JSON gateway both use it, so both have the same backpressure.
+ */
 import type { EventEmitter } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { CancelSignal } from '../../client/index.js';
 import type { Responses } from './handler.js';
 
-/** One packet can hold thousands of requests, which would keep all other clients waiting. */
+/**
+ * After this many requests, other clients get a turn of the event loop. One packet can hold thousands of
+ * requests.
+ */
 const REQUESTS_AT_ONCE = 32;
 
-/** `stream` has one object for each message. */
-export function responsesTo(stream: Writable, signal: CancelSignal): Responses {
+/** Wraps a stream in object mode, which takes one encoded message with each write. */
+export function adaptResponses(stream: Writable, signal: CancelSignal): Responses {
   let drained: Promise<void> | null = null;
   return {
     write: (response) => signal.aborted || stream.write(response),
     drained: () => {
       if (signal.aborted || !stream.writableNeedDrain) return Promise.resolve();
-      drained ??= firstOf(stream, ['drain'], signal).then(() => {
+      drained ??= waitForAny(stream, ['drain'], signal).then(() => {
         drained = null;
       });
       return drained;
@@ -23,8 +29,11 @@ export function responsesTo(stream: Writable, signal: CancelSignal): Responses {
   };
 }
 
-/** Each request may cause a response, so a client that reads no responses can't go on sending. */
-export async function* requestsFrom(
+/**
+ * Yields the requests until the stream or the call ends. It pauses while the client does not read its
+ * responses, because each request may cause another one.
+ */
+export async function* readRequests(
   stream: Readable,
   responses: Responses,
   signal: CancelSignal,
@@ -33,7 +42,7 @@ export async function* requestsFrom(
   while (!signal.aborted && !stream.readableEnded) {
     const request = stream.read() as Uint8Array | null;
     if (request === null) {
-      await firstOf(stream, ['readable', 'end'], signal);
+      await waitForAny(stream, ['readable', 'end'], signal);
       continue;
     }
     yield request;
@@ -44,18 +53,18 @@ export async function* requestsFrom(
 }
 
 /** Resolves at the first of these events, or at the end of the call. It leaves no listener. */
-function firstOf(
+function waitForAny(
   emitter: EventEmitter,
   events: readonly string[],
   signal: CancelSignal,
 ): Promise<void> {
   return new Promise((resolve) => {
-    const happened = (): void => {
-      for (const event of events) emitter.off(event, happened);
-      signal.removeEventListener('abort', happened);
+    const onEvent = (): void => {
+      for (const event of events) emitter.off(event, onEvent);
+      signal.removeEventListener('abort', onEvent);
       resolve();
     };
-    for (const event of events) emitter.on(event, happened);
-    signal.addEventListener('abort', happened);
+    for (const event of events) emitter.on(event, onEvent);
+    signal.addEventListener('abort', onEvent);
   });
 }

@@ -45,12 +45,12 @@ import {
 } from '../../../runtime/telemetry/index.js';
 import { proxyProfiles, type TlsIdentity } from '../../../runtime/tls/index.js';
 import { clusterView } from './cluster-view.js';
-import { endpointsOf, type Endpoint } from '../api/dispatch.js';
-import { measured } from '../api/call-metrics.js';
-import { answerEtcdPage, type PageDependencies } from '../api/gateway/monitoring.js';
-import { jsonGateway } from '../api/gateway/server.js';
+import { createEndpoints, type Endpoint } from '../api/dispatch.js';
+import { measureEndpoints } from '../api/call-metrics.js';
+import { answerMonitoring, type MonitoringDependencies } from '../api/gateway/monitoring.js';
+import { createJsonGateway } from '../api/gateway/server.js';
 import { serveGrpc } from '../api/grpc/server.js';
-import { sizeChecked } from '../api/limits/request-size.js';
+import { limitRequestSize } from '../api/limits/request-size.js';
 import { CutOffCalls } from '../api/cut-off-calls.js';
 import { explainRefusal } from '../api/grpc/transport-errors.js';
 import { Upstream } from '../api/upstream.js';
@@ -135,7 +135,7 @@ export class RunningProxy {
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
   /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
   #gateway: HttpServer | null = null;
-  readonly #monitoring: PageDependencies;
+  readonly #monitoring: MonitoringDependencies;
   readonly #watchStreams: WatchStreams;
   readonly #setServing: (isServing: boolean) => void;
   #http: HttpPort | null = null;
@@ -191,10 +191,10 @@ export class RunningProxy {
     const metrics = new Metrics({ proxy: config.name });
     const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
     this.#monitoring = { metrics, alarms: api.alarms, hasLeader };
-    const endpoints = endpointsOf(api, this.#unread, this.#watchStreams).map((endpoint) =>
-      sizeChecked(this.#cutOff.guard(endpoint), config.requestBytesMax),
+    const endpoints = createEndpoints(api, this.#unread, this.#watchStreams).map((endpoint) =>
+      limitRequestSize(this.#cutOff.guard(endpoint), config.requestBytesMax),
     );
-    this.#endpoints = measured(endpoints, metrics);
+    this.#endpoints = measureEndpoints(endpoints, metrics);
     this.#dashboard = this.#createDashboard();
     const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
     this.#server.addService(AdminService, admin);
@@ -226,7 +226,7 @@ export class RunningProxy {
         limit: new ConnectionLimit(this.#limits.http),
         secure: chooseHttpIdentity(this.#identities.server, host, this.#config.plaintext),
         handleOtherPath: (request, response, keepOpen) =>
-          answerEtcdPage(request, response, this.#monitoring) ||
+          answerMonitoring(request, response, this.#monitoring) ||
           this.#dashboard.answer(request, response, keepOpen),
       });
     } catch (error) {
@@ -372,10 +372,10 @@ export class RunningProxy {
   }
 
   #serveHttp1(socket: Socket): void {
-    this.#gateway ??= jsonGateway(
+    this.#gateway ??= createJsonGateway(
       this.#endpoints,
       this.#server,
-      (request, response) => answerEtcdPage(request, response, this.#monitoring),
+      (request, response) => answerMonitoring(request, response, this.#monitoring),
       this.#stalledReaders,
       this.#config.corsOrigins ?? [],
     );

@@ -8,7 +8,7 @@ export class RecordedCall implements CallPorts {
   readonly machine: CallMachine;
   readonly written: (readonly Uint8Array[])[] = [];
   /** The requests to the back end, decoded. */
-  readonly sent: { id: number; method: string; request: unknown; isSteady: boolean }[] = [];
+  readonly sent: { id: number; method: string; request: unknown; isDetached: boolean }[] = [];
   /** The calls of the ports for watches, such as `taken 1`. */
   readonly watches: string[] = [];
   /** Of each watch at the back end. */
@@ -58,8 +58,13 @@ export class RecordedCall implements CallPorts {
     this.ended = failure;
   }
 
-  send(id: number, method: Method, request: Uint8Array, isSteady: boolean): void {
-    this.sent.push({ id, method: method.name, request: decode(method.request, request), isSteady });
+  send(id: number, method: Method, request: Uint8Array, isDetached: boolean): void {
+    this.sent.push({
+      id,
+      method: method.name,
+      request: decode(method.request, request),
+      isDetached,
+    });
   }
 
   watch(id: number, request: Uint8Array): void {
@@ -67,7 +72,7 @@ export class RecordedCall implements CallPorts {
     this.startRevisions.push(decode(WatchRequest, request).createRequest?.startRevision ?? 0);
   }
 
-  taken(id: number): void {
+  acknowledge(id: number): void {
     this.watches.push(`taken ${id}`);
   }
 

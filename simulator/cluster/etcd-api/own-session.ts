@@ -117,7 +117,7 @@ export class OwnSession {
   }
 
   /** The listener is ready for the next message. */
-  taken(callId: number): void {
+  acknowledge(callId: number): void {
     this.handle({ type: 'taken', callId });
     this.host.soon(() => this.deliver(callId));
   }

@@ -21,7 +21,7 @@ interface Server {
   readonly loginPauses: LoginPauses;
   /** The newest revision that the proxy knows. */
   readonly revision: number;
-  machineFor(method: MethodName, ports: CallPorts, caller: Caller): CallMachine;
+  createMachine(method: MethodName, ports: CallPorts, caller: Caller): CallMachine;
 }
 
 /** With this many responses that the client has not read, a stream is full. */
@@ -49,7 +49,7 @@ export class ServedCall implements CallPorts {
     private readonly method: MethodName,
     private readonly caller: Caller,
   ) {
-    this.machine = server.machineFor(method, this, caller);
+    this.machine = server.createMachine(method, this, caller);
   }
 
   receive(message: WireMessage): void {
@@ -97,7 +97,7 @@ export class ServedCall implements CallPorts {
     }
   }
 
-  send(id: number, method: Method, request: Uint8Array, isSteady: boolean): void {
+  send(id: number, method: Method, request: Uint8Array, isDetached: boolean): void {
     const { requests, loginPauses, host } = this.server;
     const isLogin = method === METHODS.Authenticate;
     if (isLogin) loginPauses.began(this.caller, request, host.clock());
@@ -108,7 +108,7 @@ export class ServedCall implements CallPorts {
       this.handle({ type: 'result', id, result: given });
     };
     const callId = requests.call(method, request, this.caller, { result });
-    if (!isSteady) this.requests.set(id, callId);
+    if (!isDetached) this.requests.set(id, callId);
   }
 
   watch(id: number, request: Uint8Array, from?: Uint8Array): void {
@@ -124,9 +124,9 @@ export class ServedCall implements CallPorts {
     this.watches.set(id, watches.call(METHODS.Watch, request, this.caller, listener, start));
   }
 
-  taken(id: number): void {
+  acknowledge(id: number): void {
     const callId = this.watches.get(id);
-    if (this.untaken.delete(id) && callId !== undefined) this.server.watches.taken(callId);
+    if (this.untaken.delete(id) && callId !== undefined) this.server.watches.acknowledge(callId);
   }
 
   askProgress(id: number): void {
@@ -135,7 +135,7 @@ export class ServedCall implements CallPorts {
 
   cancel(id: number): void {
     this.tellWatch('cancel', id);
-    this.taken(id);
+    this.acknowledge(id);
     this.watches.delete(id);
   }
 

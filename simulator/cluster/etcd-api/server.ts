@@ -3,7 +3,7 @@ import { METHODS, type MethodName } from '../../../core/api/methods.js';
 import type { Caller, Reply } from '../../../core/session/frames.js';
 import {
   isMachineMethod,
-  machineFor,
+  createMachine,
   WatchUpdates,
   type CallMachine,
   type CallPorts,
@@ -18,7 +18,7 @@ import { WATCH_CONFIG } from './messages.js';
 import { OwnSession, type SessionHost } from './own-session.js';
 import { ServedCall } from './served-call.js';
 import { KnownRevisions } from '../../../services/proxy/api/core/known-revisions.js';
-import { LoginCall, LoginTurns } from '../../../services/proxy/backends/etcd/core/logins.js';
+import { LoginCall, LoginThrottle } from '../../../services/proxy/backends/etcd/core/logins.js';
 
 /** Small, so that slow clients reach it. */
 const UNREAD_BYTES_MAX = 20_000;
@@ -36,7 +36,7 @@ export class ApiServer {
   /** The open calls, by the id of their stream. */
   private readonly calls = new Map<number, ServedCall>();
   private readonly tasks: (() => void)[] = [];
-  private readonly logins: LoginTurns;
+  private readonly logins: LoginThrottle;
   private readonly shared: MachineDependencies;
   private loginsAt = Infinity;
   private unreadBytes = 0;
@@ -50,7 +50,7 @@ export class ApiServer {
     const inner = { ...host, soon: (task: () => void) => void this.tasks.push(task) };
     this.requests = new OwnSession(world, inner, -1, true);
     this.watches = new OwnSession(world, inner, -2, false);
-    this.logins = new LoginTurns({
+    this.logins = new LoginThrottle({
       wakeAt: (time) => {
         if (time < Infinity) world.count('etcd login: waits after a wrong password');
         this.loginsAt = time;
@@ -107,11 +107,11 @@ export class ApiServer {
   }
 
   /** Logins take turns as in front of etcd. All other methods without a machine are passed on. */
-  machineFor(method: MethodName, ports: CallPorts, { address = '' }: Caller): CallMachine {
-    if (isMachineMethod(method)) return machineFor(method, ports, this.shared, address);
+  createMachine(method: MethodName, ports: CallPorts, { address = '' }: Caller): CallMachine {
+    if (isMachineMethod(method)) return createMachine(method, ports, this.shared, address);
     if (method === METHODS.Authenticate.name) return new LoginCall(ports, this.logins, { address });
     return new ProcedureCall(ports, function* (request) {
-      const response = yield { type: 'send', method, request, isSteady: false };
+      const response = yield { type: 'send', method, request, isDetached: false };
       yield { type: 'respond', response };
     });
   }
@@ -137,10 +137,10 @@ export class ApiServer {
       },
       updates: new WatchUpdates((one, other) => one.every((byte, at) => byte === other[at])),
       unread: {
-        problem: (bytes) => {
-          if (this.unreadBytes + bytes <= UNREAD_BYTES_MAX) return null;
+        hasRoom: () => {
+          if (this.unreadBytes < UNREAD_BYTES_MAX) return true;
           this.world.count('etcd watch: paused for a slow client');
-          return 'the clients have not read too many bytes';
+          return false;
         },
         hold: (bytes) => void (this.unreadBytes += bytes),
         release: (bytes) => void (this.unreadBytes -= bytes),

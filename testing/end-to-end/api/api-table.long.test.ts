@@ -7,7 +7,7 @@ import { Client, credentials, Metadata, status, type ServiceError } from '@grpc/
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
 import { encode } from '../../../core/protobuf/index.js';
 import { loadProxyConfig } from '../../../runtime/config/index.js';
-import { jsonOf } from '../../../services/proxy/api/gateway/json-responses.js';
+import { toJson } from '../../../services/proxy/api/gateway/json-responses.js';
 import { startProxy, type RunningProxy } from '../../../services/proxy/process/start.js';
 import { choosePort } from '../../../tools/cluster/ports.js';
 import { sharedCluster } from '../temporary.js';
@@ -72,7 +72,7 @@ async function overGrpc(
   try {
     return await new Promise<Result>((resolve) => {
       call.on('data', (response: Buffer) => {
-        resolve({ response: JSON.parse(jsonOf(method.response, response)) as never });
+        resolve({ response: JSON.parse(toJson(method.response, response)) as never });
       });
       call.on('error', ({ code: grpcStatus, details: message, metadata }: ServiceError) => {
         const { 'relevo-outcome': outcome, 'relevo-code': code } = metadata.getMap();
@@ -92,7 +92,7 @@ async function overHttp(
   request: Uint8Array,
   headers: Headers = {},
 ): Promise<Result> {
-  const body = jsonOf(method.request, request);
+  const body = toJson(method.request, request);
   const response = await fetch(url, { method: 'POST', body, headers });
   const json = JSON.parse(await firstLineOf(response)) as {
     result: Record<string, unknown>;

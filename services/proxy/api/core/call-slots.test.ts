@@ -1,30 +1,30 @@
-import { CallTurns, WAITING_MAX } from './call-slots.js';
+import { CallSlots, WAITING_MAX } from './call-slots.js';
 
 const RUNNING_MAX = 3;
 
-function busy(...connections: readonly string[]): CallTurns {
-  const turns = new CallTurns(RUNNING_MAX);
+function busy(...connections: readonly string[]): CallSlots {
+  const slots = new CallSlots(RUNNING_MAX);
   for (const connection of connections)
-    for (let count = 0; count < RUNNING_MAX; count += 1) turns.begin(connection);
-  return turns;
+    for (let count = 0; count < RUNNING_MAX; count += 1) slots.tryAcquire(connection);
+  return slots;
 }
 
 test('the requests of a busy connection wait in their order, and those of others do not', () => {
-  const turns = busy('a');
+  const slots = busy('a');
   const started: number[] = [];
   const starts = [0, 1, 2, 3].map((number) => () => void started.push(number));
-  expect([turns.begin('a'), turns.begin('b')]).toEqual([false, true]);
-  for (const start of starts) turns.wait('a', start);
-  turns.cancel('a', starts[1] as () => void);
-  for (const connection of ['b', 'a', 'a']) turns.finished(connection);
-  expect([started, turns.begin('a')]).toEqual([[0, 2], false]);
-  turns.finished('a');
-  turns.finished('a');
-  expect([turns.begin('a'), turns.begin('a')]).toEqual([true, false]);
+  expect([slots.tryAcquire('a'), slots.tryAcquire('b')]).toEqual([false, true]);
+  for (const start of starts) slots.wait('a', start);
+  slots.cancel('a', starts[1] as () => void);
+  for (const connection of ['b', 'a', 'a']) slots.release(connection);
+  expect([started, slots.tryAcquire('a')]).toEqual([[0, 2], false]);
+  slots.release('a');
+  slots.release('a');
+  expect([slots.tryAcquire('a'), slots.tryAcquire('a')]).toEqual([true, false]);
 });
 
 test('when too many wait, only the connection with the most is refused', () => {
-  const turns = busy('a', 'b');
-  for (let count = 0; count < WAITING_MAX; count += 1) turns.wait('a', () => undefined);
-  expect(['a', 'b'].map((each) => turns.wait(each, () => undefined))).toEqual([false, true]);
+  const slots = busy('a', 'b');
+  for (let count = 0; count < WAITING_MAX; count += 1) slots.wait('a', () => undefined);
+  expect(['a', 'b'].map((each) => slots.wait(each, () => undefined))).toEqual([false, true]);
 });

@@ -1,8 +1,8 @@
 /** The outages, which the comparison with etcd does not have. */
 import {
-  checksAt,
-  checksPage,
-  healthPage,
+  findChecks,
+  renderChecks,
+  renderHealth,
   type Consistency,
   type Probe,
 } from './health-endpoints.js';
@@ -14,7 +14,7 @@ const WITHOUT_LEADER = new Map<Consistency, Probe>([
 
 test('without a leader the cluster is alive, but not ready', () => {
   const pageAt = (path: string, ...excluded: string[]) =>
-    checksPage(checksAt(path, excluded) ?? [], WITHOUT_LEADER, false);
+    renderChecks(findChecks(path, excluded) ?? [], WITHOUT_LEADER, false);
   expect(pageAt('/livez')).toEqual({ isHealthy: true, text: 'ok\n' });
   expect(pageAt('/readyz').text).toContain('[-]linearizable_read failed: etcdserver: no leader\n');
   expect(pageAt('/readyz').isHealthy).toBe(false);
@@ -26,7 +26,7 @@ test.each<[Probe, string]>([
   [{ type: 'failed', message: 'late' }, 'RANGE ERROR:late'],
   [{ type: 'answered', alarms: ['NOSPACE', '7'] }, 'ALARM UNKNOWN'],
 ])("/health gives etcd's reason for %j", (probe, reason) => {
-  expect(healthPage(probe, ['NOSPACE'])).toEqual({
+  expect(renderHealth(probe, ['NOSPACE'])).toEqual({
     isHealthy: false,
     text: `{"health":"false","reason":"${reason}"}\n`,
   });

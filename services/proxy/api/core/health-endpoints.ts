@@ -1,8 +1,12 @@
-/** etcd's health checks: /health, /livez and /readyz. Source: "Monitoring etcd" in etcd's documentation. */
+/**
+ * Builds the responses of etcd's health checks /health, /livez and /readyz, which load balancers and
+ * Kubernetes call. The texts are exactly etcd's. gateway/monitoring.ts makes the reads and serves the
+ * responses. Source: "Monitoring etcd" in etcd's documentation.
+ */
 
 /** What one read of the cluster has shown. */
 export type Probe =
-  /** `alarms`: their names, such as NOSPACE. */
+  /** `alarms` has the names of the active alarms, such as NOSPACE. */
   | { readonly type: 'answered'; readonly alarms: readonly string[] }
   | { readonly type: 'no-leader' }
   | { readonly type: 'failed'; readonly message: string };
@@ -15,7 +19,7 @@ export interface HealthPage {
 }
 
 interface Check {
-  /** Null: it needs no read. */
+  /** The read that must succeed, or null if the check needs none. */
   readonly read: Consistency | null;
   /** The alarm that makes it fail. */
   readonly alarm?: string;
@@ -36,8 +40,8 @@ const GROUPS = new Map<string, readonly CheckName[]>([
   ['/readyz', Object.keys(CHECKS) as CheckName[]],
 ]);
 
-/** The checks of a path such as /readyz or /readyz/non_learner; null: it is no such path. */
-export function checksAt(path: string, excluded: readonly string[]): readonly CheckName[] | null {
+/** Returns the checks for a path such as /readyz or /readyz/non_learner, or null for any other path. */
+export function findChecks(path: string, excluded: readonly string[]): readonly CheckName[] | null {
   for (const [root, names] of GROUPS) {
     if (path === root) return names.filter((name) => !excluded.includes(name));
     const single = names.find((name) => path === `${root}/${name}`);
@@ -46,45 +50,47 @@ export function checksAt(path: string, excluded: readonly string[]): readonly Ch
   return null;
 }
 
-export function readsFor(names: readonly CheckName[]): Consistency[] {
+/** Returns the reads that these checks need, each only once. */
+export function listRequiredReads(names: readonly CheckName[]): Consistency[] {
   return [...new Set(names.flatMap((name) => CHECKS[name].read ?? []))];
 }
 
-/** `probes`: one for each of `readsFor(names)`. */
-export function checksPage(
+/** Builds the response of /livez or /readyz. `probes` has a result for each read of `listRequiredReads`. */
+export function renderChecks(
   names: readonly CheckName[],
   probes: ReadonlyMap<Consistency, Probe>,
   isVerbose: boolean,
 ): HealthPage {
-  // A serializable read may not show the newest alarm.
-  const alarms = [...probes.values()].flatMap((each) =>
-    each.type === 'answered' ? each.alarms : [],
+  // The alarms of all probes count, because a serializable read may not show the newest one.
+  const alarms = [...probes.values()].flatMap((probe) =>
+    probe.type === 'answered' ? probe.alarms : [],
   );
-  const problemOf = ({ read, alarm }: Check): string | null => {
+  const findProblem = ({ read, alarm }: Check): string | null => {
     if (alarm !== undefined && alarms.includes(alarm)) return `alarm activated: ${alarm}`;
     const probe = read === null ? undefined : probes.get(read);
     if (probe?.type === 'no-leader') return 'etcdserver: no leader';
     return probe?.type === 'failed' ? probe.message : null;
   };
-  const results = names.map((name) => ({ name, problem: problemOf(CHECKS[name]) }));
+  const results = names.map((name) => ({ name, problem: findProblem(CHECKS[name]) }));
   const lines = results
     .map(({ name, problem }) =>
       problem === null ? `[+]${name} ok\n` : `[-]${name} failed: ${problem}\n`,
     )
     .join('');
   const isHealthy = results.every(({ problem }) => problem === null);
-  return { isHealthy, text: isHealthy ? `${isVerbose ? lines : ''}ok\n` : `${lines}\n` };
+  if (!isHealthy) return { isHealthy, text: `${lines}\n` };
+  return { isHealthy, text: isVerbose ? `${lines}ok\n` : 'ok\n' };
 }
 
-/** The page /health. `excluded`: the names of alarms that do not count. */
-export function healthPage(probe: Probe, excluded: readonly string[]): HealthPage {
-  const reason = reasonOf(probe, excluded);
+/** Builds the response of /health. `excluded` has the names of the alarms that do not count. */
+export function renderHealth(probe: Probe, excluded: readonly string[]): HealthPage {
+  const reason = explainFailure(probe, excluded);
   const isHealthy = reason === '';
   const json = JSON.stringify({ health: String(isHealthy), reason });
   return { isHealthy, text: isHealthy ? json : `${json}\n` };
 }
 
-function reasonOf(probe: Probe, excluded: readonly string[]): string {
+function explainFailure(probe: Probe, excluded: readonly string[]): string {
   if (probe.type === 'no-leader') return 'RAFT NO LEADER';
   if (probe.type === 'failed') return `RANGE ERROR:${probe.message}`;
   const alarm = probe.alarms.find((name) => !excluded.includes(name));

@@ -1,20 +1,25 @@
-/** The calls of etcd's API that are state machines, in front of both back ends. README.md describes them. */
+/**
+ * Creates the state machine for a call of etcd's API in which the proxy has logic of its own: watches,
+ * keep-alives, locks and elections. The proxy's process (../machines.ts) and the simulator both enter this
+ * folder here.
+ */
 import { KeepAliveStream } from './keep-alive-stream.js';
 import type { CallMachine, CallPorts } from './machine.js';
-import { OWNERSHIP } from './locks-and-elections.js';
+import { LOCKS_AND_ELECTIONS } from './locks-and-elections.js';
 import { ProcedureCall } from './procedure.js';
 import { WatchStream, type WatchDependencies } from './watches/watch-stream.js';
 
-export { CallTurns } from './call-slots.js';
+export { CallSlots } from './call-slots.js';
 export type * from './machine.js';
+export { Claim, ResponseMemory, SMALL_BYTES_MAX } from './response-memory.js';
 export type { UnreadLimit } from './watches/watch-backlog.js';
 export type { WatchConfig } from './watches/watch-stream.js';
 export { WatchUpdates } from './watches/watch-updates.js';
 
-export type MachineMethodName = 'Watch' | 'LeaseKeepAlive' | keyof typeof OWNERSHIP;
+export type MachineMethodName = 'Watch' | 'LeaseKeepAlive' | keyof typeof LOCKS_AND_ELECTIONS;
 
 export function isMachineMethod(name: string): name is MachineMethodName {
-  return name === 'Watch' || name === 'LeaseKeepAlive' || Object.hasOwn(OWNERSHIP, name);
+  return name === 'Watch' || name === 'LeaseKeepAlive' || Object.hasOwn(LOCKS_AND_ELECTIONS, name);
 }
 
 export interface MachineDependencies extends WatchDependencies {
@@ -22,8 +27,8 @@ export interface MachineDependencies extends WatchDependencies {
   readonly hasExtensions: boolean;
 }
 
-/** `address`: of the client. */
-export function machineFor(
+/** Creates the machine for one call. `address` is the client's IP address, for the limits on memory. */
+export function createMachine(
   method: MachineMethodName,
   ports: CallPorts,
   dependencies: MachineDependencies,
@@ -31,6 +36,5 @@ export function machineFor(
 ): CallMachine {
   if (method === 'Watch') return new WatchStream(ports, dependencies, address);
   if (method === 'LeaseKeepAlive') return new KeepAliveStream(ports, dependencies.hasExtensions);
-  return new ProcedureCall(ports, (request) => OWNERSHIP[method](request));
+  return new ProcedureCall(ports, (request) => LOCKS_AND_ELECTIONS[method](request));
 }
-export { Claim, ResponseMemory, SMALL_BYTES_MAX } from './response-memory.js';

@@ -1,6 +1,9 @@
 /**
- * One stream of LeaseKeepAlive. Requests that come while one is on its way to Relevo's leader follow in one batch. etcd has no
- * batches, so it gets several requests at the same time. While there is no leader, they wait like any other.
+ * The state machine for one stream of LeaseKeepAlive, on which a client renews its leases. It sends each
+ * renewal as an ordinary request through the router, so the stream survives a failover.
+ *
+ * Renewals that arrive while one is on its way to Relevo's leader follow in one batch. etcd has no batches,
+ * so it gets several requests at the same time instead.
  */
 import { METHODS } from '../../../../core/api/methods.js';
 import { RENEWED_LEASES_MAX } from '../../../../core/api/sizes.js';
@@ -12,7 +15,7 @@ import {
   RenewLeasesResponse,
 } from '../../../../proto/generated/messages.js';
 import {
-  failureWith,
+  createFailure,
   type CallEvent,
   type CallMachine,
   type CallPorts,
@@ -28,18 +31,21 @@ export class KeepAliveStream implements CallMachine {
   readonly #inFlightMax: number;
   readonly #batchMax: number;
   /** How many of the waiting leases go one by one, because their batch was refused. */
-  #singles = 0;
-  /** The error of a request that can't be read. It follows the responses to earlier ones. */
+  #unbatchedLeft = 0;
+  /**
+   * The error of a request that can't be decoded. It ends the stream after the responses to earlier requests.
+   */
   #malformed: Error | null = null;
   /** The requests to the back end by their id, the oldest first. */
   readonly #inFlight = new Map<number, { readonly ids: readonly Int64[]; result?: Result }>();
   readonly #waiting: Int64[] = [];
   #lastId = 0;
+  /** The client must read its responses before it may send more. */
   #isFull = false;
   #hasAllRequests = false;
-  #isOver = false;
+  #hasEnded = false;
 
-  /** `hasBatches`: the back end knows RenewLeases. */
+  /** `hasBatches` tells whether the back end knows the method RenewLeases. */
   constructor(ports: CallPorts, hasBatches: boolean) {
     this.#ports = ports;
     this.#inFlightMax = hasBatches ? 1 : UNBATCHED_MAX;
@@ -51,16 +57,16 @@ export class KeepAliveStream implements CallMachine {
   }
 
   handle(event: CallEvent): void {
-    if (this.#isOver) return;
-    if (event.type === 'request') this.#takeRequest(event.message);
-    else if (event.type === 'result') this.#takeResult(event.id, event.result);
+    if (this.#hasEnded) return;
+    if (event.type === 'request') this.#receiveRequest(event.message);
+    else if (event.type === 'result') this.#receiveResult(event.id, event.result);
     else if (event.type === 'drained') this.#isFull = false;
     else if (event.type === 'requests-ended') this.#hasAllRequests = true;
     else if (event.type === 'cancelled') this.#end(null);
-    this.#goOn();
+    this.#advance();
   }
 
-  #takeRequest(message: Uint8Array): void {
+  #receiveRequest(message: Uint8Array): void {
     try {
       this.#waiting.push(decode(LeaseKeepAliveRequest, message).ID);
     } catch (error) {
@@ -68,8 +74,8 @@ export class KeepAliveStream implements CallMachine {
     }
   }
 
-  #goOn(): void {
-    if (this.#isOver) return;
+  #advance(): void {
+    if (this.#hasEnded) return;
     if (this.#waiting.length > 0 && this.#inFlight.size < this.#inFlightMax) this.#send();
     if (this.#inFlight.size > 0) return;
     if (this.#malformed !== null) throw this.#malformed;
@@ -77,8 +83,8 @@ export class KeepAliveStream implements CallMachine {
   }
 
   #send(): void {
-    const ids = this.#waiting.splice(0, this.#singles > 0 ? 1 : this.#batchMax);
-    this.#singles = Math.max(0, this.#singles - 1);
+    const ids = this.#waiting.splice(0, this.#unbatchedLeft > 0 ? 1 : this.#batchMax);
+    this.#unbatchedLeft = Math.max(0, this.#unbatchedLeft - 1);
     const leases = ids.map((ID) => ({ ID }));
     const [method, request] =
       leases.length === 1
@@ -89,11 +95,11 @@ export class KeepAliveStream implements CallMachine {
   }
 
   /** As in etcd, responses have the order of their requests. */
-  #takeResult(id: number, given: Result): void {
+  #receiveResult(id: number, received: Result): void {
     const request = this.#inFlight.get(id);
-    if (request !== undefined) request.result = given;
+    if (request !== undefined) request.result = received;
     for (const [oldest, { ids, result }] of this.#inFlight) {
-      if (result === undefined || this.#isOver) return;
+      if (result === undefined || this.#hasEnded) return;
       this.#inFlight.delete(oldest);
       this.#answer(ids, result);
     }
@@ -103,16 +109,16 @@ export class KeepAliveStream implements CallMachine {
     if (result.outcome === 'ok' && ids.length === 1) this.#write(result.payload);
     else if (result.outcome === 'ok') {
       const { header, leases } = decode(RenewLeasesResponse, result.payload);
-      const front = encode(LeaseKeepAliveResponse, { header });
-      for (const lease of leases) this.#write(front, encode(LeaseKeepAliveResponse, lease));
+      const encodedHeader = encode(LeaseKeepAliveResponse, { header });
+      for (const lease of leases) this.#write(encodedHeader, encode(LeaseKeepAliveResponse, lease));
     } else if (result.outcome === 'refused' && ids.length > 1) {
       // As in etcd, the leases before the one that is refused are renewed.
-      this.#singles = ids.length;
+      this.#unbatchedLeft = ids.length;
       this.#waiting.unshift(...ids);
     } else {
-      // In etcd, only this call says so when it has waited in vain for a leader.
+      // In etcd, this is the only call that fails with "no leader" after waiting for one.
       this.#end(
-        result.code === 'no-leader' ? failureWith('leader-required', result.message) : result,
+        result.code === 'no-leader' ? createFailure('leader-required', result.message) : result,
       );
     }
   }
@@ -122,7 +128,7 @@ export class KeepAliveStream implements CallMachine {
   }
 
   #end(failure: Failure | null): void {
-    this.#isOver = true;
+    this.#hasEnded = true;
     this.#ports.end(failure);
   }
 }

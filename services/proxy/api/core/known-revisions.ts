@@ -1,14 +1,20 @@
-/** What a proxy knows about the revisions of its cluster, from responses and from the states of the nodes. */
+/**
+ * Tracks the revisions that a proxy has seen in responses and in the states of nodes. Each back end has one
+ * instance. The API uses it for the headers of its own responses, and to notice a watch that resumes in a
+ * cluster that was restored from an older backup.
+ */
 export class KnownRevisions {
   #newest = 0;
   #highest = 0;
 
-  /** Since the last `reset`. */
+  /** The highest revision since the last `reset`. The cluster has certainly reached it. */
   get newest(): number {
     return this.#newest;
   }
 
-  /** Since the start. Clients may come back with it. */
+  /**
+   * The highest revision since the proxy started. A client may resume a watch from it, even after a restore.
+   */
   get highest(): number {
     return this.#highest;
   }
@@ -18,7 +24,10 @@ export class KnownRevisions {
     if (revision > this.#highest) this.#highest = revision;
   }
 
-  /** The cluster may have gone back in time. This does no harm if it has not: the proxy then knows as much as after its own start. */
+  /**
+   * Forgets `newest`, because the cluster may have been restored. A needless reset does no harm: the proxy
+   * then knows as much as after its own start.
+   */
   reset(): void {
     this.#newest = 0;
   }

@@ -8,14 +8,16 @@ import {
   WatchResponse,
 } from '../../../../proto/generated/messages.js';
 import { RecordedCall } from '../../testing/recorded-call.js';
-import { OWNERSHIP } from './locks-and-elections.js';
+import { LOCKS_AND_ELECTIONS } from './locks-and-elections.js';
 import { ProcedureCall } from './procedure.js';
 
-const callOf = (method: keyof typeof OWNERSHIP): RecordedCall =>
-  new RecordedCall((ports) => new ProcedureCall(ports, (request) => OWNERSHIP[method](request)));
+const openCall = (method: keyof typeof LOCKS_AND_ELECTIONS): RecordedCall =>
+  new RecordedCall(
+    (ports) => new ProcedureCall(ports, (request) => LOCKS_AND_ELECTIONS[method](request)),
+  );
 
 function lock(lease: number): RecordedCall {
-  const call = callOf('Lock');
+  const call = openCall('Lock');
   call.request(LockRequest, { name: 'a', lease });
   return call;
 }
@@ -43,7 +45,7 @@ test('a call that is cancelled while its key is put waits for that, and deletes 
     compare: [{ key: 'a/7', modRevision: 5 }],
     success: [{ requestDeleteRange: { key: 'a/7' } }],
   };
-  expect(call.sent).toMatchObject([{ isSteady: true }, { isSteady: true, request }]);
+  expect(call.sent).toMatchObject([{ isDetached: true }, { isDetached: true, request }]);
   call.fail(call.sent[1]?.id ?? 0, 'timeout');
   expect(call.ended?.code).toBe('cancelled');
 });
@@ -61,7 +63,7 @@ test("the errors have etcd's texts", () => {
   expired.respond(TxnResponse, { header: { revision: 5 }, succeeded: true });
   expired.respond(RangeResponse, {});
   expired.respond(TxnResponse, {});
-  const resign = callOf('Resign');
+  const resign = openCall('Resign');
   resign.request(ResignRequest, {});
   expect([expired.ended?.message, resign.ended?.message]).toEqual([
     'mutex: session is expired',

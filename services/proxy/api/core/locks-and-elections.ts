@@ -1,6 +1,9 @@
 /**
- * v3lockpb.Lock and v3electionpb.Election, built on the other methods of etcd's API. Each candidate has a key below the name, and
- * the oldest key wins. The keys are those of etcd's Go client (concurrency/mutex.go, election.go), so that both exclude each other.
+ * Implements etcd's services Lock and Election with transactions, ranges and watches, so they work with both
+ * back ends. These elections are among clients, and have nothing to do with Raft's.
+ *
+ * Each candidate puts a key below the name of the lock, and the oldest key wins. The keys are those of etcd's
+ * Go client (concurrency/mutex.go, election.go), so that both kinds of candidates exclude each other.
  */
 import { KEY_IN_USE, type ErrorCode } from '../../../../core/api/errors.js';
 import type { NewRequest } from '../../../../core/api/methods.js';
@@ -32,18 +35,19 @@ import {
   type LeaderKey,
   type ResponseHeader,
 } from '../../../../proto/generated/messages.js';
-import { failureWith } from './machine.js';
+import { createFailure } from './machine.js';
 import { send, StepFailed, type Procedure } from './procedure.js';
 
-/** In seconds, as in etcd: of a lease that the client did not choose. */
-const LEASE_TTL = 60;
+/** The lifetime of the lease that a candidate gets if it names none, as in etcd. */
+const LEASE_TTL_SECONDS = 60;
 
 type Header = ResponseHeader | undefined;
 
-export const OWNERSHIP = {
+/** One generator for each method. procedure.ts runs its steps. */
+export const LOCKS_AND_ELECTIONS = {
   *Lock(request: Uint8Array): Procedure {
     const { name, lease } = decode(LockRequest, request);
-    yield* win(name, lease, '', ({ key }, header) => encode(LockResponse, { header, key }));
+    yield* acquire(name, lease, '', ({ key }, header) => encode(LockResponse, { header, key }));
   },
 
   *Unlock(request: Uint8Array): Procedure {
@@ -54,14 +58,14 @@ export const OWNERSHIP = {
 
   *Campaign(request: Uint8Array): Procedure {
     const { name, lease, value } = decode(CampaignRequest, request);
-    yield* win(name, lease, value, (leader, header) =>
+    yield* acquire(name, lease, value, (leader, header) =>
       encode(CampaignResponse, { header, leader }),
     );
   },
 
   *Proclaim(request: Uint8Array): Procedure {
     const { leader, value } = decode(ProclaimRequest, request);
-    const { key, rev, lease } = given(leader);
+    const { key, rev, lease } = requireLeader(leader);
     const txn = {
       compare: [isCreatedAt(key, rev)],
       success: [{ requestPut: { key, value, lease } }],
@@ -72,14 +76,14 @@ export const OWNERSHIP = {
   },
 
   *Resign(request: Uint8Array): Procedure {
-    const { key, rev } = given(decode(ResignRequest, request).leader);
+    const { key, rev } = requireLeader(decode(ResignRequest, request).leader);
     const txn = { compare: [isCreatedAt(key, rev)], success: [{ requestDeleteRange: { key } }] };
     const { header } = decode(TxnResponse, yield send('Txn', txn));
     yield { type: 'respond', response: encode(ResignResponse, { header }) };
   },
 
   *Leader(request: Uint8Array): Procedure {
-    const { header, kvs } = yield* oldest(decode(LeaderRequest, request).name);
+    const { header, kvs } = yield* readOldest(decode(LeaderRequest, request).name);
     const [kv = fail('nobody-elected', 'election: no leader')] = kvs;
     yield { type: 'respond', response: encode(LeaderResponse, { header, kv }) };
   },
@@ -88,7 +92,7 @@ export const OWNERSHIP = {
   *Observe(request: Uint8Array): Procedure {
     const { name } = decode(LeaderRequest, request);
     for (let sent: KeyValue | undefined; ;) {
-      const { header, kvs } = yield* oldest(name);
+      const { header, kvs } = yield* readOldest(name);
       const [kv] = kvs;
       if (kv !== undefined && (kv.key !== sent?.key || kv.modRevision !== sent.modRevision)) {
         yield { type: 'respond', response: encode(LeaderResponse, { header, kv }) };
@@ -98,25 +102,28 @@ export const OWNERSHIP = {
   },
 };
 
-/** Becomes a candidate, and responds when all older candidates are gone. `chosen`: the lease, or 0 for a new one. */
-function* win(
+/**
+ * Becomes a candidate, and responds when all older candidates are gone. If `requestedLease` is 0, it grants a new
+ * lease.
+ */
+function* acquire(
   name: string,
-  chosen: Int64,
+  requestedLease: Int64,
   value: string,
-  responseOf: (winner: LeaderKey, header: Header) => Uint8Array,
+  encodeResponse: (winner: LeaderKey, header: Header) => Uint8Array,
 ): Procedure {
   const lease =
-    chosen === 0
-      ? decode(LeaseGrantResponse, yield send('LeaseGrant', { TTL: LEASE_TTL })).ID
-      : chosen;
+    requestedLease === 0
+      ? decode(LeaseGrantResponse, yield send('LeaseGrant', { TTL: LEASE_TTL_SECONDS })).ID
+      : requestedLease;
   const key = `${name}/${lease.toString(16)}`;
-  const { isNew, rev } = yield* enter(key, lease, value);
+  const { isNew, rev } = yield* putCandidate(key, lease, value);
   let response: Uint8Array;
   try {
-    const header = yield* becomeOldest(name, key, rev);
-    response = responseOf({ name, key, rev, lease }, header);
+    const header = yield* waitUntilOldest(name, key, rev);
+    response = encodeResponse({ name, key, rev, lease }, header);
   } catch (error) {
-    // Else the candidate would win later, and block all others.
+    // Otherwise the candidate would win later, and block all others.
     if (isNew) yield* withdraw(key, rev);
     throw error;
   }
@@ -127,14 +134,14 @@ function* win(
  * Puts the key of a candidate, and returns the revision of its creation. With the same lease, a client may win again what it already
  * has. A key without that lease is somebody's data, and stays as it is.
  */
-function* enter(
+function* putCandidate(
   key: string,
   lease: Int64,
   value: string,
 ): Procedure<{ isNew: boolean; rev: number }> {
   const success = [{ requestPut: { key, value, lease } }];
   for (let rev = 0; ;) {
-    // Steady: else nobody would know whether the key exists.
+    // The put is detached, because even a cancelled call must know whether it has a key to delete.
     const response = yield send('Txn', { compare: [isCreatedAt(key, rev)], success }, true);
     const { succeeded, header } = decode(TxnResponse, response);
     if (succeeded) return { isNew: rev === 0, rev: rev || (header?.revision ?? 0) };
@@ -144,15 +151,18 @@ function* enter(
   }
 }
 
-/** `rev`: the revision at which the key was created. It reads only two keys, because thousands of candidates may wait. */
-function* becomeOldest(name: string, key: string, rev: number): Procedure<Header> {
+/**
+ * Waits until the key that was created at `rev` is the oldest. It reads only this key and its predecessor,
+ * because thousands of candidates may wait.
+ */
+function* waitUntilOldest(name: string, key: string, rev: number): Procedure<Header> {
   const order = { sortOrder: SortOrder.DESCEND, maxCreateRevision: rev, limit: 2 };
   for (;;) {
-    const { header, kvs } = yield* candidates(name, order);
-    const [own, before] = kvs;
-    if (own?.key !== key) expired();
-    if (before === undefined) return header;
-    yield* change({ key: before.key }, header?.revision);
+    const { header, kvs } = yield* readCandidates(name, order);
+    const [own, predecessor] = kvs;
+    if (own?.key !== key) failAsExpired();
+    if (predecessor === undefined) return header;
+    yield* waitForChange({ key: predecessor.key }, header?.revision);
   }
 }
 
@@ -167,8 +177,8 @@ function* followLeader(
 ): Procedure<KeyValue | undefined> {
   let [leader, revision] = [known, header?.revision];
   for (;;) {
-    const keys = leader === undefined ? keysOf(name) : { key: leader.key };
-    const { events } = decode(WatchResponse, yield* change(keys, revision));
+    const keys = leader === undefined ? candidateRange(name) : { key: leader.key };
+    const { events } = decode(WatchResponse, yield* waitForChange(keys, revision));
     if (events.length === 0) return leader;
     for (const { type, kv } of events) {
       if (leader !== undefined && kv?.key !== leader.key) continue;
@@ -190,36 +200,40 @@ function* withdraw(key: string, modRevision: number): Procedure {
   }
 }
 
-function* candidates(name: string, order: NewRequest<'Range'>): Procedure<RangeResponse> {
-  const range = { ...keysOf(name), ...order, sortTarget: SortTarget.CREATE };
+function* readCandidates(name: string, order: NewRequest<'Range'>): Procedure<RangeResponse> {
+  const range = { ...candidateRange(name), ...order, sortTarget: SortTarget.CREATE };
   return decode(RangeResponse, yield send('Range', range));
 }
 
-const oldest = (name: string) => candidates(name, { sortOrder: SortOrder.ASCEND, limit: 1 });
+const readOldest = (name: string) =>
+  readCandidates(name, { sortOrder: SortOrder.ASCEND, limit: 1 });
 
 /** Waits until one of these keys has changed after this revision. Returns a WatchResponse, without events if they are compacted. */
-function* change(keys: { key: string; rangeEnd?: string }, revision = 0): Procedure<Uint8Array> {
+function* waitForChange(
+  keys: { key: string; rangeEnd?: string },
+  revision = 0,
+): Procedure<Uint8Array> {
   const createRequest = { ...keys, startRevision: revision + 1 };
-  // A copy, because the watch may last long.
+  // The request is copied out of the encoder's buffer, because the watch may last long.
   return yield { type: 'wait', request: encode(WatchRequest, { createRequest }).slice() };
 }
 
 /** The keys of all candidates. '0' is the character after '/'. */
-const keysOf = (name: string) => ({ key: `${name}/`, rangeEnd: `${name}0` });
+const candidateRange = (name: string) => ({ key: `${name}/`, rangeEnd: `${name}0` });
 
-/** Revision 0: the key does not exist. */
+/** Builds a comparison for a transaction. With revision 0, it holds if the key does not exist. */
 function isCreatedAt(key: string, createRevision: number) {
   return { key, target: CompareTarget.CREATE, createRevision };
 }
 
-function given(leader: LeaderKey | undefined): LeaderKey {
+function requireLeader(leader: LeaderKey | undefined): LeaderKey {
   return leader ?? fail('leader-not-given', '"leader" field must be provided');
 }
 
-function expired(): never {
+function failAsExpired(): never {
   return fail('candidate-expired', 'mutex: session is expired');
 }
 
 function fail(code: ErrorCode, message: string): never {
-  throw new StepFailed(failureWith(code, message));
+  throw new StepFailed(createFailure(code, message));
 }

@@ -1,6 +1,7 @@
 /**
- * A call of etcd's API in which the proxy decides something is a state machine. It stands between one client and the back end,
- * which is Relevo's nodes or an etcd cluster. All messages are encoded.
+ * The interface of the state machines that serve one call of etcd's API, such as a watch stream or a lock. A
+ * machine stands between one client and the back end. It gets events and calls ports, so that the proxy's
+ * process (../machines.ts) and the simulator can both run it. All messages are encoded.
  */
 import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
 import type { Method } from '../../../../core/api/methods.js';
@@ -17,7 +18,7 @@ export interface Failure {
 export type Result = { readonly outcome: 'ok'; readonly payload: Uint8Array } | Failure;
 
 export type CallEvent =
-  /** From the client. A call without a stream of requests has exactly one. */
+  /** A request of the client. A call without a stream of requests has exactly one. */
   | { readonly type: 'request'; readonly message: Uint8Array }
   /** The client sends no further request. It still reads. */
   | { readonly type: 'requests-ended' }
@@ -27,9 +28,12 @@ export type CallEvent =
   | { readonly type: 'tick' }
   /** The proxy stops soon. Only watch streams get this, and end within a second. */
   | { readonly type: 'stopping' }
-  /** The client is gone, or its deadline has passed. The results of steady requests still follow. */
+  /** The client is gone, or its deadline has passed. The results of detached requests still follow. */
   | { readonly type: 'cancelled' }
-  /** A message of a watch at the back end. Its next message, or its successful result, comes only after the port `taken`. */
+  /**
+   * A message of a watch at the back end. Its next message, or its successful result, comes only after
+   * `acknowledge`.
+   */
   | {
       readonly type: 'message';
       readonly id: number;
@@ -38,21 +42,27 @@ export type CallEvent =
     }
   | { readonly type: 'result'; readonly id: number; readonly result: Result };
 
-/** No port calls the machine before it returns. The machine chooses each `id`, and uses it only once. */
+/**
+ * The outputs of a machine. No port calls the machine before it returns. The machine chooses each `id`, and
+ * uses it only once.
+ */
 export interface CallPorts {
   /** Sends one response, which is these parts in a row. Returns false if the client should read first. */
   write(parts: readonly Uint8Array[]): boolean;
-  /** Ends the call; null: without an error. All its requests and watches at the back end are cancelled, except steady ones. */
+  /**
+   * Ends the call, with success if `failure` is null. This cancels its watches, and its requests unless they
+   * are detached.
+   */
   end(failure: Failure | null): void;
   /**
-   * Sends a request to the back end, with the rights of the client. A steady request does not end with the call or its deadline.
-   * So the machine learns its result in any case.
+   * Sends a request to the back end, with the rights of the client. A *detached* request does not end with
+   * the call or its deadline, so the machine learns its result in any case.
    */
-  send(id: number, method: Method, request: Uint8Array, isSteady: boolean): void;
+  send(id: number, method: Method, request: Uint8Array, isDetached: boolean): void;
   /** Begins a watch at the back end. Its position, its messages and its result are those of REQUEST_KIND_WATCH (session.proto). */
   watch(id: number, request: Uint8Array, position?: Uint8Array): void;
-  /** The watch may send another message. */
-  taken(id: number): void;
+  /** Acknowledges the last message of a watch, so that it may send another one. */
+  acknowledge(id: number): void;
   /** Asks the watch for a message, even if nothing has changed. */
   askProgress(id: number): void;
   /** Ends a watch. Events that still come for it must be ignored. */
@@ -60,23 +70,28 @@ export interface CallPorts {
 }
 
 export interface CallMachine {
-  /** `now`: ms, from any monotonic clock. Throws a `MalformedMessage` for a request; then the event `cancelled` must follow. */
+  /**
+   * Handles one event. `now` is in milliseconds, from any monotonic clock. Throws a `MalformedMessage` for a
+   * request that can't be decoded. The event `cancelled` must then follow.
+   */
   handle(event: CallEvent, now: number): void;
   /** While this is false, further requests must wait. */
   readonly takesRequests: boolean;
-  /** When the event `tick` is due, in the time of `now`. Absent or Infinity: never. */
+  /** When the event `tick` is due, in the time of `now`. If it is absent or Infinity, none is needed. */
   readonly deadline?: number;
 }
 
 /** What the proxy knows about the cluster. */
 export interface Headers {
+  /** Builds the header for a response that the proxy makes itself. */
   header(revision: number): ResponseHeader;
   /** The newest revision that this proxy knows. */
   readonly revision: number;
-  /** The highest revision that clients have seen here. It is above `revision` if the cluster went back in time. */
+  /** The highest revision that clients have seen here. It may be above `revision` after a restore. */
   readonly highestRevision: number;
 }
 
-export function failureWith(code: ErrorCode, message: string): Failure {
+/** Creates a failure with the outcome that the table of errors has for this code. */
+export function createFailure(code: ErrorCode, message: string): Failure {
   return { outcome: ERRORS[code].outcome, code, message };
 }

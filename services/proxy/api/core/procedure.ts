@@ -1,27 +1,31 @@
 /**
- * Runs a call that is written as a generator: it yields one step at a time, and gets the result of that step. A step that fails
- * throws `StepFailed` into the generator. So does every step after the call is cancelled, unless it is steady.
+ * Turns a *procedure* into a `CallMachine`. A procedure is a generator that yields one step at a time, and
+ * gets the result of that step. So locks and elections read like async code, although pure code has no
+ * promises.
+ *
+ * A step that fails throws `StepFailed` into the generator. After the call is cancelled, so does every step
+ * except a detached request.
  */
 import { METHODS, type MethodName, type NewRequest } from '../../../../core/api/methods.js';
 import { NO_BYTES } from '../../../../core/session/frames.js';
 import { encode, type MessageType } from '../../../../core/protobuf/index.js';
 import {
-  failureWith,
+  createFailure,
   type CallEvent,
   type CallMachine,
   type CallPorts,
   type Failure,
   type Result,
 } from './machine.js';
-import { updateOf } from './watches/watch-updates.js';
+import { parseUpdate } from './watches/watch-updates.js';
 
 type Step =
-  /** Its result is the response of the back end. */
+  /** Sends a request. Its result is the response of the back end. */
   | {
       readonly type: 'send';
       readonly method: MethodName;
       readonly request: Uint8Array;
-      readonly isSteady: boolean;
+      readonly isDetached: boolean;
     }
   /** Waits until this watch has an event, or has ended because its events are compacted. Its result is that WatchResponse. */
   | { readonly type: 'wait'; readonly request: Uint8Array }
@@ -38,26 +42,26 @@ export class StepFailed extends Error {
   }
 }
 
-/** A request to the back end. `isSteady`: see `CallPorts.send`. */
+/** Builds the step that sends a request. A detached request continues if the call is cancelled. */
 export function send<Name extends MethodName>(
   method: Name,
   request: NewRequest<Name>,
-  isSteady = false,
+  isDetached = false,
 ): Step {
   const type: MessageType = METHODS[method].request;
-  return { type: 'send', method, request: encode(type, request), isSteady };
+  return { type: 'send', method, request: encode(type, request), isDetached };
 }
 
 const DONE: Result = { outcome: 'ok', payload: NO_BYTES };
-const CANCELLED = failureWith('cancelled', 'cancelled');
+const CANCELLED = createFailure('cancelled', 'cancelled');
 
-const isSteady = (step: Step): boolean => step.type === 'send' && step.isSteady;
+const isDetached = (step: Step): boolean => step.type === 'send' && step.isDetached;
 
 export class ProcedureCall implements CallMachine {
   readonly takesRequests = true;
   readonly #ports: CallPorts;
   readonly #begin: (request: Uint8Array) => Procedure;
-  /** The step whose result the procedure waits for; null: it has not begun, or has ended. */
+  /** The step whose result the procedure waits for. It is null before the start and after the end. */
   #waiting: { readonly procedure: Procedure; readonly step: Step } | null = null;
   /** The id of that step. */
   #id = 0;
@@ -73,21 +77,22 @@ export class ProcedureCall implements CallMachine {
     if (event.type === 'request') this.#run(this.#begin(event.message), DONE);
     else if (this.#waiting !== null) {
       const { procedure, step } = this.#waiting;
-      const result = this.#resultOf(step, event);
+      const result = this.#findResult(step, event);
       if (result === null) return;
       if (step.type === 'wait') this.#ports.cancel(this.#id);
       this.#run(procedure, result);
     }
   }
 
-  /** Null: this event does not end the step. */
-  #resultOf(step: Step, event: CallEvent): Result | null {
-    if (event.type === 'cancelled') return isSteady(step) ? null : CANCELLED;
+  /** Returns the result of the step, or null if this event does not end it. */
+  #findResult(step: Step, event: CallEvent): Result | null {
+    if (event.type === 'cancelled') return isDetached(step) ? null : CANCELLED;
     if (event.type === 'drained') return step.type === 'respond' ? DONE : null;
     if (event.type === 'result') return event.id === this.#id ? event.result : null;
     if (event.type !== 'message' || event.id !== this.#id) return null;
-    if (updateOf(event.payload).events.length > 0) return { outcome: 'ok', payload: event.payload };
-    this.#ports.taken(event.id);
+    if (parseUpdate(event.payload).events.length > 0)
+      return { outcome: 'ok', payload: event.payload };
+    this.#ports.acknowledge(event.id);
     return null;
   }
 
@@ -113,13 +118,13 @@ export class ProcedureCall implements CallMachine {
     }
   }
 
-  /** Returns the result of the step; null: an event will bring it. */
+  /** Returns the result of the step, or null if a later event will bring it. */
   #start(step: Step): Result | null {
-    if (this.#isCancelled && !isSteady(step)) return CANCELLED;
+    if (this.#isCancelled && !isDetached(step)) return CANCELLED;
     this.#id += 1;
     if (step.type === 'respond') return this.#ports.write([step.response]) ? DONE : null;
     if (step.type === 'wait') this.#ports.watch(this.#id, step.request);
-    else this.#ports.send(this.#id, METHODS[step.method], step.request, step.isSteady);
+    else this.#ports.send(this.#id, METHODS[step.method], step.request, step.isDetached);
     return null;
   }
 }

@@ -1,9 +1,11 @@
 /**
- * Shares the proxy's memory among large responses. A client of the API gets a response in one piece, so the proxy holds all of it,
- * from its first part until the client has read it.
+ * Decides which large responses get memory, and which must wait. limits/unread-responses.ts runs the reads
+ * accordingly. A client gets a response as one message, so the proxy holds all of it until the client has
+ * read it.
  *
- * Responses share a pool. One more response at a time has the **turn**, and may have any size. A read that gets neither gives back
- * all that it holds, waits, and then begins again. So no read waits while it holds memory, and reads can't deadlock.
+ * Responses share a pool. One more response at a time has the *overflow slot*, and may have any size. A read
+ * that gets neither frees all that it holds, waits, and then starts again. So no read waits while it holds
+ * memory, and reads can't deadlock.
  */
 
 const MIB = 1024 * 1024;
@@ -13,27 +15,32 @@ export const SMALL_BYTES_MAX = 256 * 1024;
 
 export interface ResponseLimits {
   readonly poolBytes: number;
+  /** The share of the pool for one client address. */
   readonly addressBytes: number;
-  /** For a connection with several responses. A single one may take the share of its address. */
+  /**
+   * The share for a connection with several responses. A single response may take the whole share of its
+   * address.
+   */
   readonly connectionBytes: number;
 }
 
 /** Clients that never read can't take the whole pool from one address, nor the share of their address from one connection. */
-export const RESPONSE_LIMITS: ResponseLimits = {
+const RESPONSE_LIMITS: ResponseLimits = {
   poolBytes: 192 * MIB,
   addressBytes: 128 * MIB,
   connectionBytes: 48 * MIB,
 };
 
+/** The client that will read a response. */
 export interface Reader {
   readonly address: string;
-  /** Absent: it has one call at a time. */
+  /** This is absent for a connection that has only one call at a time. */
   readonly connection?: string | undefined;
 }
 
 /** The memory of one response. Only `ResponseMemory` changes it. */
 export class Claim {
-  /** What it has of the pool. */
+  /** How much of the pool it holds. */
   bytes = 0;
 
   constructor(readonly reader: Reader) {}
@@ -45,137 +52,149 @@ interface Waiter {
 }
 
 /** The waiting claims of one connection, the oldest first. */
-type Lane = Map<Claim, Waiter>;
+type WaitQueue = Map<Claim, Waiter>;
 
-/** Only so many lanes are offered free memory at a time. Else thousands of reads that end together would stop the proxy. */
-const LANES_AT_ONCE = 128;
+/**
+ * Freed memory is offered to at most this many queues. Otherwise thousands of reads that end together would
+ * block the proxy.
+ */
+const QUEUES_AT_ONCE = 128;
 
 export class ResponseMemory {
   readonly #limits: ResponseLimits;
   readonly #byAddress = new Map<string, number>();
   readonly #byConnection = new Map<string, number>();
-  /** In the order in which they get the turn. While there is one, the turn is taken. */
-  readonly #lanes = new Map<string | Claim, Lane>();
-  #turn: Claim | null = null;
+  /**
+   * The queues in the order in which they get the overflow slot. That slot is never free while a claim waits.
+   */
+  readonly #queues = new Map<string | Claim, WaitQueue>();
+  #overflow: Claim | null = null;
   #bytes = 0;
 
   constructor(limits = RESPONSE_LIMITS) {
     this.#limits = limits;
   }
 
-  /** What the pool holds. The response with the turn is not counted. */
+  /** How much of the pool is in use. The response in the overflow slot does not count. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** True while clients that read nothing should lose their responses. */
+  /** Whether memory is scarce. The port then drops the responses of clients that read nothing. */
   get isShort(): boolean {
-    return this.#lanes.size > 0 || this.#bytes > this.#limits.poolBytes;
+    return this.#queues.size > 0 || this.#bytes > this.#limits.poolBytes;
   }
 
-  /** True if the address holds so much that it must cause no more responses that can't wait. */
+  /**
+   * Whether `force` has given this address more than the whole pool. Its writes are then refused in front of
+   * etcd.
+   */
   isOverdrawn(address: string): boolean {
     return (this.#byAddress.get(address) ?? 0) > this.#limits.poolBytes;
   }
 
-  /** Makes room for a response of this size. False: there is none, and nothing has changed. */
+  /** Reserves memory for a response of this size. Returns false, and changes nothing, if there is no room. */
   grow(claim: Claim, bytes: number): boolean {
-    if (bytes <= Math.max(claim.bytes, SMALL_BYTES_MAX) || claim === this.#turn) return true;
-    if (this.#fits(claim, bytes)) this.#count(claim, bytes);
-    else if (this.#turn === null) this.#giveTurn(claim);
+    if (bytes <= Math.max(claim.bytes, SMALL_BYTES_MAX) || claim === this.#overflow) return true;
+    if (this.#fits(claim, bytes)) this.#setBytes(claim, bytes);
+    else if (this.#overflow === null) this.#assignOverflow(claim);
     else return false;
     return true;
   }
 
-  /** For a response that exists already and can't be made again. It may exceed the limits. */
+  /** Counts a response that already exists and can't be made again, even if it exceeds the limits. */
   force(claim: Claim, bytes: number): void {
-    if (!this.grow(claim, bytes)) this.#count(claim, bytes);
+    if (!this.grow(claim, bytes)) this.#setBytes(claim, bytes);
   }
 
   /**
-   * Releases the claim, and calls `start` when it has `bytes` or the turn, perhaps at once. `bytes` Infinity: only the turn will
-   * do. `release` ends the wait.
+   * Frees the claim's memory, and calls `start` when the claim has `bytes` or the overflow slot, perhaps at
+   * once. With Infinity, it waits for the overflow slot. `release` ends the wait.
    */
   wait(claim: Claim, bytes: number, start: () => void): void {
-    const key = laneOf(claim);
-    this.#lanes.set(
+    const key = queueKey(claim);
+    this.#queues.set(
       key,
-      (this.#lanes.get(key) ?? new Map<Claim, Waiter>()).set(claim, { bytes, start }),
+      (this.#queues.get(key) ?? new Map<Claim, Waiter>()).set(claim, { bytes, start }),
     );
     this.#free(claim);
   }
 
   release(claim: Claim): void {
-    const hasWaited = this.#lanes.size > 0 && this.#leaveLane(claim);
-    if (hasWaited || claim.bytes > 0 || claim === this.#turn) this.#free(claim);
+    const hasWaited = this.#queues.size > 0 && this.#dequeue(claim);
+    if (hasWaited || claim.bytes > 0 || claim === this.#overflow) this.#free(claim);
   }
 
+  /** Frees the claim's memory, and starts the waiting reads that fit now. */
   #free(claim: Claim): void {
-    this.#count(claim, 0);
-    if (claim === this.#turn) this.#turn = null;
-    const starts = this.#turn === null ? this.#passTurn(claim.reader.address) : [];
-    for (const lane of this.#nextLanes(claim)) {
-      for (const [next, { bytes, start }] of lane) {
+    this.#setBytes(claim, 0);
+    if (claim === this.#overflow) this.#overflow = null;
+    const starts = this.#overflow === null ? this.#passOverflow(claim.reader.address) : [];
+    for (const queue of this.#nextQueues(claim)) {
+      for (const [next, { bytes, start }] of queue) {
         if (!this.#fits(next, bytes)) break;
-        this.#count(next, bytes);
-        this.#leaveLane(next);
+        this.#setBytes(next, bytes);
+        this.#dequeue(next);
         starts.push(start);
       }
     }
     for (const start of starts) start();
   }
 
-  /** The first lanes, and that of this claim. */
-  #nextLanes(claim: Claim): Lane[] {
-    const lanes: Lane[] = [];
-    for (const lane of this.#lanes.values()) if (lanes.push(lane) === LANES_AT_ONCE) break;
-    const own = this.#lanes.get(laneOf(claim));
-    return own === undefined || lanes.includes(own) ? lanes : [...lanes, own];
+  /** Returns the first queues, and the queue of this claim. */
+  #nextQueues(claim: Claim): WaitQueue[] {
+    const queues: WaitQueue[] = [];
+    for (const queue of this.#queues.values()) if (queues.push(queue) === QUEUES_AT_ONCE) break;
+    const own = this.#queues.get(queueKey(claim));
+    return own === undefined || queues.includes(own) ? queues : [...queues, own];
   }
 
-  /** Connections take turns, and another address than `last` goes first. Returns what to start. */
-  #passTurn(last: string): (() => void)[] {
+  /**
+   * Gives the overflow slot to the next connection, if possible of another address than `lastAddress`. Returns the
+   * read to start.
+   */
+  #passOverflow(lastAddress: string): (() => void)[] {
     let next: [Claim, Waiter] | undefined;
-    for (const [first] of this.#lanes.values()) {
-      const isOther = first?.[0].reader.address !== last;
+    for (const [first] of this.#queues.values()) {
+      const isOther = first?.[0].reader.address !== lastAddress;
       if (isOther || next === undefined) next = first;
       if (isOther) break;
     }
     if (next === undefined) return [];
     const [claim, { start }] = next;
-    this.#giveTurn(claim);
-    this.#leaveLane(claim);
-    const key = laneOf(claim);
-    const rest = this.#lanes.get(key);
-    if (rest !== undefined && this.#lanes.delete(key)) this.#lanes.set(key, rest);
+    this.#assignOverflow(claim);
+    this.#dequeue(claim);
+    const key = queueKey(claim);
+    const rest = this.#queues.get(key);
+    if (rest !== undefined && this.#queues.delete(key)) this.#queues.set(key, rest);
     return [start];
   }
 
-  #giveTurn(claim: Claim): void {
-    this.#turn = claim;
-    this.#count(claim, 0);
+  #assignOverflow(claim: Claim): void {
+    this.#overflow = claim;
+    this.#setBytes(claim, 0);
   }
 
-  #leaveLane(claim: Claim): boolean {
-    const lane = this.#lanes.get(laneOf(claim));
-    const hasWaited = lane?.delete(claim) ?? false;
-    if (lane?.size === 0) this.#lanes.delete(laneOf(claim));
+  #dequeue(claim: Claim): boolean {
+    const queue = this.#queues.get(queueKey(claim));
+    const hasWaited = queue?.delete(claim) ?? false;
+    if (queue?.size === 0) this.#queues.delete(queueKey(claim));
     return hasWaited;
   }
 
   #fits({ reader: { address, connection }, bytes: held }: Claim, bytes: number): boolean {
     const { poolBytes, addressBytes, connectionBytes } = this.#limits;
     const growth = bytes - held;
-    const ofConnection =
+    const connectionHeld =
       connection === undefined ? held : (this.#byConnection.get(connection) ?? 0);
     return (
       this.#bytes + growth <= poolBytes &&
       (this.#byAddress.get(address) ?? 0) + growth <= addressBytes &&
-      (ofConnection === held || ofConnection + growth <= connectionBytes)
+      (connectionHeld === held || connectionHeld + growth <= connectionBytes)
     );
   }
 
-  #count(claim: Claim, bytes: number): void {
+  #setBytes(claim: Claim, bytes: number): void {
     const { address, connection } = claim.reader;
     const growth = bytes - claim.bytes;
     claim.bytes = bytes;
@@ -185,7 +204,7 @@ export class ResponseMemory {
   }
 }
 
-const laneOf = (claim: Claim): string | Claim => claim.reader.connection ?? claim;
+const queueKey = (claim: Claim): string | Claim => claim.reader.connection ?? claim;
 
 function add(sums: Map<string, number>, key: string, growth: number): void {
   const sum = (sums.get(key) ?? 0) + growth;

@@ -1,4 +1,8 @@
-/** Turns a request of the JSON gateway into a call of a handler. */
+/**
+ * Runs one call of the JSON gateway: it reads the JSON of the requests within the memory limits of the port,
+ * calls the endpoint's handler, and writes the responses as JSON. HTTP requests, WebSockets and the dashboard
+ * all use it.
+ */
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Readable, Writable } from 'node:stream';
@@ -11,13 +15,13 @@ import { TooComplex } from '../../../../runtime/rpc/limits/message-cost.js';
 import { callerNames } from '../../../../runtime/tls/index.js';
 import { asBuffer, joined } from '../../../../runtime/rpc/transport/encoded-message.js';
 import type { Endpoint } from '../dispatch.js';
-import { failureOf } from '../errors.js';
+import { toApiFailure } from '../errors.js';
 import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
-import { requestsFrom, responsesTo } from '../streams.js';
-import { CollectedText } from './text-buffer.js';
-import { deadlineIn, loginIn, metadataIn, usesCertificate } from './headers.js';
+import { readRequests, adaptResponses } from '../streams.js';
+import { TextBuffer } from './text-buffer.js';
+import { readDeadline, readAuthorization, readMetadata, usesCertificate } from './headers.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
-import { jsonOf, jsonPiecesOf, WHOLE_BYTES_MAX } from './json-responses.js';
+import { toJson, toJsonPieces, UNSPLIT_BYTES_MAX } from './json-responses.js';
 import type { Failure, Output } from './responses.js';
 
 /** One request and its response. */
@@ -32,25 +36,26 @@ export interface Exchange {
   readonly limits: RequestLimits;
   /** The limit for the JSON text of one request. */
   readonly bodyBytesMax: number;
-  /** The setting CORS. */
+  /** The origins of the web pages that may call the API (the setting CORS). */
   readonly origins: readonly string[];
 }
 
-/** An error of the gateway itself, with its own text and HTTP status. */
+/** Creates an error of the gateway itself, with its own text and HTTP status. */
 export function refusal(code: ErrorCode, message: string, http: number): Failure {
   const { status, outcome } = ERRORS[code];
   return { status, outcome, code, message, http };
 }
 
+/** Starts the call. Its responses and errors go to `exchange.output`. */
 export function answerCall(exchange: Exchange): void {
   const { endpoint, request, response, output } = exchange;
   let call: OpenCall;
   try {
-    const requestIds = metadataIn(request, REQUEST_ID);
+    const requestIds = readMetadata(request, REQUEST_ID);
     const hasLeader = request.headers[`grpc-metadata-${HAS_LEADER}`];
-    call = new OpenCall(callerOf(exchange), deadlineIn(request), requestIds, hasLeader);
+    call = new OpenCall(identifyCaller(exchange), readDeadline(request), requestIds, hasLeader);
   } catch (error) {
-    output.refuse(failureOf(error));
+    output.refuse(toApiFailure(error));
     return;
   }
   response.once('close', () => call.end());
@@ -63,10 +68,10 @@ export function answerCall(exchange: Exchange): void {
       .handle(message, call)
       .then(joined)
       .then(async (encoded) => {
-        if (encoded.length <= WHOLE_BYTES_MAX) output.send(responseText(endpoint, encoded));
-        else await output.sendInPieces(jsonPiecesOf(endpoint.method.response, encoded));
+        if (encoded.length <= UNSPLIT_BYTES_MAX) output.send(formatResponse(endpoint, encoded));
+        else await output.sendInPieces(toJsonPieces(endpoint.method.response, encoded));
       })
-      .catch((error: unknown) => output.refuse(failureOf(error)));
+      .catch((error: unknown) => output.refuse(toApiFailure(error)));
   });
 }
 
@@ -81,9 +86,9 @@ function answerStream(
     objectMode: true,
     write: (encoded: Uint8Array, _encoding, done) => {
       try {
-        output.sendResult(responseText(endpoint, encoded), done);
+        output.sendResult(formatResponse(endpoint, encoded), done);
       } catch (error) {
-        output.endStream(failureOf(error));
+        output.endStream(toApiFailure(error));
       }
     },
   });
@@ -96,11 +101,11 @@ function answerStream(
   const endWith = (handled: Promise<void>): void => {
     handled.then(
       () => end(null),
-      (error: unknown) => end(failureOf(error)),
+      (error: unknown) => end(toApiFailure(error)),
     );
   };
   const reader = new RequestReader(exchange, end);
-  const responses = responsesTo(results, call);
+  const responses = adaptResponses(results, call);
   if (endpoint.kind === 'serverStream') {
     reader.readOne((message) => endWith(endpoint.handle(message, call, responses)));
     return;
@@ -109,13 +114,16 @@ function answerStream(
   reader.readMany((message) => {
     if (!messages.push(message)) body.pause();
   });
-  endWith(endpoint.handle(requestsFrom(messages, responses, call), call, responses));
+  endWith(endpoint.handle(readRequests(messages, responses, call), call, responses));
 }
 
-/** A response that can't be read is no error of the client, and may follow a write. */
-function responseText({ method }: Endpoint, encoded: Uint8Array): string {
+/**
+ * Replaces a `MalformedMessage`, which would blame the client's request, and say that a write was not
+ * applied.
+ */
+function formatResponse({ method }: Endpoint, encoded: Uint8Array): string {
   try {
-    return jsonOf(method.response, encoded);
+    return toJson(method.response, encoded);
   } catch (cause) {
     throw new Error(`the response of ${method.name} can't be converted: ${String(cause)}`, {
       cause,
@@ -131,12 +139,12 @@ class RequestReader {
   readonly #bodyBytesMax: number;
   readonly #refuse: (failure: Failure) => void;
   readonly #splitter = new ObjectSplitter();
-  readonly #body = new CollectedText();
+  readonly #body = new TextBuffer();
   #isStopped = false;
-  /** Ends the requests of a stream that has had one. */
+  /** Ends the stream of requests. It is null until the first request has arrived. */
   #endRequests: (() => void) | null = null;
 
-  /** After `refuse`, no message follows. */
+  /** `refuse` ends the call with an error. No message follows it. */
   constructor(
     { endpoint, request, body, response, limits, bodyBytesMax }: Exchange,
     refuse: (failure: Failure) => void,
@@ -153,12 +161,12 @@ class RequestReader {
       limits,
       endpoint.method.path,
       `${remoteAddress}:${remotePort}`,
-      (status) => this.#refuse(failureIn(status)),
+      (status) => this.#refuse(statusToFailure(status)),
     );
     response.once('close', () => this.stop());
   }
 
-  /** The rest of the body is dropped. */
+  /** Frees the memory, and drops the rest of the body. */
   stop(): void {
     this.#isStopped = true;
     this.#body.clear();
@@ -166,51 +174,55 @@ class RequestReader {
     this.#memory.release();
   }
 
-  readOne(take: (message: Uint8Array) => void): void {
+  /** Reads the whole body as one request. */
+  readOne(deliver: (message: Uint8Array) => void): void {
     this.#request.on('data', (part: string) => {
       if (this.#isStopped) return;
       this.#body.add(part);
-      this.#hold(this.#body.length);
+      this.#countBuffered(this.#body.length);
     });
     this.#request.on('end', () => {
       const text = this.#body.take();
-      this.#hold(0);
+      this.#countBuffered(0);
       this.#read([text], (message) => {
         this.#memory.isUnfinished = false;
-        take(message);
+        deliver(message);
       });
     });
   }
 
-  /** `onMessage` gets null after the last message. As in etcd, malformed JSON after a request ends only the requests. */
+  /**
+   * Reads a stream of requests. `onMessage` gets null after the last one. As in etcd, malformed JSON after
+   * the first request ends only the requests, and not the call.
+   */
   readMany(onMessage: (message: Uint8Array | null) => void): void {
     const splitter = this.#splitter;
-    const take = (message: Uint8Array | null): void => {
+    const deliver = (message: Uint8Array | null): void => {
       this.#endRequests ??= () => onMessage(null);
       onMessage(message);
     };
     this.#request.on('data', (part: string) => {
-      this.#read(splitter.add(part), take);
-      if (!this.#isStopped) this.#hold(splitter.rest.length);
+      this.#read(splitter.add(part), deliver);
+      if (!this.#isStopped) this.#countBuffered(splitter.rest.length);
     });
     this.#request.on('end', () => {
-      if (splitter.rest.length > 0) this.#read([splitter.rest.take()], take);
-      if (!this.#isStopped) take(null);
+      if (splitter.rest.length > 0) this.#read([splitter.rest.take()], deliver);
+      if (!this.#isStopped) deliver(null);
     });
   }
 
-  #hold(bytes: number): void {
+  #countBuffered(bytes: number): void {
     if (bytes <= this.#bodyBytesMax) this.#memory.buffered(bytes);
     else this.#refuse(refusal('too-large', ERRORS['too-large'].etcdText ?? '', 413));
   }
 
-  #read(texts: Iterable<string>, take: (message: Uint8Array) => void): void {
+  #read(texts: Iterable<string>, deliver: (message: Uint8Array) => void): void {
     if (this.#isStopped) return;
     try {
       for (const text of texts) {
         const message = asBuffer(encodeJson(this.#endpoint.method.request, text));
-        if (!this.#admits(message)) return;
-        take(message);
+        if (!this.#admit(message)) return;
+        deliver(message);
       }
     } catch (error) {
       if (!(error instanceof InvalidJson || error instanceof TooComplex)) throw error;
@@ -224,27 +236,27 @@ class RequestReader {
     }
   }
 
-  /** False if the call has ended. */
-  #admits(message: Buffer): boolean {
+  /** Counts a message toward the limits of the port. Returns false if the call has ended. */
+  #admit(message: Buffer): boolean {
     const problem = this.#memory.admit(message);
-    if (problem !== null) this.#refuse(failureIn(problem));
+    if (problem !== null) this.#refuse(statusToFailure(problem));
     return !this.#isStopped;
   }
 }
 
-/** The limits of the port report their errors as gRPC sends them. */
-function failureIn({ code: status, details: message, metadata }: CallStatus): Failure {
+/** Converts an error of the port's limits, which has the form of a gRPC status. */
+function statusToFailure({ code: status, details: message, metadata }: CallStatus): Failure {
   const [outcome = 'refused'] = (metadata?.get(OUTCOME_TRAILER) ?? []) as Failure['outcome'][];
   const [code = 'invalid'] = (metadata?.get(CODE_TRAILER) ?? []) as string[];
   return { status, outcome, code, message };
 }
 
-function callerOf({ request, origins }: Exchange): KnownCaller {
+function identifyCaller({ request, origins }: Exchange): KnownCaller {
   const { socket } = request;
-  const authorization = loginIn(request);
+  const authorization = readAuthorization(request);
   const name = callerNames(socket)?.name;
   return {
-    // gRPC's metadata can't have other characters, and no login has them.
+    // A token must be printable ASCII, because it may go into gRPC metadata. Every valid token is.
     token: /^[ -~]+$/.test(authorization) ? tokenIn(authorization) : undefined,
     address: String(socket.remoteAddress),
     certificate: name === undefined || usesCertificate(request, origins) ? name : '',

@@ -11,7 +11,7 @@ import { NO_TLS } from '../../../../runtime/tls/testing/certificates.js';
 import { fixedIdentity } from '../../../../runtime/tls/testing/handshake.js';
 import { hasOpenssl, LOOPBACK, OpensslFolder } from '../../../../runtime/tls/testing/openssl.js';
 import type { Endpoint } from '../dispatch.js';
-import { jsonGateway } from './server.js';
+import { createJsonGateway } from './server.js';
 import { needs } from '../../../../testing/jest/needs.js';
 
 const { Authenticate } = METHODS;
@@ -46,7 +46,10 @@ needs('OpenSSL 3', hasOpenssl())('the gateway with certificates', () => {
       },
     });
     const stalled = { stalledReaderMs: 30_000, isShortOfMemory: () => false };
-    const gateway = jsonGateway([ENDPOINT], server, () => false, stalled, ['*', 'https://listed']);
+    const gateway = createJsonGateway([ENDPOINT], server, () => false, stalled, [
+      '*',
+      'https://listed',
+    ]);
     const url = `https://127.0.0.1:${await server.listen('127.0.0.1', 0)}/v3/auth/authenticate`;
     const ask = async (headers: Record<string, string>): Promise<unknown> => {
       const call = request(url, { ...identity.material.options, method: 'POST', headers }).end(

@@ -1,10 +1,20 @@
-/** What the gateway takes from the headers of a request, as etcd's gateway does. */
+/**
+ * Reads the HTTP headers of a request to the JSON gateway, as etcd's gateway does: gRPC metadata, the token
+ * and the timeout. It also decides which web pages may call the API (CORS).
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { apiError } from '../errors.js';
 
 /** The gateway passes a header with this prefix on as gRPC metadata. */
-const METADATA = 'grpc-metadata-';
+const METADATA_PREFIX = 'grpc-metadata-';
 
+/** The timers of Node.js can't wait longer than this, which is about 24 days. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+/** An error message repeats at most this many characters of each header. */
+const QUOTED_TIMEOUT_MAX = 80;
+const QUOTED_ORIGIN_MAX = 200;
+
+/** The units of the header `grpc-timeout`. */
 const UNIT_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
@@ -14,45 +24,53 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
-/** The values of gRPC's metadata with this name. The prefix may be left out. */
-export function metadataIn({ headers }: Pick<IncomingMessage, 'headers'>, name: string): string[] {
-  return [headers[METADATA + name] ?? [], headers[name] ?? []].flat();
+/** Returns the values of the gRPC metadata with this name. The header may have the prefix or not. */
+export function readMetadata(
+  { headers }: Pick<IncomingMessage, 'headers'>,
+  name: string,
+): string[] {
+  return [headers[METADATA_PREFIX + name] ?? [], headers[name] ?? []].flat();
 }
 
-/** The header with the token; empty: there is none. */
-export function loginIn(request: Pick<IncomingMessage, 'headers'>): string {
-  const token = request.headers[`${METADATA}token`] ?? metadataIn(request, 'authorization')[0];
+/** Returns the value of the header with the token, or an empty string if there is none. */
+export function readAuthorization(request: Pick<IncomingMessage, 'headers'>): string {
+  const token =
+    request.headers[`${METADATA_PREFIX}token`] ?? readMetadata(request, 'authorization')[0];
   return String(token ?? '');
 }
 
-/** In the time of `Date.now()`; Infinity: none. Throws a RelevoError. Source: "gRPC over HTTP2", Timeout. */
-export function deadlineIn({ headers }: Pick<IncomingMessage, 'headers'>): number {
+/**
+ * Returns the deadline in the time of `Date.now()`, or Infinity if there is none. Throws a RelevoError for a
+ * malformed header. Source: "gRPC over HTTP2", Timeout.
+ */
+export function readDeadline({ headers }: Pick<IncomingMessage, 'headers'>): number {
   const text = String(headers['grpc-timeout'] ?? '');
   if (text === '') return Infinity;
   const [, count, unit = ''] = /^(\d{1,18})([HMSmun])$/.exec(text) ?? [];
   const unitMs = UNIT_MS[unit];
-  if (unitMs === undefined) throw apiError('invalid', `invalid grpc-timeout: ${text.slice(0, 80)}`);
+  if (unitMs === undefined) {
+    throw apiError('invalid', `invalid grpc-timeout: ${text.slice(0, QUOTED_TIMEOUT_MAX)}`);
+  }
   const ms = Number(count) * unitMs;
-  // Timers end at 24 days.
-  return ms === 0 || ms >= 2 ** 31 ? Infinity : Date.now() + ms;
+  return ms === 0 || ms > TIMER_MS_MAX ? Infinity : Date.now() + ms;
 }
 
 /**
- * Why a web page may not call the API, or null. Otherwise any page that somebody opens in this network could write keys.
- * `origins`: the setting CORS.
+ * Returns why a web page may not call the API, or null if it may. Without this check, any page that somebody
+ * opens in this network could write keys. `origins` is the setting CORS.
  */
-export function originProblem(
+export function checkOrigin(
   { headers: { origin } }: IncomingMessage,
   origins: readonly string[],
 ): string | null {
   if (origin === undefined || origins.includes('*') || origins.includes(origin)) return null;
-  const shown = origin.slice(0, 200);
-  return `web pages from ${shown} may not use this API; to allow them, set CORS=${shown} on the proxy`;
+  const quoted = origin.slice(0, QUOTED_ORIGIN_MAX);
+  return `web pages from ${quoted} may not use this API; to allow them, set CORS=${quoted} on the proxy`;
 }
 
 /**
- * Whether the name in the client's certificate counts. A browser shows its certificate for any page, so a page that only `*`
- * allows must log in.
+ * Whether the client's certificate logs it in. A browser presents its certificate for any page, so a page
+ * that only `*` allows needs a token.
  */
 export function usesCertificate(
   { headers: { origin } }: IncomingMessage,

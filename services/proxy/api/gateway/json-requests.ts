@@ -1,35 +1,43 @@
 /**
- * Converts the JSON of a request to Protocol Buffers, as strictly as etcd's gateway. Source: "ProtoJSON Format" in the
- * documentation of Protocol Buffers. As in etcd, unknown fields and unknown names in enums are ignored.
+ * Converts the JSON of a gateway request to Protocol Buffers, as strictly as etcd's gateway. As in etcd,
+ * unknown fields and unknown names in enums are ignored. Source: "ProtoJSON Format" in the documentation of
+ * Protocol Buffers.
  *
- * `JSON.parse` would round numbers above 2^53, hide repeated names, and build millions of objects from a hostile text.
+ * It has its own parser, because `JSON.parse` would round numbers above 2^53, hide repeated names, and build
+ * millions of objects from a hostile text.
  */
 import { isUtf8 } from 'node:buffer';
 import { encode, type Field, type MessageType } from '../../../../core/protobuf/index.js';
 import { DEPTH_MAX, TooComplex } from '../../../../runtime/rpc/limits/message-cost.js';
-import { CollectedText } from './text-buffer.js';
+import { TextBuffer } from './text-buffer.js';
 
 /** The text is not a message of the wanted type. The error names the field, and never its value, which may be a secret. */
 export class InvalidJson extends Error {
   override readonly name = 'InvalidJson';
 }
 
-/** `text` has one character for each byte. As in etcd, what follows the object is ignored. Throws InvalidJson or TooComplex. */
+/**
+ * Encodes one request. `text` has one character for each byte. As in etcd, what follows the object is
+ * ignored. Throws InvalidJson or TooComplex.
+ */
 export function encodeJson(type: MessageType, text: string): Uint8Array {
-  const tokens = new Tokens(text);
+  const tokens = new Tokenizer(text);
   return encode(type, tokens.peek() === '' ? {} : readMessage(type, tokens));
 }
 
-/** A text is read without a pause, so this limits how long others wait. A transaction of 128 operations has about 1,000. */
+/**
+ * Parsing blocks the event loop, so the number of values has a limit. A transaction of 128 operations has
+ * about 1,000.
+ */
 const VALUES_MAX = 32_768;
 /** A string that needs no decoding: printable ASCII without escapes. */
 const PLAIN_STRING = /"[ !#-[\]-~]*"/y;
 const SPACE = /[ \t\r\n]*/y;
-const WORD = /true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+const LITERAL = /true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 
-class Tokens {
+class Tokenizer {
   readonly #text: string;
-  #at = 0;
+  #offset = 0;
   #depth = 0;
   #values = 0;
 
@@ -37,17 +45,17 @@ class Tokens {
     this.#text = text;
   }
 
-  /** The first character of the next token; empty at the end. */
+  /** Returns the first character of the next token, or an empty string at the end. */
   peek(): string {
-    SPACE.lastIndex = this.#at;
+    SPACE.lastIndex = this.#offset;
     SPACE.test(this.#text);
-    this.#at = SPACE.lastIndex;
-    return this.#text.charAt(this.#at);
+    this.#offset = SPACE.lastIndex;
+    return this.#text.charAt(this.#offset);
   }
 
   /** Reads an object. `member` must read one value. */
   object(member: (name: string) => void): void {
-    this.#items('{', '}', () => {
+    this.#readItems('{', '}', () => {
       const name = this.string();
       this.#expect(':');
       member(name);
@@ -56,22 +64,22 @@ class Tokens {
 
   /** Reads an array. `item` must read one value. */
   array(item: () => void): void {
-    this.#items('[', ']', item);
+    this.#readItems('[', ']', item);
   }
 
   string(): string {
     this.#expect('"');
-    const start = this.#at - 1;
+    const start = this.#offset - 1;
     PLAIN_STRING.lastIndex = start;
     if (PLAIN_STRING.test(this.#text)) {
-      this.#at = PLAIN_STRING.lastIndex;
-      return this.#text.slice(start + 1, this.#at - 1);
+      this.#offset = PLAIN_STRING.lastIndex;
+      return this.#text.slice(start + 1, this.#offset - 1);
     }
     do {
-      this.#at = this.#text.indexOf('"', this.#at) + 1;
-      if (this.#at === 0) throw new InvalidJson('the JSON ends within a string');
-    } while (this.#isEscaped(this.#at - 1));
-    const bytes = Buffer.from(this.#text.slice(start, this.#at), 'latin1');
+      this.#offset = this.#text.indexOf('"', this.#offset) + 1;
+      if (this.#offset === 0) throw new InvalidJson('the JSON ends within a string');
+    } while (this.#isEscaped(this.#offset - 1));
+    const bytes = Buffer.from(this.#text.slice(start, this.#offset), 'latin1');
     if (!isUtf8(bytes)) throw this.#unexpected('UTF-8');
     try {
       return JSON.parse(bytes.toString()) as string;
@@ -80,14 +88,14 @@ class Tokens {
     }
   }
 
-  /** A number, `true`, `false` or `null`, as it is written. */
-  word(): string {
+  /** Reads a number, `true`, `false` or `null`, and returns its text. */
+  literal(): string {
     this.peek();
-    WORD.lastIndex = this.#at;
-    const [word] = WORD.exec(this.#text) ?? [];
-    if (word === undefined) throw this.#unexpected('a value');
-    this.#at += word.length;
-    return word;
+    LITERAL.lastIndex = this.#offset;
+    const [literal] = LITERAL.exec(this.#text) ?? [];
+    if (literal === undefined) throw this.#unexpected('a value');
+    this.#offset += literal.length;
+    return literal;
   }
 
   skipValue(): void {
@@ -95,10 +103,10 @@ class Tokens {
     if (first === '{') this.object(() => this.skipValue());
     else if (first === '[') this.array(() => this.skipValue());
     else if (first === '"') this.string();
-    else this.word();
+    else this.literal();
   }
 
-  #items(open: string, close: string, item: () => void): void {
+  #readItems(open: string, close: string, item: () => void): void {
     this.#expect(open);
     // A list of messages takes two levels.
     if (++this.#depth > 2 * DEPTH_MAX) throw new TooComplex();
@@ -107,50 +115,52 @@ class Tokens {
       if (++this.#values > VALUES_MAX) throw new TooComplex(`${VALUES_MAX} values`);
       item();
     }
-    this.#at += 1;
+    this.#offset += 1;
     this.#depth -= 1;
   }
 
-  #isEscaped(at: number): boolean {
-    let before = at;
+  #isEscaped(offset: number): boolean {
+    let before = offset;
     while (this.#text[before - 1] === '\\') before -= 1;
-    return (at - before) % 2 === 1;
+    return (offset - before) % 2 === 1;
   }
 
   #expect(character: string): void {
     if (this.peek() !== character) throw this.#unexpected(character);
-    this.#at += 1;
+    this.#offset += 1;
   }
 
-  #unexpected(wanted: string): InvalidJson {
-    return new InvalidJson(`invalid JSON: expected ${wanted} at byte ${this.#at}`);
+  #unexpected(expected: string): InvalidJson {
+    return new InvalidJson(`invalid JSON: expected ${expected} at byte ${this.#offset}`);
   }
 }
 
-/** Returns what `encode` takes. */
-function readMessage(type: MessageType, tokens: Tokens): object {
+/** Reads a JSON object into the form that `encode` takes. */
+function readMessage(type: MessageType, tokens: Tokenizer): object {
   const message: Record<string, unknown> = {};
   const seen = new Set<string>();
-  const once = (name: string): void => {
+  const rejectDuplicate = (name: string): void => {
     if (seen.has(name)) throw new InvalidJson(`${name} is given more than once`);
     seen.add(name);
   };
   tokens.object((name) => {
     // A field has its name of the .proto file, and the same in lowerCamelCase.
-    const field = type.fields.find((each) => each.protoName === name || each.name === name);
-    if (field !== undefined) once(field.protoName);
+    const field = type.fields.find(
+      (candidate) => candidate.protoName === name || candidate.name === name,
+    );
+    if (field !== undefined) rejectDuplicate(field.protoName);
     // `null` is the only value that begins with this letter. It means that the field is not set.
     if (field === undefined || tokens.peek() === 'n') {
       tokens.skipValue();
       return;
     }
-    if (field.oneof !== '') once(field.oneof);
+    if (field.oneof !== '') rejectDuplicate(field.oneof);
     message[field.name] = field.isRepeated ? readList(field, tokens) : readValue(field, tokens);
   });
   return message;
 }
 
-function readList(field: Field, tokens: Tokens): unknown[] {
+function readList(field: Field, tokens: Tokenizer): unknown[] {
   const list: unknown[] = [];
   tokens.array(() => list.push(readValue(field, tokens)));
   return list.filter((value) => value !== undefined);
@@ -159,8 +169,8 @@ function readList(field: Field, tokens: Tokens): unknown[] {
 /** The type in the .proto file, for the kinds with another name. */
 const PROTO_TYPES: Partial<Record<Field['kind'], string>> = { id: 'int64', unsignedId: 'uint64' };
 
-/** Undefined: the value is ignored. */
-function readValue(field: Field, tokens: Tokens): unknown {
+/** Returns undefined for a value that is ignored, which is an unknown name in an enum. */
+function readValue(field: Field, tokens: Tokenizer): unknown {
   if (field.type !== null) return readMessage(field.type(), tokens);
   const type = PROTO_TYPES[field.kind] ?? field.kind;
   const first = tokens.peek();
@@ -169,23 +179,26 @@ function readValue(field: Field, tokens: Tokens): unknown {
   return value;
 }
 
-/** `names`: of an enum. Null: the value does not fit the type. */
-function readScalar(type: string, names: Field['values'], tokens: Tokens): unknown {
+/** `enumValues` is null unless the field is an enum. Returns null if the value does not fit the type. */
+function readScalar(type: string, enumValues: Field['values'], tokens: Tokenizer): unknown {
   const isText = tokens.peek() === '"';
-  const value = isText ? tokens.string() : tokens.word();
-  if (names !== null) {
-    if (!isText) return integerOf(value, 'int32');
-    return Object.hasOwn(names, value) ? names[value] : undefined;
+  const value = isText ? tokens.string() : tokens.literal();
+  if (enumValues !== null) {
+    if (!isText) return parseInteger(value, 'int32');
+    return Object.hasOwn(enumValues, value) ? enumValues[value] : undefined;
   }
-  if (type === 'bytes') return isText ? bytesOf(value) : null;
+  if (type === 'bytes') return isText ? parseBase64(value) : null;
   if (type === 'string') return isText && !/\p{Surrogate}/u.test(value) ? value : null;
   if (type === 'bool')
     return isText || !['true', 'false'].includes(value) ? null : value === 'true';
-  return integerOf(value, type);
+  return parseInteger(value, type);
 }
 
-/** Base64 with either alphabet of RFC 4648, with or without padding. Line breaks are skipped, but count for the padding. */
-function bytesOf(text: string): Buffer | null {
+/**
+ * Decodes base64 with either alphabet of RFC 4648, with or without padding. Line breaks are skipped, but
+ * count for the padding. Returns null for an invalid text.
+ */
+function parseBase64(text: string): Buffer | null {
   const data = text.replace(/[\r\n]/g, '');
   const alphabet = /[-_]/.test(data) ? /^[-\w]*={0,2}$/ : /^[+/A-Za-z0-9]*={0,2}$/;
   const hasRightLength =
@@ -198,14 +211,17 @@ const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
 /** Longer texts are refused, because the time for a BigInt grows quickly with its length. */
 const NUMBER_LENGTH_MAX = 100;
 
-/** Any JSON number whose exact value is an integer of this type, such as `1.0` or `1e3`. */
-function integerOf(text: string, type: string): bigint | null {
+/**
+ * Accepts any JSON number whose exact value is an integer of this type, such as `1.0` or `1e3`. Otherwise it
+ * returns null.
+ */
+function parseInteger(text: string, type: string): bigint | null {
   const [, unsigned, bits] = INTEGER_TYPE.exec(type) ?? [];
   if (bits === undefined) throw new TypeError(`the gateway can't read fields of type ${type}`);
   const parts = text.length > NUMBER_LENGTH_MAX ? null : NUMBER.exec(text);
   if (parts === null) return null;
-  const [, sign = '', whole = '', fraction = '', exponent = '0'] = parts;
-  const digits = BigInt(sign + whole + fraction);
+  const [, sign = '', integerPart = '', fraction = '', exponent = '0'] = parts;
+  const digits = BigInt(sign + integerPart + fraction);
   if (digits === 0n) return 0n;
   const shift = Number(exponent) - fraction.length;
   if (Math.abs(shift) > NUMBER_LENGTH_MAX) return null;
@@ -220,7 +236,7 @@ function integerOf(text: string, type: string): bigint | null {
 /** Cuts a stream of JSON objects into the texts of single objects. It looks at each character once. */
 export class ObjectSplitter {
   /** The beginning of the next object. */
-  readonly rest = new CollectedText();
+  readonly rest = new TextBuffer();
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
@@ -228,18 +244,18 @@ export class ObjectSplitter {
   /** Yields the objects that end in this part. Throws InvalidJson for anything but space between objects. */
   *add(part: string): Generator<string> {
     let start = 0;
-    for (let at = 0; at < part.length; at += 1) {
-      const character = part.charAt(at);
+    for (let offset = 0; offset < part.length; offset += 1) {
+      const character = part.charAt(offset);
       if (this.#depth === 0 && character !== '{') {
         if (!' \t\r\n'.includes(character)) throw new InvalidJson('invalid JSON: expected {');
-        start = at + 1;
+        start = offset + 1;
       } else if (this.#isEscaped) this.#isEscaped = false;
       else if (character === '"') this.#isInString = !this.#isInString;
       else if (this.#isInString) this.#isEscaped = character === '\\';
       else if (character === '{') this.#depth += 1;
       else if (character === '}' && --this.#depth === 0) {
-        const text = this.rest.take() + part.slice(start, at + 1);
-        start = at + 1;
+        const text = this.rest.take() + part.slice(start, offset + 1);
+        start = offset + 1;
         yield text;
       }
     }

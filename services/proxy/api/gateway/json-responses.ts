@@ -1,4 +1,8 @@
-/** Converts an encoded response to the JSON of etcd's gateway. Source: "ProtoJSON Format" in the documentation of Protocol Buffers. */
+/**
+ * Converts an encoded response to the JSON that etcd's gateway would send, for calls.ts. A long response is
+ * converted piece by piece, so that it neither blocks the proxy nor fills its heap. Source: "ProtoJSON
+ * Format" in the documentation of Protocol Buffers.
+ */
 import {
   decodeViews,
   iterateFields,
@@ -7,29 +11,32 @@ import {
   type MessageType,
 } from '../../../../core/protobuf/index.js';
 
-/** Names are those of the .proto files, and default values are left out. Throws a `MalformedMessage`. */
-export function jsonOf(type: MessageType, response: Uint8Array): string {
-  return JSON.stringify(objectOf(type, decodeViews(type, response)));
+/**
+ * Converts a response at once. Names are those of the .proto files, and default values are left out. Throws a
+ * `MalformedMessage`.
+ */
+export function toJson(type: MessageType, response: Uint8Array): string {
+  return JSON.stringify(toJsonObject(type, decodeViews(type, response)));
 }
 
 /** A longer message is converted in pieces. */
-export const WHOLE_BYTES_MAX = 256 * 1024;
+export const UNSPLIT_BYTES_MAX = 256 * 1024;
 
 /**
- * The same JSON in pieces, each made when it is needed. The whole text of a long list, or all its objects, may not fit into the heap.
- * The list comes before the other members.
+ * Yields the same JSON in pieces, each made when it is needed. A long message is split at the elements of its
+ * list, which then comes before its other fields.
  */
-export function* jsonPiecesOf(
+export function* toJsonPieces(
   type: MessageType,
   message: Uint8Array,
-  wholeBytesMax = WHOLE_BYTES_MAX,
+  unsplitBytesMax = UNSPLIT_BYTES_MAX,
 ): Iterable<string> {
-  const isLong = message.length > wholeBytesMax;
+  const isLong = message.length > unsplitBytesMax;
   const list = type.fields.find(
     (field) => field.isRepeated && (field.type !== null || field.kind === 'bytes'),
   );
   if (isLong && list !== undefined) {
-    yield* piecesWithList(type, list, message, wholeBytesMax);
+    yield* splitAtList(type, list, message, unsplitBytesMax);
     return;
   }
   // The result of an operation in a transaction has one field, which may have a list.
@@ -37,42 +44,42 @@ export function* jsonPiecesOf(
   const field = only && other === undefined ? type.byNumber[only.number] : undefined;
   if (only && field?.type) {
     yield `{"${field.protoName}":`;
-    yield* jsonPiecesOf(field.type(), only.content, wholeBytesMax);
+    yield* toJsonPieces(field.type(), only.content, unsplitBytesMax);
     yield '}';
-  } else yield jsonOf(type, message);
+  } else yield toJson(type, message);
 }
 
-function* piecesWithList(
+function* splitAtList(
   type: MessageType,
   list: Field,
   message: Uint8Array,
-  wholeBytesMax: number,
+  unsplitBytesMax: number,
 ): Iterable<string> {
-  const others: Uint8Array[] = [];
+  const otherFields: Uint8Array[] = [];
   let isEmpty = true;
   for (const { number, whole, content } of iterateFields(message)) {
     if (number !== list.number) {
-      others.push(whole);
+      otherFields.push(whole);
       continue;
     }
     yield isEmpty ? `{"${list.protoName}":[` : ',';
     isEmpty = false;
-    if (list.type === null) yield JSON.stringify(valueOf(list, content));
-    else yield* jsonPiecesOf(list.type(), content, wholeBytesMax);
+    if (list.type === null) yield JSON.stringify(toJsonValue(list, content));
+    else yield* toJsonPieces(list.type(), content, unsplitBytesMax);
   }
-  const rest = jsonOf(type, Buffer.concat(others));
+  const rest = toJson(type, Buffer.concat(otherFields));
   if (isEmpty) yield rest;
   else yield rest === '{}' ? ']}' : `],${rest.slice(1)}`;
 }
 
-function objectOf({ fields }: MessageType, message: unknown): object {
+function toJsonObject({ fields }: MessageType, message: unknown): object {
   const object: Record<string, unknown> = {};
   for (const field of fields) {
     const value = (message as Readonly<Record<string, unknown>>)[field.name];
     if (value === undefined || (field.oneof === '' && isDefault(value))) continue;
     object[field.protoName] = Array.isArray(value)
-      ? value.map((element) => valueOf(field, element))
-      : valueOf(field, value);
+      ? value.map((element) => toJsonValue(field, element))
+      : toJsonValue(field, value);
   }
   return object;
 }
@@ -80,12 +87,12 @@ function objectOf({ fields }: MessageType, message: unknown): object {
 const isDefault = (value: unknown): boolean =>
   value === 0 || value === false || (value as { readonly length?: number }).length === 0;
 
-function valueOf({ kind, type, values }: Field, value: unknown): unknown {
-  if (type !== null) return objectOf(type(), value);
+function toJsonValue({ kind, type, values }: Field, value: unknown): unknown {
+  if (type !== null) return toJsonObject(type(), value);
   if (values !== null) return Object.keys(values).find((name) => values[name] === value) ?? value;
   if (value instanceof Uint8Array) {
     return Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64');
   }
-  // Numbers of 64 bits are text.
+  // ProtoJSON writes 64-bit numbers as strings.
   return kind === 'bool' || kind === 'uint32' ? value : String(value);
 }

@@ -1,21 +1,25 @@
-/** The pages that etcd has beside its API, on the port for clients and on the HTTP port. */
+/**
+ * Serves the HTTP paths that etcd has for monitoring: /health, /livez, /readyz, /metrics, /version and
+ * /debug/vars. So probes and scrapers that were set up for etcd work with the proxy. Both the client port and
+ * the HTTP port serve them.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../../../core/api/version.js';
 import { failResponse, send, type Metrics } from '../../../../runtime/telemetry/index.js';
 import {
-  checksAt,
-  checksPage,
-  healthPage,
-  readsFor,
+  findChecks,
+  renderChecks,
+  renderHealth,
+  listRequiredReads,
   type Consistency,
   type HealthPage,
   type Probe,
 } from '../core/health-endpoints.js';
-import { failureOf } from '../errors.js';
+import { toApiFailure } from '../errors.js';
 import type { ApiCall } from '../handler.js';
 import { OpenCall } from '../open-call.js';
 
-export interface PageDependencies {
+export interface MonitoringDependencies {
   readonly metrics: Metrics;
   /** Whether a node knows a leader, and the proxy is not cut off from it. */
   readonly hasLeader: () => boolean;
@@ -26,36 +30,37 @@ export interface PageDependencies {
 interface Page {
   readonly status: number;
   readonly text: string;
-  /** Default: plain text. */
+  /** The content type. The default is plain text. */
   readonly type?: string;
 }
 
 type Read = (consistency: Consistency) => Promise<Probe>;
 
-const READ_MS_MAX = 5_000;
+const PROBE_TIMEOUT_MS = 5_000;
 
-/** Returns false for any other page. */
-export function answerEtcdPage(
+/** Answers the request and returns true, or returns false if its path is not one of these. */
+export function answerMonitoring(
   request: IncomingMessage,
   response: ServerResponse,
-  dependencies: PageDependencies,
+  dependencies: MonitoringDependencies,
 ): boolean {
   const [path = '', query = ''] = (request.url ?? '').split('?', 2);
   const read: Read = (consistency) => probe(dependencies, consistency, request);
-  const make = pageAt(path, new URLSearchParams(query), dependencies.metrics, read);
-  if (make === null) return false;
+  const render = findRenderer(path, new URLSearchParams(query), dependencies.metrics, read);
+  if (render === null) return false;
   if (request.method !== 'GET' && path !== '/metrics') {
     response.setHeader('allow', 'GET');
     send(response, 405, 'Method Not Allowed\n');
     return true;
   }
-  Promise.resolve(make())
+  Promise.resolve(render())
     .then(({ status, text, type }) => send(response, status, text, type))
     .catch(failResponse(response, path));
   return true;
 }
 
-function pageAt(
+/** Returns the function that builds the response for a path, or null for an unknown path. */
+function findRenderer(
   path: string,
   query: URLSearchParams,
   metrics: Metrics,
@@ -67,26 +72,29 @@ function pageAt(
       const cluster = `${ETCD_CLUSTER_VERSION}.0`;
       return () => jsonPage({ etcdserver: ETCD_VERSION, etcdcluster: cluster, storage: cluster });
     }
-    // Go's page also has the command line, which may contain secrets.
+    // etcd also shows its command line here. We leave that out, because it may contain secrets.
     case '/debug/vars':
       return () => jsonPage({ memstats: memoryStatistics() });
     case '/metrics':
       return async () => ({ status: 200, text: await metrics.text(), type: metrics.contentType });
     case '/health': {
       const consistency = query.get('serializable') === 'true' ? 'serializable' : 'linearizable';
-      return async () => withStatus(healthPage(await read(consistency), excluded));
+      return async () => withStatus(renderHealth(await read(consistency), excluded));
     }
   }
-  const names = checksAt(path, excluded);
+  const names = findChecks(path, excluded);
   if (names === null) return null;
   return async () => {
-    const reads = readsFor(names).map(async (each) => [each, await read(each)] as const);
-    return withStatus(checksPage(names, new Map(await Promise.all(reads)), query.has('verbose')));
+    const reads = listRequiredReads(names).map(
+      async (consistency) => [consistency, await read(consistency)] as const,
+    );
+    return withStatus(renderChecks(names, new Map(await Promise.all(reads)), query.has('verbose')));
   };
 }
 
+/** Tests whether the cluster answers a read, by reading its alarms. */
 async function probe(
-  { hasLeader, alarms }: PageDependencies,
+  { hasLeader, alarms }: MonitoringDependencies,
   consistency: Consistency,
   { socket }: IncomingMessage,
 ): Promise<Probe> {
@@ -94,19 +102,19 @@ async function probe(
   if (isLinearizable && !hasLeader()) return { type: 'no-leader' };
   const call = new OpenCall(
     { address: String(socket.remoteAddress) },
-    Date.now() + READ_MS_MAX,
+    Date.now() + PROBE_TIMEOUT_MS,
     [],
   );
   try {
     return { type: 'answered', alarms: await alarms(isLinearizable, call) };
   } catch (error) {
-    return { type: 'failed', message: failureOf(error).message };
+    return { type: 'failed', message: toApiFailure(error).message };
   } finally {
     call.end();
   }
 }
 
-/** In bytes, with the names that Go has for them. */
+/** Returns the memory of this process in bytes, under the names that Go uses. */
 function memoryStatistics(): object {
   const { heapUsed, heapTotal, rss } = process.memoryUsage();
   return { Alloc: heapUsed, HeapAlloc: heapUsed, HeapSys: heapTotal, Sys: rss };

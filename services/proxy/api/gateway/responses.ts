@@ -1,15 +1,18 @@
-/** Writes the responses of the JSON gateway. */
+/**
+ * Writes the HTTP responses of the JSON gateway, with the statuses and the error format of etcd's gateway. It
+ * writes only as fast as the client reads, and drops a stalled client when the proxy is short of memory.
+ */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { status } from '@grpc/grpc-js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import type { ApiFailure } from '../errors.js';
 
 export interface Failure extends ApiFailure {
-  /** Default: the HTTP status that etcd has for `status`. */
+  /** The HTTP status. By default it is the one that etcd has for the gRPC `status`. */
   readonly http?: number;
 }
 
-/** The HTTP status for a gRPC status, as in etcd's gateway; 500 for all others. */
+/** The HTTP status for each gRPC status, as in etcd's gateway. All others get 500. */
 const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
   [status.INVALID_ARGUMENT]: 400,
   [status.FAILED_PRECONDITION]: 400,
@@ -27,9 +30,11 @@ const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
 };
 
 const JSON_HEADERS = { 'content-type': 'application/json', 'x-content-type-options': 'nosniff' };
-/** A client must take this many bytes within the time limit. */
+/**
+ * Responses are written in pieces of this size. A client counts as stalled if it does not read one in time.
+ */
 const PIECE_BYTES = 64 * 1024;
-/** How long a client that still sends may take to read the response, ms. */
+/** If a client still sends its request this long after the response, its connection is closed. */
 const CLOSING_MS = 1_000;
 
 /** A connection is closed if its client takes nothing for this time while others need the memory of its response. */
@@ -38,7 +43,7 @@ export interface StalledReaders {
   isShortOfMemory(): boolean;
 }
 
-/** Where a call writes its responses. */
+/** Where a call writes its responses: an HTTP response, or a WebSocket. */
 export type Output = Pick<
   GatewayResponse,
   'refuse' | 'sendInPieces' | 'sendResult' | 'endStream'
@@ -57,20 +62,25 @@ export class GatewayResponse {
     this.#stalled = stalled;
   }
 
-  /** The whole response to a unary call. */
+  /** Sends the complete response to a unary call. */
   send(text: string, http = 200, headers: OutgoingHttpHeaders = JSON_HEADERS): void {
     if (this.#response.headersSent) return;
     this.#response.writeHead(http, { ...headers, 'content-length': Buffer.byteLength(text) });
     this.#end(text);
   }
 
-  /** A long response to a unary call. It takes each piece when the client has room for it, and lets other calls run in between. */
+  /**
+   * Sends a long response to a unary call. It takes each piece when the client has room for it, and lets
+   * other calls run in between.
+   */
   async sendInPieces(pieces: Iterable<string>): Promise<void> {
     const response = this.#response;
     if (response.headersSent) return;
     response.writeHead(200, JSON_HEADERS);
     try {
-      this.#end(await writePieces(pieces, (text, sent) => this.#write(Buffer.from(text), sent)));
+      this.#end(
+        await writePieces(pieces, (text, onSent) => this.#write(Buffer.from(text), onSent)),
+      );
     } catch (error) {
       response.destroy();
       throw error;
@@ -79,16 +89,20 @@ export class GatewayResponse {
 
   refuse(failure: Failure): void {
     const { status: code, message } = failure;
-    this.send(JSON.stringify({ code, message }), httpOf(failure), headersOf(failure));
+    this.send(
+      JSON.stringify({ code, message }),
+      toHttpStatus(failure),
+      createErrorHeaders(failure),
+    );
   }
 
-  /** One message of a stream. The next one must wait for `sent`. */
-  sendResult(json: string, sent: () => void): void {
+  /** Sends one message of a stream. The next one must wait for `onSent`. */
+  sendResult(json: string, onSent: () => void): void {
     if (!this.#response.headersSent) this.#response.writeHead(200, JSON_HEADERS);
-    this.#write(Buffer.from(`{"result":${json}}\n`), sent);
+    this.#write(Buffer.from(`{"result":${json}}\n`), onSent);
   }
 
-  /** `failure` null: the stream ends without an error. */
+  /** Ends a stream, with success if `failure` is null. */
   endStream(failure: Failure | null): void {
     const response = this.#response;
     if (failure === null) {
@@ -96,8 +110,8 @@ export class GatewayResponse {
       this.#end('');
       return;
     }
-    const http = httpOf(failure);
-    if (!response.headersSent) response.writeHead(http, headersOf(failure));
+    const http = toHttpStatus(failure);
+    if (!response.headersSent) response.writeHead(http, createErrorHeaders(failure));
     const { status: code, message } = failure;
     this.#end(`${JSON.stringify({ error: { code, message } })}\n`);
   }
@@ -114,7 +128,7 @@ export class GatewayResponse {
     this.#isEnded = true;
   }
 
-  #write(bytes: Buffer, sent: () => void): void {
+  #write(bytes: Buffer, onSent: () => void): void {
     if (this.#isEnded) return;
     const response = this.#response;
     const writeFrom = (start: number): void => {
@@ -124,12 +138,12 @@ export class GatewayResponse {
         this.#afterDrain(() => writeFrom(at + PIECE_BYTES));
         return;
       }
-      sent();
+      onSent();
     };
     writeFrom(0);
   }
 
-  #afterDrain(goOn: () => void): void {
+  #afterDrain(resume: () => void): void {
     const response = this.#response;
     const timer = setInterval(() => {
       if (this.#stalled.isShortOfMemory()) response.destroy();
@@ -138,7 +152,7 @@ export class GatewayResponse {
     response.once('close', stop).once('drain', () => {
       stop();
       response.off('close', stop);
-      goOn();
+      resume();
     });
   }
 }
@@ -146,27 +160,28 @@ export class GatewayResponse {
 /** Writes the pieces in turns of the event loop, each when the one before was sent. Returns the rest, which is short. */
 export async function writePieces(
   pieces: Iterable<string>,
-  write: (text: string, sent: () => void) => void,
+  write: (text: string, onSent: () => void) => void,
 ): Promise<string> {
   let text = '';
   for (const piece of pieces) {
     text += piece;
     if (text.length < PIECE_BYTES) continue;
-    // If the connection is closed meanwhile, this never goes on, and is collected as garbage.
-    await new Promise((sent) => write(text, () => setImmediate(sent)));
+    // If the connection closes, this promise never settles, and the garbage collector frees the rest.
+    await new Promise((onSent) => write(text, () => setImmediate(onSent)));
     text = '';
   }
   return text;
 }
 
-const httpOf = (failure: Failure): number => failure.http ?? HTTP_STATUS[failure.status] ?? 500;
+const toHttpStatus = (failure: Failure): number =>
+  failure.http ?? HTTP_STATUS[failure.status] ?? 500;
 
-function headersOf(failure: Failure): OutgoingHttpHeaders {
+function createErrorHeaders(failure: Failure): OutgoingHttpHeaders {
   const headers = {
     ...JSON_HEADERS,
     [OUTCOME_TRAILER]: failure.outcome,
     [CODE_TRAILER]: failure.code,
   };
-  if (httpOf(failure) !== 401) return headers;
+  if (toHttpStatus(failure) !== 401) return headers;
   return { ...headers, 'www-authenticate': failure.message.replace(/[^ -~]/g, '?') };
 }

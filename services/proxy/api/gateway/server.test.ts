@@ -7,7 +7,7 @@ import { joined } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { RequestMemory } from '../../../../runtime/rpc/limits/request-memory.js';
 import type { Endpoint } from '../dispatch.js';
 import type { UnaryHandler as Handler } from '../handler.js';
-import { jsonGateway } from './server.js';
+import { createJsonGateway } from './server.js';
 
 const silent: Handler = () => new Promise(() => undefined);
 
@@ -28,7 +28,7 @@ async function afterSending<Result>(
     },
   ];
   const stalled = { stalledReaderMs: 100, isShortOfMemory: () => true };
-  const gateway = jsonGateway(
+  const gateway = createJsonGateway(
     endpoints,
     { memory: new RequestMemory(1_000), messageBytesMax: 10_000 },
     () => false,

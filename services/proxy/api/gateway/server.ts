@@ -9,49 +9,50 @@ import { requestShape } from '../../../../runtime/rpc/limits/shapes.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '../../../../runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
 import { answerCall, refusal } from './calls.js';
-import { addCorsHeaders, originProblem } from './headers.js';
+import { addCorsHeaders, checkOrigin } from './headers.js';
 import { GatewayResponse, type StalledReaders } from './responses.js';
-import { answerWebSocket, upgradingOnly } from './websocket.js';
+import { answerWebSocket, restrictUpgrades } from './websocket.js';
 
 /**
- * Give it connections with `emit('connection', socket)`. The limits are those of the port, whose largest message has room for
- * base64. `others`: answers other paths, and returns false for those that it does not know. `origins`: the web pages that may call it.
+ * Creates the HTTP server. It does not listen: the client port hands it connections with `emit('connection',
+ * socket)`, and shares its limits with it. `handleOtherPath` answers the paths outside /v3/, and returns false for
+ * unknown ones. `origins` lists the web pages that may call the API.
  */
-export function jsonGateway(
+export function createJsonGateway(
   endpoints: readonly Endpoint[],
   { memory, messageBytesMax }: Pick<GrpcServer, 'memory' | 'messageBytesMax'>,
-  others: (request: IncomingMessage, response: ServerResponse) => boolean,
+  handleOtherPath: (request: IncomingMessage, response: ServerResponse) => boolean,
   stalled: StalledReaders,
   origins: readonly string[] = [],
 ): Server {
   const byPath = new Map<string, Endpoint>(
     endpoints.flatMap((each) => (each.method.http ?? []).map((path) => [`/v3/${path}`, each])),
   );
-  const port = {
+  const portSettings = {
     limits: { memory, shapeOf: requestShape },
     bodyBytesMax: messageBytesMax,
     origins,
   };
   const answer = (request: IncomingMessage, response: ServerResponse): void => {
-    const path = pathOf(request);
+    const path = normalizePath(request);
     const endpoint = byPath.get(path);
     const output = new GatewayResponse(response, stalled);
     addCorsHeaders(request, response, origins);
-    const problem = originProblem(request, origins);
+    const problem = checkOrigin(request, origins);
     if (request.method === 'OPTIONS' && problem === null) output.send('', 200, {});
     else if (!path.startsWith('/v3/')) {
-      if (!others(request, response)) send(response, 404, '404 page not found\n');
+      if (!handleOtherPath(request, response)) send(response, 404, '404 page not found\n');
     } else if (endpoint === undefined) output.refuse(refusal('path-not-found', 'Not Found', 404));
     else if (problem !== null) output.refuse(refusal('permission-denied', problem, 403));
     else if (request.method !== 'POST')
       output.refuse(refusal('unimplemented', 'Method Not Allowed', 501));
-    else answerCall({ ...port, endpoint, request, body: request, response, output });
+    else answerCall({ ...portSettings, endpoint, request, body: request, response, output });
   };
   const isWebSocket = (request: IncomingMessage): boolean =>
     request.headers.upgrade?.toLowerCase() === 'websocket' &&
-    byPath.has(pathOf(request)) &&
-    originProblem(request, origins) === null;
-  const options = { ...HTTP_OPTIONS, IncomingMessage: upgradingOnly(isWebSocket) };
+    byPath.has(normalizePath(request)) &&
+    checkOrigin(request, origins) === null;
+  const options = { ...HTTP_OPTIONS, IncomingMessage: restrictUpgrades(isWebSocket) };
   const server = createServer(options, guardedHttp('the JSON gateway', answer));
   const webSockets = new WebSocketServer({
     noServer: true,
@@ -60,18 +61,19 @@ export function jsonGateway(
     handleProtocols: (offered) => offered.has('Bearer') && 'Bearer',
   });
   server.on('upgrade', (request, socket, head) => {
-    const endpoint = byPath.get(pathOf(request)) as Endpoint;
+    const endpoint = byPath.get(normalizePath(request)) as Endpoint;
     webSockets.handleUpgrade(request, socket, head, (webSocket) =>
-      answerWebSocket(webSocket, { ...port, endpoint, request }, stalled),
+      answerWebSocket(webSocket, { ...portSettings, endpoint, request }, stalled),
     );
   });
   server.once('close', () => webSockets.clients.forEach((each) => each.terminate()));
-  // It has no port of its own. Node keeps track of connections only after this event.
+  // Node.js tracks the connections of a server only after this event, and this server never listens by
+  // itself.
   server.emit('listening');
   return server;
 }
 
-/** Clients of etcd 3.3 use the prefix /v3beta. */
-function pathOf({ url = '' }: IncomingMessage): string {
+/** Returns the path without its query. The prefix /v3beta, which clients of etcd 3.3 use, becomes /v3. */
+function normalizePath({ url = '' }: IncomingMessage): string {
   return (url.split('?', 1)[0] ?? '').replace(/^\/v3beta\//, '/v3/');
 }

@@ -1,24 +1,27 @@
-const EMPTY = Buffer.alloc(0);
-
 /**
- * A text that arrives in parts, with one character for each byte. Joined strings would take 32 bytes of the heap for each part,
- * and a client can send parts of one byte.
+ * Collects the body of a request while it arrives in parts, for the JSON gateway. The text has one character
+ * for each byte. It is kept in a growing buffer, because joined strings take 32 bytes of the heap for each
+ * part, and a hostile client can send parts of one byte.
  */
-export class CollectedText {
+
+const EMPTY = Buffer.alloc(0);
+const GROWTH_FACTOR = 1.5;
+
+export class TextBuffer {
   length = 0;
   #bytes = EMPTY;
 
   add(part: string): void {
     const needed = this.length + part.length;
     if (needed > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(Math.max(needed, Math.ceil(1.5 * this.length)));
+      const larger = Buffer.allocUnsafe(Math.max(needed, Math.ceil(GROWTH_FACTOR * this.length)));
       this.#bytes.copy(larger, 0, 0, this.length);
       this.#bytes = larger;
     }
     this.length += this.#bytes.write(part, this.length, 'latin1');
   }
 
-  /** Returns the text, and begins a new one. */
+  /** Returns the text, and empties the buffer. */
   take(): string {
     const text = this.#bytes.toString('latin1', 0, this.length);
     this.clear();

@@ -9,7 +9,7 @@ import { admit, ConnectionLimit } from '../../../../runtime/rpc/limits/connectio
 import { RequestMemory } from '../../../../runtime/rpc/limits/request-memory.js';
 import type { Endpoint } from '../dispatch.js';
 import { apiError } from '../errors.js';
-import { jsonGateway } from './server.js';
+import { createJsonGateway } from './server.js';
 
 const { LeaseKeepAlive, Authenticate } = METHODS;
 const ENDPOINTS: Endpoint[] = [
@@ -34,7 +34,7 @@ const ENDPOINTS: Endpoint[] = [
 
 const stalled = { stalledReaderMs: 30_000, isShortOfMemory: () => false };
 const limits = { memory: new RequestMemory(20_000), messageBytesMax: 100_000 };
-const gateway = jsonGateway(ENDPOINTS, limits, () => false, stalled, ['http://allowed']);
+const gateway = createJsonGateway(ENDPOINTS, limits, () => false, stalled, ['http://allowed']);
 const server = createServer((socket) => gateway.emit('connection', socket));
 let url = '';
 
@@ -48,7 +48,7 @@ afterAll(() => {
 });
 
 /** All messages until the server closes the connection. */
-async function responsesTo(socket: WebSocket, ...requests: string[]): Promise<string[]> {
+async function adaptResponses(socket: WebSocket, ...requests: string[]): Promise<string[]> {
   const responses: string[] = [];
   socket.on('message', (data: Buffer) => responses.push(data.toString()));
   await once(socket, 'open');
@@ -59,7 +59,7 @@ async function responsesTo(socket: WebSocket, ...requests: string[]): Promise<st
 
 test('a stream has one message for each response, and one for its error', async () => {
   expect(
-    await responsesTo(new WebSocket(`${url}/lease/keepalive`), '{"ID":1}', '{"ID":2}', '{}'),
+    await adaptResponses(new WebSocket(`${url}/lease/keepalive`), '{"ID":1}', '{"ID":2}', '{}'),
   ).toEqual([
     '{"result":{"ID":"1"}}',
     '{"result":{"ID":"2"}}',
@@ -71,7 +71,7 @@ test('a page of an allowed origin gives its token as a subprotocol', async () =>
   const socket = new WebSocket(`${url}/auth/authenticate`, ['Bearer', 'secret.1'], {
     origin: 'http://allowed',
   });
-  expect(await responsesTo(socket, '{}')).toEqual(['{"token":"secret.1"}']);
+  expect(await adaptResponses(socket, '{}')).toEqual(['{"token":"secret.1"}']);
 });
 
 test('a page of another origin is refused', async () => {

@@ -1,4 +1,8 @@
-/** Calls of the JSON gateway over a WebSocket, as etcd has them: one message for each request and each response. */
+/**
+ * Serves calls of the JSON gateway over a WebSocket, as etcd does. Browsers need this for streams in both
+ * directions, such as Watch. One connection carries one call, with one message for each request and each
+ * response.
+ */
 import { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
@@ -8,14 +12,15 @@ import { findSlot } from '../../../../runtime/rpc/limits/connection-limit.js';
 import { answerCall, type Exchange } from './calls.js';
 import { writePieces, type Failure, type Output, type StalledReaders } from './responses.js';
 
-/** About the memory that a chunk from the socket takes besides its bytes. */
+/** The approximate memory that a chunk from the socket takes in addition to its bytes. */
 const CHUNK_BYTES = 256;
 
 /**
- * A class for the requests of a server. Node hands over the connection of each request with the header `Upgrade`. But some
- * clients offer HTTP/2 in that way, and must get a usual response. So only requests for which `isWanted` holds are upgrades.
+ * Returns a request class for `createServer` in which only the requests that pass `isWanted` are upgrades.
+ * Node.js would otherwise hand over the connection of every request with the header `Upgrade`. But some
+ * clients offer HTTP/2 in that way, and must get a normal response.
  */
-export function upgradingOnly(
+export function restrictUpgrades(
   isWanted: (request: IncomingMessage) => boolean,
 ): typeof IncomingMessage {
   const offered = new WeakSet<object>();
@@ -32,6 +37,7 @@ export function upgradingOnly(
   return Request;
 }
 
+/** Runs the call of a WebSocket whose handshake is complete. */
 export function answerWebSocket(
   socket: WebSocket,
   exchange: Omit<Exchange, 'body' | 'response' | 'output'>,
@@ -48,24 +54,27 @@ export function answerWebSocket(
   guardListeners(body, fail);
   // The library closes the connection after a frame that is not valid.
   socket.on('error', () => undefined);
-  const delivered = countUnfinished(socket, exchange);
+  const onMessageComplete = countUnfinished(socket, exchange);
   let isComplete = false;
   socket.on('message', (message: Buffer) => {
-    delivered();
+    onMessageComplete();
     if (isComplete) return;
     if (!body.push(message)) socket.pause();
     isComplete = endpoint.kind !== 'duplex';
     if (isComplete) body.push(null);
   });
-  // A client that reads nothing must not make the responses pile up.
+  // Pongs must not pile up for a client that reads nothing.
   socket.on('ping', (data) => {
     if (socket.bufferedAmount === 0) socket.pong(data);
   });
-  request.headers.authorization ??= bearerIn(request);
-  answerCall({ ...exchange, body, response: socket, output: outputTo(socket, stalled) });
+  request.headers.authorization ??= readBearerToken(request);
+  answerCall({ ...exchange, body, response: socket, output: createOutput(socket, stalled) });
 }
 
-/** Counts the bytes of an unfinished message for the memory of the port. Call the result when a message is complete. */
+/**
+ * Counts the bytes of an unfinished message toward the memory of the port. Call the returned function when a
+ * message is complete.
+ */
 function countUnfinished(
   socket: WebSocket,
   { request, endpoint, limits }: Pick<Exchange, 'request' | 'endpoint' | 'limits'>,
@@ -89,11 +98,11 @@ function countUnfinished(
 }
 
 /** A browser can set no header, so it gives its token as the subprotocols `Bearer, TOKEN`. */
-function bearerIn({ headers }: IncomingMessage): string | undefined {
+function readBearerToken({ headers }: IncomingMessage): string | undefined {
   return /^Bearer, *(.+)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1];
 }
 
-function outputTo(socket: WebSocket, stalled: StalledReaders): Output {
+function createOutput(socket: WebSocket, stalled: StalledReaders): Output {
   const write = (text: string, sent: () => void, fin = true): void => {
     const timer = setInterval(() => {
       if (stalled.isShortOfMemory()) socket.terminate();
@@ -104,7 +113,7 @@ function outputTo(socket: WebSocket, stalled: StalledReaders): Output {
     });
   };
   const end = (text: string): void => write(text, () => socket.close());
-  const errorOf = ({ status: code, message }: Failure): object => ({ code, message });
+  const toErrorBody = ({ status: code, message }: Failure): object => ({ code, message });
   return {
     send: end,
     sendInPieces: (pieces) =>
@@ -112,9 +121,9 @@ function outputTo(socket: WebSocket, stalled: StalledReaders): Output {
         socket.terminate();
         throw error;
       }),
-    refuse: (failure) => end(JSON.stringify(errorOf(failure))),
+    refuse: (failure) => end(JSON.stringify(toErrorBody(failure))),
     sendResult: (json, sent) => write(`{"result":${json}}`, sent),
     endStream: (failure) =>
-      failure === null ? socket.close() : end(JSON.stringify({ error: errorOf(failure) })),
+      failure === null ? socket.close() : end(JSON.stringify({ error: toErrorBody(failure) })),
   };
 }

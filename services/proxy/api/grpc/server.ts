@@ -1,4 +1,8 @@
-/** Serves the API over gRPC. Messages stay encoded in both directions. */
+/**
+ * Serves the endpoints of the API over gRPC. It turns each gRPC call into an `ApiCall`, and each error of a
+ * handler into a status with trailers. Messages stay encoded in both directions, because the proxy forwards
+ * most of them unread.
+ */
 import type {
   sendUnaryData,
   Server,
@@ -15,10 +19,10 @@ import {
 } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { NotBegun } from '../cut-off-calls.js';
 import type { Endpoint } from '../dispatch.js';
-import { failureOf } from '../errors.js';
+import { toApiFailure } from '../errors.js';
 import type { UnaryHandler } from '../handler.js';
 import { API_VERSION, HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
-import { requestsFrom, responsesTo } from '../streams.js';
+import { readRequests, adaptResponses } from '../streams.js';
 
 type UnaryCall = ServerUnaryCall<Uint8Array, Uint8Array>;
 /** It has a `request` if the client sends only one. */
@@ -31,21 +35,24 @@ type GrpcCall = Pick<UnaryCall, 'cancelled' | 'getDeadline' | 'getPeer' | 'metad
 
 const TYPES = { unary: 'unary', serverStream: 'serverStream', duplex: 'bidi' } as const;
 
-/** Returns the full names of the services, such as `etcdserverpb.KV`. */
+/** Registers the endpoints. Returns the full names of their services, such as `etcdserverpb.KV`. */
 export function serveGrpc(server: Server, endpoints: readonly Endpoint[]): string[] {
   for (const endpoint of endpoints) {
     const handle =
       endpoint.kind === 'unary'
-        ? unaryHandler(endpoint.handle)
+        ? adaptUnaryHandler(endpoint.handle)
         : (stream: StreamCall) => answerStream(endpoint, stream);
     const { method, kind } = endpoint;
-    server.register(method.path, handle as UntypedHandleCall, asBuffer, asItIs, TYPES[kind]);
+    server.register(method.path, handle as UntypedHandleCall, asBuffer, keepEncoded, TYPES[kind]);
   }
   return [...new Set(endpoints.flatMap(({ method }) => method.path.split('/', 2).slice(1)))];
 }
 
-/** Throws a RelevoError if the request id is malformed. */
-export function callOf(grpc: GrpcCall): OpenCall {
+/**
+ * Reads the caller, the deadline and the metadata of a call. Throws a RelevoError if the request id is
+ * malformed.
+ */
+export function openCall(grpc: GrpcCall): OpenCall {
   const deadline = Number(grpc.getDeadline());
   const { metadata } = grpc;
   const [hasLeader] = metadata.get(HAS_LEADER);
@@ -57,20 +64,20 @@ export function callOf(grpc: GrpcCall): OpenCall {
   return call;
 }
 
-export function grpcErrorOf(error: unknown): UnaryError {
-  const failure = failureOf(error);
+export function toGrpcError(error: unknown): UnaryError {
+  const failure = toApiFailure(error);
   return { ...unaryError(failure), code: grpcStatus(failure.status) };
 }
 
-function unaryHandler(handle: UnaryHandler) {
+function adaptUnaryHandler(handle: UnaryHandler) {
   return (grpc: UnaryCall, respond: sendUnaryData<EncodedMessage>): void => {
     try {
-      handle(grpc.request, callOf(grpc)).then(
+      handle(grpc.request, openCall(grpc)).then(
         (response) => respond(null, response),
-        (error: unknown) => respond(grpcErrorOf(error)),
+        (error: unknown) => respond(toGrpcError(error)),
       );
     } catch (error) {
-      respond(grpcErrorOf(error));
+      respond(toGrpcError(error));
     }
   };
 }
@@ -81,30 +88,36 @@ async function answerStream(
 ): Promise<void> {
   let call: OpenCall | undefined;
   try {
-    call = callOf(stream);
-    const responses = responsesTo(stream, call);
+    call = openCall(stream);
+    const responses = adaptResponses(stream, call);
     if (endpoint.kind === 'serverStream') await endpoint.handle(stream.request, call, responses);
-    else await endpoint.handle(requestsFrom(stream, responses, call), call, responses);
+    else await endpoint.handle(readRequests(stream, responses, call), call, responses);
     if (!call.aborted) stream.end();
   } catch (error) {
     if (call?.aborted === true) return;
     if (error instanceof NotBegun && call !== undefined && redirect(stream, call)) return;
-    stream.emit('error', grpcErrorOf(error));
+    stream.emit('error', toGrpcError(error));
   } finally {
     call?.end();
   }
 }
 
 /**
- * Helps the client of a stream that was not begun to reach another proxy. Returns true if that has ended the stream.
- * etcd's Go client uses its endpoints in turn. With two of them, and one other call before each attempt, all attempts would come here.
+ * Refuses a stream at the level of HTTP/2, so that its client retries at another proxy. Returns true if that
+ * has ended the stream. Only our own HTTP/2 server can do this.
+ *
+ * etcd's Go client uses its endpoints round-robin. With two of them, and a login before each attempt, every
+ * attempt would come here. So such a client is also asked to close its connection.
  */
 function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
   if (!(stream instanceof StreamingCall)) return false;
-  // It logs in before each stream, so a token shows that it has another proxy. gRPC does not repeat its keep-alive streams.
+  // This proxy refuses the Go client's logins now, so a token shows that the client knows another proxy.
   if (apiVersion !== undefined && caller.token !== undefined) stream.sendAway();
   return stream.refuse();
 }
 
-/** Not `passThrough`: the port does not measure or decompress the messages of methods with that codec. */
-const asItIs = (request: Buffer): Uint8Array => request;
+/**
+ * This is not `passThrough`, because the port does not measure or decompress the messages of methods with
+ * that codec.
+ */
+const keepEncoded = (request: Buffer): Uint8Array => request;

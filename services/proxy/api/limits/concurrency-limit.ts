@@ -1,54 +1,60 @@
-/** Runs requests when `CallTurns` lets them. */
+/**
+ * Limits how many requests of one method a connection has in flight, so that a busy client does not delay the
+ * others. Unary endpoints and state machines send their requests through it. It adds promises and
+ * cancellation to the pure `CallSlots`.
+ */
 import type { Method } from '../../../../core/api/methods.js';
 import { RelevoError } from '../../../client/index.js';
-import { CallTurns } from '../core/index.js';
+import { CallSlots } from '../core/index.js';
 import { apiError } from '../errors.js';
 import type { ApiCall } from '../handler.js';
 
 const TOO_MANY = 'too many requests of this connection wait in the proxy; send fewer at a time';
-/** Enough to fill the batches of the leader. */
+/** The default is large enough for one client to fill the batches of the leader. */
 const RUNNING_MAX = 256;
 
-export class Turns {
-  readonly #byMethod = new Map<Method, CallTurns>();
+export class ConcurrencyLimit {
+  readonly #byMethod = new Map<Method, CallSlots>();
   readonly #runningMax: number;
   readonly #per: 'connection' | 'address';
 
-  /** `per` address: all connections of an address count as one. */
+  /** If `per` is `address`, all connections from one IP address share the limit. */
   constructor(runningMax = RUNNING_MAX, per: 'connection' | 'address' = 'connection') {
     this.#runningMax = runningMax;
     this.#per = per;
   }
 
   /**
-   * Calls `send` at the turn of this call's connection. Rejects with a RelevoError if the call ends while it waits. A call that has
-   * ended before gets its turn, so that it can clean up.
+   * Calls `send` when the call's connection has a free slot. Rejects with a RelevoError if too many requests
+   * wait, or if the call ends while it waits. A call that had already ended still gets a slot, so that it can
+   * clean up.
    */
   async run<Result>(method: Method, call: ApiCall, send: () => Promise<Result>): Promise<Result> {
     const connection = call.caller[this.#per];
+    // A connection of the JSON gateway has only one call at a time.
     if (connection === undefined) return send();
-    let turns = this.#byMethod.get(method);
-    if (turns === undefined) this.#byMethod.set(method, (turns = new CallTurns(this.#runningMax)));
-    if (!turns.begin(connection)) await turnOf(turns, connection, call);
+    let slots = this.#byMethod.get(method);
+    if (slots === undefined) this.#byMethod.set(method, (slots = new CallSlots(this.#runningMax)));
+    if (!slots.tryAcquire(connection)) await waitForSlot(slots, connection, call);
     try {
       return await send();
     } finally {
-      turns.finished(connection);
+      slots.release(connection);
     }
   }
 }
 
-function turnOf(turns: CallTurns, connection: string, { signal }: ApiCall): Promise<void> {
+function waitForSlot(slots: CallSlots, connection: string, { signal }: ApiCall): Promise<void> {
   return new Promise((resolve, reject) => {
     const start = (): void => {
       signal.removeEventListener('abort', cancel);
       resolve();
     };
     const cancel = (): void => {
-      if (turns.cancel(connection, start))
+      if (slots.cancel(connection, start))
         reject(new RelevoError('cancelled', 'not-done', 'cancelled'));
     };
-    if (turns.wait(connection, start)) signal.addEventListener('abort', cancel);
+    if (slots.wait(connection, start)) signal.addEventListener('abort', cancel);
     else reject(apiError('overloaded', TOO_MANY));
   });
 }

@@ -1,23 +1,27 @@
-/** Refuses a request that etcd's gRPC server would not receive. The port itself takes larger messages, for session streams. */
+/**
+ * Refuses a request that is too large for etcd's gRPC server, with the same error. The proxy wraps each
+ * endpoint with this check. The port can't make it, because it must accept larger messages for the batches of
+ * session streams.
+ */
 import { Status } from '../../../../core/api/errors.js';
 import { receivedBytesMax } from '../../../../core/api/sizes.js';
 import type { Endpoint } from '../dispatch.js';
 import { statusError } from '../errors.js';
 import type { DuplexHandler, ServerStreamHandler, UnaryHandler } from '../handler.js';
 
-/** The text of gRPC for Go. `requestBytesMax`: MAX_REQUEST_BYTES. */
-export function notReceivedText(bytes: number, requestBytesMax: number): string {
+/** Returns the error text of gRPC for Go. `requestBytesMax` is the setting MAX_REQUEST_BYTES. */
+export function formatTooLarge(bytes: number, requestBytesMax: number): string {
   return `grpc: received message larger than max (${bytes} vs. ${receivedBytesMax(requestBytesMax)})`;
 }
 
-/** The same endpoint, which first checks the size of each request. */
-export function sizeChecked(endpoint: Endpoint, requestBytesMax: number): Endpoint {
+/** Returns the same endpoint, which now first checks the size of each request. */
+export function limitRequestSize(endpoint: Endpoint, requestBytesMax: number): Endpoint {
   const bytesMax = receivedBytesMax(requestBytesMax);
-  const errorFor = ({ length }: Uint8Array): Error =>
-    statusError(Status.resourceExhausted, notReceivedText(length, requestBytesMax));
-  async function* checked(requests: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const createError = ({ length }: Uint8Array): Error =>
+    statusError(Status.resourceExhausted, formatTooLarge(length, requestBytesMax));
+  async function* checkEach(requests: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const request of requests) {
-      if (request.length > bytesMax) throw errorFor(request);
+      if (request.length > bytesMax) throw createError(request);
       yield request;
     }
   }
@@ -25,20 +29,20 @@ export function sizeChecked(endpoint: Endpoint, requestBytesMax: number): Endpoi
     case 'unary': {
       const handle: UnaryHandler = (request, call) =>
         request.length > bytesMax
-          ? Promise.reject(errorFor(request))
+          ? Promise.reject(createError(request))
           : endpoint.handle(request, call);
       return { ...endpoint, handle };
     }
     case 'serverStream': {
-      const handle: ServerStreamHandler = (request, ...others) =>
+      const handle: ServerStreamHandler = (request, ...rest) =>
         request.length > bytesMax
-          ? Promise.reject(errorFor(request))
-          : endpoint.handle(request, ...others);
+          ? Promise.reject(createError(request))
+          : endpoint.handle(request, ...rest);
       return { ...endpoint, handle };
     }
     case 'duplex': {
-      const handle: DuplexHandler = (requests, ...others) =>
-        endpoint.handle(checked(requests), ...others);
+      const handle: DuplexHandler = (requests, ...rest) =>
+        endpoint.handle(checkEach(requests), ...rest);
       return { ...endpoint, handle };
     }
   }

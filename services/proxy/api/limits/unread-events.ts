@@ -1,37 +1,32 @@
-/** Limits the memory for the events of watches that clients have not read. Ranges have their own, so they never end a watch. */
+/**
+ * Counts the memory of the watch events that clients have not read, for all watch streams of a proxy. At the
+ * limit, a stream pauses its watches. Ranges have a separate limit, so that large reads never hold up a
+ * watch.
+ */
 import type { UnreadLimit } from '../core/index.js';
 
 const BYTES_MAX = 64 * 1024 * 1024;
 /** The limit for one address, so that clients that read slowly do not block the others. */
 const ADDRESS_BYTES_MAX = BYTES_MAX / 2;
+const SHORTAGE_BYTES = BYTES_MAX / 4;
 
 export class UnreadEvents implements UnreadLimit {
   readonly #byAddress = new Map<string, number>();
   #bytes = 0;
 
-  /** True while clients that read nothing should lose their streams. */
+  /** Whether memory is scarce. The port then ends the streams of clients that read nothing. */
   get isShort(): boolean {
-    return this.#bytes > BYTES_MAX / 4;
+    return this.#bytes > SHORTAGE_BYTES;
   }
 
-  problem(bytes: number, address: string): string | null {
-    const own = this.#byAddress.get(address) ?? 0;
-    if (own > 0 && own + bytes > ADDRESS_BYTES_MAX) {
-      return (
-        `clients at ${address} have not read ${own} bytes of their answers, and the limit is ` +
-        `${ADDRESS_BYTES_MAX}; read answers when they arrive, or request less data at a time`
-      );
-    }
-    if (this.#bytes > 0 && this.#bytes + bytes > BYTES_MAX) {
-      return `this proxy has ${this.#bytes} bytes of unread answers, and the limit is ${BYTES_MAX}; try again later`;
-    }
-    return null;
+  hasRoom(address: string): boolean {
+    return this.#bytes < BYTES_MAX && (this.#byAddress.get(address) ?? 0) < ADDRESS_BYTES_MAX;
   }
 
   hold(bytes: number, address: string): void {
     this.#bytes += bytes;
-    const own = (this.#byAddress.get(address) ?? 0) + bytes;
-    if (own > 0) this.#byAddress.set(address, own);
+    const addressBytes = (this.#byAddress.get(address) ?? 0) + bytes;
+    if (addressBytes > 0) this.#byAddress.set(address, addressBytes);
     else this.#byAddress.delete(address);
   }
 

@@ -1,4 +1,8 @@
-/** Runs reads within the memory for large responses. `ResponseMemory` decides which of them must wait. */
+/**
+ * Keeps large responses from exhausting the proxy's memory. Both back ends run their reads through it. A read
+ * reserves memory while its response grows. If there is none, the read is abandoned, waits, and starts again.
+ * The pure `ResponseMemory` decides which reads must wait (docs/decisions/large-responses.md).
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import type { EncodedMessage } from '../../../../runtime/rpc/transport/encoded-message.js';
@@ -10,13 +14,13 @@ import { UnreadEvents } from './unread-events.js';
 
 const BACKEND_PAUSE_MS = 100;
 /**
- * etcd's limit, or less on a small host. A node with the same memory holds half as much data, so only a transaction that reads the
- * same keys many times reaches it.
+ * The largest response is etcd's limit, or the size of the heap if that is less. A node with the same memory
+ * holds half as much data, so only a transaction that reads the same keys many times reaches it.
  */
 const RESPONSE_BYTES_MAX = Math.min(2 ** 31 - 1, getHeapStatistics().heap_size_limit);
 const TOO_LARGE = `the response has more than ${RESPONSE_BYTES_MAX} bytes, the most that this proxy can hold; read it in pages`;
 
-/** Ends an attempt to read. `bytes`: the room that the next attempt waits for. */
+/** Ends an attempt to read. The next attempt waits until `bytes` are free. */
 class NoRoom extends Error {
   constructor(readonly bytes: number) {
     super('there is no memory for the response now');
@@ -24,10 +28,10 @@ class NoRoom extends Error {
 }
 
 /**
- * Makes room for a response that has this size so far, or throws. The error must end the attempt. `isWhole` false: more will
- * follow.
+ * Reserves memory for a response that has this size so far. `isComplete` is false if it will grow. Throws if
+ * there is no room, and the caller must let that error end its attempt.
  */
-export type NeedRoom = (bytes: number, isWhole: boolean) => void;
+export type ReserveMemory = (bytes: number, isComplete: boolean) => void;
 
 export class UnreadResponses {
   readonly memory = new ResponseMemory();
@@ -35,7 +39,7 @@ export class UnreadResponses {
   /** Responses that were just read. `hold` takes over their memory, so that no waiting read gets it in between. */
   readonly #finished = new Map<EncodedMessage, Claim>();
 
-  /** True while clients that read nothing should lose their calls. */
+  /** Whether memory is scarce. The port then ends the calls of clients that read nothing. */
   get isShort(): boolean {
     return this.memory.isShort || this.events.isShort;
   }
@@ -46,19 +50,19 @@ export class UnreadResponses {
    */
   async read<Response extends EncodedMessage>(
     call: ApiCall,
-    attempt: (need: NeedRoom) => Promise<Response>,
+    attempt: (reserve: ReserveMemory) => Promise<Response>,
   ): Promise<Response> {
     const claim = new Claim(call.caller);
-    const need: NeedRoom = (bytes, isWhole) => {
+    const reserve: ReserveMemory = (bytes, isComplete) => {
       if (bytes > RESPONSE_BYTES_MAX) throw apiError('response-too-large', TOO_LARGE);
       // The room doubles, so a long range begins again only a few times.
-      if (!this.memory.grow(claim, bytes)) throw new NoRoom(isWhole ? bytes : 2 * bytes);
+      if (!this.memory.grow(claim, bytes)) throw new NoRoom(isComplete ? bytes : 2 * bytes);
     };
     try {
       for (;;) {
         try {
-          const response = await attempt(need);
-          need(response.length, true);
+          const response = await attempt(reserve);
+          reserve(response.length, true);
           return this.#finish(response, claim);
         } catch (error) {
           if (error instanceof NoRoom) await this.#wait(claim, error.bytes, call);
@@ -104,7 +108,10 @@ export class UnreadResponses {
     return response;
   }
 
-  /** The back end is receiving too many large responses. With the turn, only this read tries again. */
+  /**
+   * The back end is receiving too many large responses. Waiting for the overflow slot makes such reads retry
+   * one at a time.
+   */
   async #waitForBackend(claim: Claim, call: ApiCall): Promise<void> {
     await this.#wait(claim, Infinity, call);
     await sleep(BACKEND_PAUSE_MS);

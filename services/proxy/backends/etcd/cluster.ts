@@ -15,7 +15,7 @@ import { ONCE, RelevoError, type Done } from '../../../client/index.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { REQUEST_ID } from '../../api/open-call.js';
-import { envelopeOf, type Upstream } from '../../api/upstream.js';
+import { createEnvelope, type Upstream } from '../../api/upstream.js';
 import { ONLY_ETCD } from './failures.js';
 import type { EtcdMembers } from './members.js';
 import { hideReservedKeys } from './reserved-keys.js';
@@ -61,13 +61,13 @@ export class EtcdCluster implements Cluster {
     const hasWeakChecks =
       call.caller.token !== undefined && !this.#members.checksRightsWithinTransactions;
     const route = routeOverEtcd(method, request, hasWeakChecks);
-    const envelope = envelopeOf(method, route === 'sentOnce' ? 'write' : route, request);
+    const envelope = createEnvelope(method, route === 'sentOnce' ? 'write' : route, request);
     const upstream = this.#upstream;
     if (route !== 'write' && route !== 'sentOnce') {
-      return upstream.held.read(call, () => upstream.send(envelope, call, takePayload));
+      return upstream.unread.read(call, () => upstream.send(envelope, call, takePayload));
     }
     // The response to a write can't wait for memory, because etcd sends it only once.
-    if (upstream.held.memory.isOverdrawn(call.caller.address)) throw apiError('overloaded');
+    if (upstream.unread.memory.isOverdrawn(call.caller.address)) throw apiError('overloaded');
     if (route === 'sentOnce') {
       return upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
     }

@@ -19,11 +19,11 @@ import type { EtcdBackend } from '../../../../runtime/config/index.js';
 import { HostNames } from '../../../../runtime/rpc/session/index.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import { timeoutOf } from '../../api/open-call.js';
+import { timeLeftMs } from '../../api/open-call.js';
 import type { Backend, BackendStatus } from '../backend.js';
 import { planConnections, type Connection } from './core/discovery.js';
 import type { RouterEvent } from '../../core/types.js';
-import { LoginTurns } from './core/logins.js';
+import { LoginThrottle } from './core/logins.js';
 import { IncomingResponses } from './core/incoming-responses.js';
 import { toClientError } from './failures.js';
 import { EtcdHistory } from './core/history.js';
@@ -55,7 +55,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   #lastId = 0;
   /** The connections by node id. */
   readonly #nodes = new Map<number, EtcdMember>();
-  readonly logins: LoginTurns = new LoginTurns({
+  readonly logins: LoginThrottle = new LoginThrottle({
     wrongPassword: ({ user, address }) => this.#log('warn', 'wrong password', { user, address }),
     wakeAt: (time) => this.#setLoginTimer(time),
   });
@@ -205,7 +205,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
       method,
       request,
       clientToken(call.caller),
-      timeoutOf(call) || CALL_TIMEOUT_MS,
+      timeLeftMs(call) || CALL_TIMEOUT_MS,
     );
     return answer.catch((error: unknown) => Promise.reject(toClientError(error)));
   }
@@ -215,7 +215,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
    * because that needs a majority, but no right to a key.
    */
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
-    const invoke = this.#anyMember().asProxy(timeoutOf(call));
+    const invoke = this.#anyMember().asProxy(timeLeftMs(call));
     try {
       if (isLinearizable)
         await invoke('MemberList', encode(MemberListRequest, { linearizable: true }));

@@ -6,7 +6,7 @@
 import type { Method, Route } from '../../../../core/api/methods.js';
 import { decodeViews } from '../../../../core/protobuf/index.js';
 import { PutRequest } from '../../../../proto/generated/messages.js';
-import { routeOf } from '../../api/upstream.js';
+import { findRoute } from '../../api/upstream.js';
 import { decodeTxn } from './transactions.js';
 
 /**
@@ -18,7 +18,7 @@ export function routeOverEtcd(
   request: Uint8Array,
   hasWeakChecks: boolean,
 ): Route | 'sentOnce' {
-  const route = method.overEtcd ?? routeOf(method, request);
+  const route = method.overEtcd ?? findRoute(method, request);
   return hasWeakChecks && route === 'write' && escapesChecks(method, request) ? 'sentOnce' : route;
 }
 

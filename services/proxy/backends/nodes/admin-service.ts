@@ -12,7 +12,7 @@ import {
 import type { AdminServer } from '../../../../proto/generated/relevo/v1/admin.js';
 import { forwardHashKeys } from '../../../../runtime/rpc/admin/hash-keys.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import { callOf, grpcErrorOf } from '../../api/grpc/server.js';
+import { openCall, toGrpcError } from '../../api/grpc/server.js';
 import type { CallLeader } from './leader-calls.js';
 
 /**
@@ -31,10 +31,10 @@ export function createAdminService(
     invoke: AdminCall<Response>,
   ): void => {
     // This is async, so that an error in the call's metadata becomes a rejection.
-    const forward = async () => callLeader(kind, invoke, callOf(call));
+    const forward = async () => callLeader(kind, invoke, openCall(call));
     forward().then(
       (response) => callback(null, response),
-      (error: unknown) => callback(error instanceof AdminFailed ? error : grpcErrorOf(error)),
+      (error: unknown) => callback(error instanceof AdminFailed ? error : toGrpcError(error)),
     );
   };
   return {

@@ -25,14 +25,14 @@ import {
   type EncodedMessage,
 } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../../client/index.js';
-import { apiError, LoginBeforeRepeat } from '../../api/errors.js';
+import { apiError, LoginBeforeRetry } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
-import { pairsOf } from '../../api/range-stream.js';
+import { extractPairs } from '../../api/range-stream.js';
 import {
-  beganAgain,
-  envelopeOf,
-  routeOf,
-  type TakePart,
+  hasRestarted,
+  createEnvelope,
+  findRoute,
+  type PartReader,
   type Upstream,
 } from '../../api/upstream.js';
 import type { ClusterFacts } from './cluster-facts.js';
@@ -89,8 +89,8 @@ export class NodeCluster implements Cluster {
     if (name === 'Range' || name === 'HeldRange')
       return this.#readRange(method, request, call).then(joined);
     if (name === 'LeaseTimeToLive') return this.#largeResponses.timeToLive(request, call);
-    const route = routeOf(method, request);
-    const envelope = envelopeOf(method, route, request);
+    const route = findRoute(method, request);
+    const envelope = createEnvelope(method, route, request);
     if (name === 'Txn' && route !== 'write') return this.#largeResponses.read(envelope, call);
     const response = mayOmitPairs(name)
       ? this.#largeResponses.write(name, envelope, call)
@@ -103,12 +103,14 @@ export class NodeCluster implements Cluster {
    * which is a complete response. If the range has restarted with that part, `onPart` first gets an empty first
    * part.
    */
-  async readInParts(request: Uint8Array, call: ApiCall, onPart: TakePart): Promise<Uint8Array> {
+  async readInParts(request: Uint8Array, call: ApiCall, onPart: PartReader): Promise<Uint8Array> {
     const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
-    const last = await this.#upstream.held.stream(call, STREAM_BYTES, () =>
-      this.#upstream.readInParts(envelope, call, (part, isFirst) => onPart(pairsOf(part), isFirst)),
+    const last = await this.#upstream.unread.stream(call, STREAM_BYTES, () =>
+      this.#upstream.readInParts(envelope, call, (part, isFirst) =>
+        onPart(extractPairs(part), isFirst),
+      ),
     );
-    if (beganAgain(last)) await onPart(NO_BYTES, true);
+    if (hasRestarted(last)) await onPart(NO_BYTES, true);
     return this.#toResponse(last);
   }
 
@@ -120,14 +122,18 @@ export class NodeCluster implements Cluster {
     const { leader } = this.facts;
     const mayBeStale = leader === null || leader.authEnabled === false || leader.problem !== '';
     const request = encode(CheckRightsRequest, { purpose });
-    const envelope = envelopeOf(METHODS.CheckRights, mayBeStale ? 'staleRead' : 'read', request);
+    const envelope = createEnvelope(
+      METHODS.CheckRights,
+      mayBeStale ? 'staleRead' : 'read',
+      request,
+    );
     await this.#upstream.send(envelope, call, () => undefined);
   }
 
   /** Reads the members, the alarms and the sizes. If the cluster has users, the caller needs a login. */
   async describe(freshness: Freshness, call: ApiCall): Promise<DescribeClusterResponse> {
     const read = async (route: Route, readCall: ApiCall) => {
-      const envelope = envelopeOf(METHODS.DescribeCluster, route, NO_BYTES);
+      const envelope = createEnvelope(METHODS.DescribeCluster, route, NO_BYTES);
       return decode(
         DescribeClusterResponse,
         await this.#upstream.send(envelope, readCall, this.#toResponse),
@@ -145,7 +151,7 @@ export class NodeCluster implements Cluster {
 
   /** See `Api.alarms`. */
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
-    const envelope = envelopeOf(
+    const envelope = createEnvelope(
       METHODS.ListAlarms,
       isLinearizable ? 'read' : 'staleRead',
       NO_BYTES,
@@ -158,11 +164,11 @@ export class NodeCluster implements Cluster {
     const range = decode(RangeRequest, request);
     const envelope = this.#rangeEnvelope(method, range, request);
     const upstream = this.#upstream;
-    return upstream.held.read(call, (need) =>
+    return upstream.unread.read(call, (reserve) =>
       range.rangeEnd === ''
         ? upstream.send(envelope, call, this.#assembleResponse)
         : upstream
-            .collect(envelope, call, need)
+            .collect(envelope, call, reserve)
             .then(([parts, last]) => this.#assembleResponse(last, parts)),
     );
   }
@@ -173,7 +179,7 @@ export class NodeCluster implements Cluster {
    */
   #rangeEnvelope(method: Method, range: RangeRequest, request: Uint8Array): EncodedRequest {
     const isKnown = range.revision <= 0 || range.revision <= this.revision;
-    return envelopeOf(method, isKnown ? METHODS.Range.route(range) : 'read', request);
+    return createEnvelope(method, isKnown ? METHODS.Range.route(range) : 'read', request);
   }
 
   readonly #toResponse = (done: Done): Uint8Array => joined(this.#assembleResponse(done));
@@ -215,7 +221,7 @@ function findHeaderEnd(response: Uint8Array): number {
  */
 function explainExpiry(error: unknown): never {
   const code = error instanceof RelevoError ? error.code : '';
-  if (code === 'login-expired' || code === 'not-authenticated') throw new LoginBeforeRepeat(code);
+  if (code === 'login-expired' || code === 'not-authenticated') throw new LoginBeforeRetry(code);
   if (code !== 'session-expired') throw error;
   const text =
     'the session of this request id has ended, so this request was refused; it is not known whether an earlier one with the ' +

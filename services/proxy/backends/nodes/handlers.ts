@@ -11,10 +11,10 @@ import {
   RangeStreamResponse,
   type LeaseDescription,
 } from '../../../../proto/generated/messages.js';
-import { decoding } from '../../api/dispatch.js';
+import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';
-import { timeoutOf } from '../../api/open-call.js';
+import { timeLeftMs } from '../../api/open-call.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { Upstream } from '../../api/upstream.js';
 import type { CallLeader } from './leader-calls.js';
@@ -44,8 +44,8 @@ export function createNodeHandlers(
     RangeStream: createRangeStreamHandler(cluster),
     Snapshot: createSnapshotHandler(dependencies.upstream),
     LeaseLeases: createLeaseListHandler(cluster),
-    OpenSession: decoding(METHODS.OpenSession, async (_request, call) => ({
-      session: await sessions.open(call.caller, timeoutOf(call)),
+    OpenSession: withDecoding(METHODS.OpenSession, async (_request, call) => ({
+      session: await sessions.open(call.caller, timeLeftMs(call)),
       header: cluster.facts.ownHeader(),
       timeoutMs: sessionTimeoutMs(),
     })),
@@ -76,7 +76,7 @@ function createRangeStreamHandler(cluster: NodeCluster): ServerStreamHandler {
 
 /** etcd lists all leases in one response. A node lists them in pages, so this collects the pages. */
 function createLeaseListHandler(cluster: NodeCluster): UnaryHandler {
-  return decoding(METHODS.LeaseLeases, async (_request, call) => {
+  return withDecoding(METHODS.LeaseLeases, async (_request, call) => {
     const all: { ID: Int64 }[] = [];
     let after: LeaseDescription | undefined;
     for (;;) {

@@ -26,8 +26,8 @@ import {
 } from '../../../client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { NeedRoom } from '../../api/limits/unread-responses.js';
-import { envelopeOf, type Upstream } from '../../api/upstream.js';
+import type { ReserveMemory } from '../../api/limits/unread-responses.js';
+import { createEnvelope, type Upstream } from '../../api/upstream.js';
 import { SMALL_BYTES_MAX } from '../../api/core/index.js';
 
 const READ_GONE =
@@ -60,7 +60,7 @@ export class LargeResponses {
 
   /** Sends a transaction that only reads. */
   read(request: EncodedRequest, call: ApiCall): Promise<Uint8Array> {
-    return this.#upstream.held.read(call, async (need) => {
+    return this.#upstream.unread.read(call, async (reserve) => {
       // If its revision is compacted before all pairs are read, the transaction starts again.
       for (;;) {
         const done = await this.#sendRead(request, call);
@@ -68,7 +68,7 @@ export class LargeResponses {
           'Txn',
           request,
           done,
-          this.#createReader(call, need),
+          this.#createReader(call, reserve),
         );
         if (response !== null) return response;
       }
@@ -79,18 +79,18 @@ export class LargeResponses {
   timeToLive(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const send = (message: Uint8Array): Promise<Uint8Array> =>
       this.#upstream.send(
-        envelopeOf(METHODS.LeaseTimeToLive, 'leaderRead', message),
+        createEnvelope(METHODS.LeaseTimeToLive, 'leaderRead', message),
         call,
         this.#respond,
       );
-    return this.#upstream.held.read(call, async (need) => {
+    return this.#upstream.unread.read(call, async (reserve) => {
       try {
         return await send(request);
       } catch (error) {
         if (!hasCode(error, 'response-too-large')) throw error;
       }
       const { ID } = decodeViews(LeaseTimeToLiveRequest, request);
-      const keys = await keysOfLease(ID, this.#createReader(call, need));
+      const keys = await keysOfLease(ID, this.#createReader(call, reserve));
       const lease = decodeViews(
         LeaseTimeToLiveResponse,
         await send(encode(LeaseTimeToLiveRequest, { ID })),
@@ -125,12 +125,17 @@ export class LargeResponses {
     // Only the first attempt takes the pairs from this list, so that they are not kept in memory during a
     // wait.
     const original = first.readGone ? [] : [first];
-    const attempt = async (need: NeedRoom): Promise<Uint8Array> => {
+    const attempt = async (reserve: ReserveMemory): Promise<Uint8Array> => {
       const done = original.pop() ?? stripped;
-      const response = await this.#fillInPairs(name, request, done, this.#createReader(call, need));
+      const response = await this.#fillInPairs(
+        name,
+        request,
+        done,
+        this.#createReader(call, reserve),
+      );
       return response ?? Promise.reject(readGone());
     };
-    return this.#upstream.held.read(call, attempt).catch(failAfterWrite);
+    return this.#upstream.unread.read(call, attempt).catch(failAfterWrite);
   }
 
   /** Reads the pairs that the node has left out. Returns null if they are compacted. */
@@ -149,10 +154,10 @@ export class LargeResponses {
    * Returns the function that makes the reads for one response. It reserves memory for the sum of their
    * sizes.
    */
-  #createReader(call: ApiCall, need: NeedRoom): Read {
+  #createReader(call: ApiCall, reserve: ReserveMemory): Read {
     let earlierBytes = 0;
     return async (request) => {
-      const reserveMore: NeedRoom = (bytes) => need(earlierBytes + bytes, false);
+      const reserveMore: ReserveMemory = (bytes) => reserve(earlierBytes + bytes, false);
       const [parts, last] = await this.#upstream.collect(request, call, reserveMore);
       const response = Buffer.concat([...parts, last.payload]);
       reserveMore(response.length, false);

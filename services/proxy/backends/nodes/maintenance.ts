@@ -23,11 +23,11 @@ import {
   type StatusResponse,
 } from '../../../../proto/generated/messages.js';
 import { AdminFailed } from '../../../../runtime/rpc/admin/admin.js';
-import { decoding } from '../../api/dispatch.js';
+import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
 import type { CallLeader } from './leader-calls.js';
-import { pairsOf } from '../../api/range-stream.js';
+import { extractPairs } from '../../api/range-stream.js';
 import type { NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { isNodeId } from './members.js';
@@ -35,18 +35,18 @@ import { isNodeId } from './members.js';
 export function createMaintenanceHandlers(cluster: NodeCluster, callLeader: CallLeader) {
   const { facts } = cluster;
   return {
-    Status: decoding(METHODS.Status, async (_request, call) => {
+    Status: withDecoding(METHODS.Status, async (_request, call) => {
       if (facts.representative === null) throw noNodeError();
       return buildStatus(facts, await cluster.describe('best-effort', call));
     }),
-    Alarm: decoding(METHODS.Alarm, (request, call) => answerAlarm(cluster, request, call)),
+    Alarm: withDecoding(METHODS.Alarm, (request, call) => answerAlarm(cluster, request, call)),
     // There is nothing to do, because the nodes free deleted data by themselves. As in etcd, the response has
     // no header.
-    Defragment: decoding(METHODS.Defragment, async (_request, call) => {
+    Defragment: withDecoding(METHODS.Defragment, async (_request, call) => {
       await cluster.checkRights('defragment', call);
       return {};
     }),
-    MoveLeader: decoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
+    MoveLeader: withDecoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
       await cluster.checkRights('move leader', call);
       // The id 0 must not pass, because a node reads it as "any follower".
       if (!isNodeId(to)) throw apiError('bad-transferee');
@@ -62,9 +62,9 @@ export function createMaintenanceHandlers(cluster: NodeCluster, callLeader: Call
       }
       return {};
     }),
-    Hash: decoding(METHODS.Hash, (_request, call) => hashKeys(cluster, 0, call)),
-    HashKV: decoding(METHODS.HashKV, ({ revision }, call) => hashKeys(cluster, revision, call)),
-    Downgrade: decoding(METHODS.Downgrade, async ({ action, version }, call) => {
+    Hash: withDecoding(METHODS.Hash, (_request, call) => hashKeys(cluster, 0, call)),
+    HashKV: withDecoding(METHODS.HashKV, ({ revision }, call) => hashKeys(cluster, revision, call)),
+    Downgrade: withDecoding(METHODS.Downgrade, async ({ action, version }, call) => {
       await cluster.checkRights('downgrade', call);
       if (action === DowngradeAction.CANCEL) {
         return { header: facts.ownHeader(), version: ETCD_CLUSTER_VERSION };
@@ -119,7 +119,7 @@ async function hashKeys(
   const { compactRevision } = await cluster.describe('best-effort', call);
   return {
     header,
-    hash: hash.update(pairsOf(last)).digest().readUInt32BE(),
+    hash: hash.update(extractPairs(last)).digest().readUInt32BE(),
     hashRevision: revision === 0 ? (header?.revision ?? 0) : revision,
     compactRevision: compactRevision === 0 ? -1 : compactRevision,
   };

@@ -17,7 +17,7 @@ import { AdminFailed, type AdminCall } from '../../../../runtime/rpc/admin/admin
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import { UINT32_MAX } from '../../../../runtime/rpc/transport/generated-codecs.js';
 import { RelevoError } from '../../../client/index.js';
-import { decoding } from '../../api/dispatch.js';
+import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
 import type { CallLeader } from './leader-calls.js';
@@ -63,8 +63,10 @@ export function createMemberHandlers(
     return listAfterChange(call);
   };
   return {
-    MemberList: decoding(METHODS.MemberList, ({ linearizable }, call) => list(linearizable, call)),
-    MemberAdd: decoding(METHODS.MemberAdd, async ({ peerURLs, isLearner }, call) => {
+    MemberList: withDecoding(METHODS.MemberList, ({ linearizable }, call) =>
+      list(linearizable, call),
+    ),
+    MemberAdd: withDecoding(METHODS.MemberAdd, async ({ peerURLs, isLearner }, call) => {
       const peerUrls = normalizePeerUrls(peerURLs);
       if (peerUrls === null) throw apiError('bad-member-urls');
       await cluster.checkRights('change member', call);
@@ -73,13 +75,13 @@ export function createMemberHandlers(
       const member = { ID: changed, peerURLs: peerUrls, isLearner };
       return { ...(await listAfterChange(call)), member };
     }),
-    MemberRemove: decoding(METHODS.MemberRemove, ({ ID }, call) =>
+    MemberRemove: withDecoding(METHODS.MemberRemove, ({ ID }, call) =>
       change(ID, { type: REMOVE }, call),
     ),
-    MemberPromote: decoding(METHODS.MemberPromote, ({ ID }, call) =>
+    MemberPromote: withDecoding(METHODS.MemberPromote, ({ ID }, call) =>
       change(ID, { type: PROMOTE }, call),
     ),
-    MemberUpdate: decoding(METHODS.MemberUpdate, ({ ID, peerURLs }, call) =>
+    MemberUpdate: withDecoding(METHODS.MemberUpdate, ({ ID, peerURLs }, call) =>
       change(ID, { type: UPDATE, etcd: { peerUrls: peerURLs, isLearner: false } }, call),
     ),
   };

@@ -12,7 +12,7 @@ import { SnapshotResponse } from '../../../../proto/generated/messages.js';
 import { RelevoError } from '../../../client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { Responses, ServerStreamHandler } from '../../api/handler.js';
-import { beganAgain, envelopeOf, type Upstream } from '../../api/upstream.js';
+import { hasRestarted, createEnvelope, type Upstream } from '../../api/upstream.js';
 
 /** The memory for the parts that are on their way to the client: up to 24 of about 256 KiB. */
 const STREAM_BYTES = 8 * 1024 * 1024;
@@ -29,10 +29,10 @@ export function createSnapshotHandler(upstream: Upstream): ServerStreamHandler {
     };
     const download = new Download(responses);
     const read = async (route: 'read' | 'staleRead'): Promise<void> => {
-      const envelope = envelopeOf(METHODS.Snapshot, route, request);
-      await upstream.held.stream(call, STREAM_BYTES, async () => {
+      const envelope = createEnvelope(METHODS.Snapshot, route, request);
+      await upstream.unread.stream(call, STREAM_BYTES, async () => {
         const last = await upstream.readInParts(envelope, call, (...part) => download.add(...part));
-        await download.add(last.payload, beganAgain(last));
+        await download.add(last.payload, hasRestarted(last));
       });
     };
     await read('read').catch((error: unknown) => {

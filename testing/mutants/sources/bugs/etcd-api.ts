@@ -21,7 +21,7 @@ export const ETCD_API: readonly SourceBug[] = [
       {
         text: 'this.#answer(round.limit);',
         replacement:
-          'responses.progressOfAll(watches.values(), this.#dependencies.headers.revision);',
+          'responses.writeStreamProgress(watches.values(), this.#dependencies.headers.revision);',
       },
     ],
     test: WATCHES,
@@ -42,8 +42,8 @@ export const ETCD_API: readonly SourceBug[] = [
     file: 'services/proxy/api/core/watches/watch-stream.ts',
     edits: [
       {
-        text: 'this.#ports.taken(watch.callId);',
-        replacement: 'if (!this.#responses.isFull) this.#ports.taken(watch.callId);',
+        text: 'this.#ports.acknowledge(watch.callId);',
+        replacement: 'if (!this.#responses.isFull) this.#ports.acknowledge(watch.callId);',
       },
     ],
     test: WATCHES,

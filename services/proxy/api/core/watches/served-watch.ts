@@ -1,17 +1,27 @@
 /**
- * One watch of a stream. It holds events until they may be sent, and groups them as etcd does: one response for each new revision, and
- * one for up to 1,000 past revisions. Source: server/storage/mvcc/watchable_store.go.
+ * One watch of a `WatchStream`. It buffers events until they may be sent, and groups them as etcd does,
+ * because clients depend on that. Each new revision is one response. *Past* revisions, from before the
+ * creation of the watch, are gathered into responses of up to 1,000. Source: etcd's
+ * server/storage/mvcc/watchable_store.go.
  */
 import type { Int64 } from '../../../../../core/protobuf/index.js';
 import type { WatchCreateRequest } from '../../../../../proto/generated/messages.js';
-import { groupsOf, type EventGroup, type WatchUpdate, type WatchUpdates } from './watch-updates.js';
+import {
+  groupByRevision,
+  type EventGroup,
+  type WatchUpdate,
+  type WatchUpdates,
+} from './watch-updates.js';
 
 /** etcd's `watchBatchMaxRevs`. */
 const PAST_REVISIONS_MAX = 1_000;
-/** Past events are sent earlier if one watch, or all watches of the proxy, have gathered so many bytes. */
+/** Past events are sent early if one watch, or all watches of the proxy, have gathered this many bytes. */
 const GATHERED_BYTES_MAX = 16 * 1024 * 1024;
 const ALL_GATHERED_BYTES_MAX = 64 * 1024 * 1024;
-/** Limits the work for one update. Above it, a response has several revisions, as when a watch of etcd falls behind. */
+/**
+ * This limits how many extra responses one update causes. Beyond it, a response has several revisions, as
+ * when a watch of etcd falls behind.
+ */
 const SPLITS_MAX = 256;
 
 export class ServedWatch {
@@ -20,24 +30,24 @@ export class ServedWatch {
   readonly request: WatchCreateRequest;
   /** The newest revision when the watch was created. */
   readonly createdAt: number;
-  /** Of its call at the back end; 0: it has none, because the proxy had no room for its events. */
+  /** The id of its call at the back end. It is 0 while the watch is paused for lack of memory. */
   callId: number;
   /** All events up to this revision have arrived. */
   revision: number;
   /** The client knows that it has all events up to this revision. */
-  told: number;
+  reportedRevision: number;
   /** It has sent no events in this interval of the progress notifications. */
-  isQuiet = true;
+  isIdle = true;
   /** Its next message without events becomes a progress notification. */
-  owesProgress = false;
-  /** Its last message is not taken yet, because its events must wait. */
-  isUntaken = false;
+  isProgressDue = false;
+  /** Its last message is not acknowledged to the back end yet, because its events must wait. */
+  isUnacknowledged = false;
   readonly #shared: Pick<WatchUpdates, 'gatheredBytes'>;
-  /** The oldest first. A large revision has several groups. */
-  #held: EventGroup[] = [];
+  /** The buffered events, the oldest first. A large revision has several groups. */
+  #buffered: EventGroup[] = [];
   #gatheredBytes = 0;
 
-  /** `first`: the first message of the call. */
+  /** `first` is the first message from the back end. `shared` counts the gathered bytes of all watches. */
   constructor(
     id: Int64,
     callId: number,
@@ -49,11 +59,14 @@ export class ServedWatch {
     this.callId = callId;
     this.request = request;
     this.createdAt = request.startRevision === 0 ? first.revision : first.newestRevision;
-    this.revision = this.told = first.revision;
+    this.revision = this.reportedRevision = first.revision;
     this.#shared = shared;
   }
 
-  /** Whether it has sent all events up to `revision`, which is neither in the past of the watch nor before its start. */
+  /**
+   * Whether the watch has caught up: it has reached its start and its creation, and has sent all complete
+   * revisions.
+   */
   get isSynced(): boolean {
     const { revision, createdAt, request } = this;
     return !this.holdsEvents && revision >= createdAt && revision >= request.startRevision;
@@ -61,7 +74,7 @@ export class ServedWatch {
 
   /** Whether events of complete revisions wait here. */
   get holdsEvents(): boolean {
-    return (this.#held[0]?.revision ?? Infinity) <= this.revision;
+    return (this.#buffered[0]?.revision ?? Infinity) <= this.revision;
   }
 
   /** Whether it waits for further past events, to send them together. */
@@ -69,34 +82,41 @@ export class ServedWatch {
     return this.#gatheredBytes > 0;
   }
 
-  /** Takes a message. Returns the responses that are due, each with the revision for its header, and none after revision `limit`. */
-  take(update: WatchUpdate, limit: number): EventGroup[] {
+  /**
+   * Handles a message of the back end. Returns the responses that are due, none of them after revision
+   * `limit`.
+   */
+  receive(update: WatchUpdate, limit: number): EventGroup[] {
     this.revision = Math.max(
       this.revision,
       update.fragment ? update.revision - 1 : update.revision,
     );
-    if (update.isResponse && this.#held.length === 0 && update.newestRevision <= limit) {
+    // A member of etcd has already grouped the events.
+    if (update.isResponse && this.#buffered.length === 0 && update.newestRevision <= limit) {
       return update.events.length === 0
         ? []
         : [{ revision: update.newestRevision, events: update.events }];
     }
-    const groups = groupsOf(update);
-    for (const group of groups) this.#held.push(group);
-    if (this.#gathers(update)) return [];
+    const groups = groupByRevision(update);
+    for (const group of groups) this.#buffered.push(group);
+    if (this.#gather(update)) return [];
     const splits = Math.max(0, groups.length - 1);
     const maySplit = update.splits + splits <= SPLITS_MAX;
     if (maySplit) update.splits += splits;
     return this.release(limit, maySplit ? 1 : PAST_REVISIONS_MAX);
   }
 
-  /** Returns the complete revisions up to `limit`, as responses. `newRevisionsMax`: how many new revisions one response may have. */
+  /**
+   * Returns the complete revisions up to `limit` as responses, each with at most `newRevisionsMax` new
+   * revisions.
+   */
   release(limit: number, newRevisionsMax = 1): EventGroup[] {
     this.#stopGathering();
     const end = Math.min(limit, this.revision);
-    const later = this.#held.findIndex(({ revision }) => revision > end);
-    const ready = this.#held.splice(0, later < 0 ? this.#held.length : later);
+    const later = this.#buffered.findIndex(({ revision }) => revision > end);
+    const ready = this.#buffered.splice(0, later < 0 ? this.#buffered.length : later);
     const isPast = (ready[0]?.revision ?? Infinity) <= this.createdAt;
-    const responses = joined(ready, isPast ? PAST_REVISIONS_MAX : newRevisionsMax);
+    const responses = mergeGroups(ready, isPast ? PAST_REVISIONS_MAX : newRevisionsMax);
     // The header of past events has the newest revision, but only if no events before that are missing.
     const last = isPast ? responses.pop() : undefined;
     return last === undefined ? responses : [...responses, { revision: end, events: last.events }];
@@ -104,22 +124,23 @@ export class ServedWatch {
 
   /** Forgets the events of a revision that is not complete, because a new call sends all of it. */
   dropIncomplete(): void {
-    this.#held = this.#held.filter(({ revision }) => revision <= this.revision);
+    this.#buffered = this.#buffered.filter(({ revision }) => revision <= this.revision);
   }
 
   /** Forgets the events that it holds. */
   clear(): void {
     this.#stopGathering();
-    this.#held = [];
+    this.#buffered = [];
   }
 
-  #gathers({ payload, events }: WatchUpdate): boolean {
-    if (this.revision >= this.createdAt || this.#held.length === 0) return false;
+  /** Counts the update if it has past events. Returns true if the watch should wait for more of them. */
+  #gather({ payload, events }: WatchUpdate): boolean {
+    if (this.revision >= this.createdAt || this.#buffered.length === 0) return false;
     const bytes = events.length === 0 ? 0 : payload.length;
     this.#gatheredBytes += bytes;
     this.#shared.gatheredBytes += bytes;
     return (
-      this.#held.length < PAST_REVISIONS_MAX &&
+      this.#buffered.length < PAST_REVISIONS_MAX &&
       this.#gatheredBytes < GATHERED_BYTES_MAX &&
       this.#shared.gatheredBytes < ALL_GATHERED_BYTES_MAX
     );
@@ -131,13 +152,16 @@ export class ServedWatch {
   }
 }
 
-/** Joins groups, so that each has whole revisions, and at most `revisionsMax`. It gets the last of its revisions. */
-function joined(groups: EventGroup[], revisionsMax: number): EventGroup[] {
+/**
+ * Merges groups, so that each has complete revisions, and at most `revisionsMax`. A merged group has its last
+ * revision.
+ */
+function mergeGroups(groups: EventGroup[], revisionsMax: number): EventGroup[] {
   if (groups.length <= 1) return groups;
   const runs: EventGroup[][] = [];
   let revisions = 0;
-  for (const [at, group] of groups.entries()) {
-    const isNext = group.revision !== groups[at - 1]?.revision;
+  for (const [index, group] of groups.entries()) {
+    const isNext = group.revision !== groups[index - 1]?.revision;
     if (isNext && revisions++ % revisionsMax === 0) runs.push([]);
     runs.at(-1)?.push(group);
   }

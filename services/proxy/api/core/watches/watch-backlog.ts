@@ -1,15 +1,18 @@
-/** What the client of one watch stream has not read. It counts for the limits of the proxy until it is read, or the stream ends. */
+/**
+ * Buffers the updates of one `WatchStream` while its client reads too slowly. They count toward the proxy's
+ * limit on unread events until the client has read them, or the stream ends.
+ */
 import type { WatchUpdate } from './watch-updates.js';
 
-/** Limits the memory for responses that clients have not read, in bytes. */
+/** Limits the memory for the events that clients have not read, by the address of the client. */
 export interface UnreadLimit {
-  /** Why there is no room for so many more; null: there is room. */
-  problem(bytes: number, address: string): string | null;
+  /** Whether the limits are not reached yet. The next update may exceed them, because it can have any size. */
+  hasRoom(address: string): boolean;
   hold(bytes: number, address: string): void;
   release(bytes: number, address: string): void;
 }
 
-/** For one stream, so that it leaves room for others. */
+/** The limit for one stream, so that it leaves room for others. */
 const BYTES_MAX = 8 * 1024 * 1024;
 /** A client that reads gets updates up to this size, however slow other clients are. */
 const SMALL_BYTES_MAX = 256 * 1024;
@@ -17,9 +20,9 @@ const SMALL_BYTES_MAX = 256 * 1024;
 export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
   readonly #limit: UnreadLimit;
   readonly #address: string;
-  /** The oldest first. */
+  /** The waiting items, the oldest first. */
   readonly #items = new Set<Item>();
-  /** How many items have each update. It takes its memory only once. */
+  /** How many items refer to each update. An update that several watches share counts only once. */
   readonly #updates = new Map<WatchUpdate, number>();
   /** The size of these updates. */
   #bytes = 0;
@@ -35,13 +38,13 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
     return this.#updates;
   }
 
-  /** `isFull`: the update would have to wait here. Otherwise it is written, and counts only if it fills the stream. */
+  /** Whether the stream may accept this update. `isFull` means that the update would have to wait here. */
   hasRoom(update: WatchUpdate, isFull: boolean): boolean {
     const { events, payload } = update;
     if (events.length === 0 || this.#updates.has(update)) return true;
-    if (isFull ? this.#bytes >= BYTES_MAX : payload.length <= SMALL_BYTES_MAX) return !isFull;
-    // One byte, because an update may be larger than the whole limit.
-    return this.#limit.problem(1, this.#address) === null;
+    if (isFull && this.#bytes >= BYTES_MAX) return false;
+    if (!isFull && payload.length <= SMALL_BYTES_MAX) return true;
+    return this.#limit.hasRoom(this.#address);
   }
 
   add(item: Item): void {
@@ -72,23 +75,23 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
     }
   }
 
-  /** This update was written, and has filled the stream. */
-  filled({ payload }: WatchUpdate): void {
+  /** Counts an update that was written, but has filled the stream, and so is still in memory. */
+  holdWritten({ payload }: WatchUpdate): void {
     this.#writtenBytes += payload.length;
     this.#limit.hold(payload.length, this.#address);
   }
 
-  /** The stream has ended. */
+  /** Frees everything at the end of the stream. */
   clear(): void {
-    this.drained();
+    this.releaseWritten();
     this.#limit.release(this.#bytes, this.#address);
     this.#bytes = 0;
     this.#updates.clear();
     this.#items.clear();
   }
 
-  /** The client has read what was written. */
-  drained(): void {
+  /** Frees the written updates, after the client has read them. */
+  releaseWritten(): void {
     this.#limit.release(this.#writtenBytes, this.#address);
     this.#writtenBytes = 0;
   }

@@ -1,11 +1,18 @@
-/** When a watch stream reports progress: at an interval, on request, and before it ends. The conditions are etcd's. */
+/**
+ * Decides when a `WatchStream` reports *progress*: a response without events, which says that the client has
+ * all events up to a revision. A client resumes from there, so an idle watch does not fall behind a
+ * compaction.
+ *
+ * Progress is reported at an interval, on request, and before the stream ends. The conditions are etcd's.
+ * Times are in milliseconds.
+ */
 import type { CallPorts, Headers } from '../machine.js';
 import { ProgressRound } from './progress-round.js';
 import type { ServedWatch } from './served-watch.js';
 import type { WatchResponses } from './watch-responses.js';
 import type { WatchUpdate } from './watch-updates.js';
 
-/** After this time a request gets no response, as in etcd if a watch is behind. */
+/** If a `ProgressRound` takes longer, its requests may get no response, as in etcd when a watch is behind. */
 const ROUND_MS_MAX = 3_000;
 /** How long a proxy that stops waits for the newest progress. */
 const LAST_ROUND_MS_MAX = 500;
@@ -16,10 +23,11 @@ export interface ProgressDependencies {
   readonly ports: Pick<CallPorts, 'askProgress'>;
   readonly headers: Headers;
   readonly responses: WatchResponses;
-  /** Those that the client knows. */
+  /** The watches whose creation was confirmed to the client. */
   readonly watches: ReadonlyMap<unknown, ServedWatch>;
+  /** The interval of progress notifications. */
   readonly everyMs: number;
-  /** `limit` has risen, so the events that waited for it can be sent. */
+  /** Sends the events that were held back. It is called when `limit` has risen. */
   readonly release: () => void;
 }
 
@@ -28,8 +36,8 @@ export class WatchProgress {
   #notifyAt = Infinity;
   #round: ProgressRound | null = null;
   /** The number of requests that the round answers, and of those that came after its start. */
-  #answers = 0;
-  #waiting = 0;
+  #requestsInRound = 0;
+  #requestsWaiting = 0;
   /** The stream ends after the round. */
   #isStopping = false;
   #hasStopped = false;
@@ -47,12 +55,12 @@ export class WatchProgress {
     return Math.min(this.#notifyAt, this.#round?.deadline ?? Infinity);
   }
 
-  /** After `stop`: the watches have reported, or the time is over. */
+  /** Whether the last round after `stop` has ended. */
   get hasStopped(): boolean {
     return this.#hasStopped;
   }
 
-  /** The client has got `created`. */
+  /** Adds a watch whose creation was just confirmed to the client. */
   add(watch: ServedWatch, now: number): void {
     if (watch.request.progressNotify)
       this.#notifyAt = Math.min(this.#notifyAt, now + this.#dependencies.everyMs);
@@ -65,67 +73,75 @@ export class WatchProgress {
     this.#round?.forget(watch);
   }
 
-  /** The client asks for the progress of all watches. */
+  /** Handles the client's request for the progress of all watches. */
   request(): void {
     if (this.#mayReport(this.#dependencies.headers.revision))
-      this.#waiting = Math.min(REQUESTS_MAX, this.#waiting + 1);
+      this.#requestsWaiting = Math.min(REQUESTS_MAX, this.#requestsWaiting + 1);
   }
 
-  /** The watch has got this message, and has sent what was due. */
-  heard(watch: ServedWatch, { events, isResponse }: WatchUpdate, now: number): void {
-    this.#round?.heard(watch, now);
+  /**
+   * Call this after the watch has handled a message of the back end. It sends a notification if one is due.
+   */
+  recordUpdate(watch: ServedWatch, { events, isResponse }: WatchUpdate, now: number): void {
+    this.#round?.recordUpdate(watch, now);
     // A member of etcd has an interval of its own. Its notification takes the place of our next one.
-    const isDue = watch.owesProgress || (isResponse && watch.request.progressNotify);
-    watch.owesProgress = false;
-    if (events.length > 0 || isResponse) watch.isQuiet = false;
+    const isDue = watch.isProgressDue || (isResponse && watch.request.progressNotify);
+    watch.isProgressDue = false;
+    if (events.length > 0 || isResponse) watch.isIdle = false;
     if (isDue && events.length === 0 && watch.isSynced && watch.revision <= this.limit) {
-      this.#dependencies.responses.progress(watch);
+      this.#dependencies.responses.writeProgress(watch);
     }
   }
 
-  /** The proxy stops. Gets the newest progress of each watch for `tellAll`. */
+  /** Starts a last round, which gets the newest progress of each watch for `reportAll`. */
   stop(now: number): void {
     const { watches, headers, release } = this.#dependencies;
     const newest = headers.revision;
-    const begun = [...watches.values()].filter(({ request }) => request.startRevision <= newest);
+    const started = [...watches.values()].filter(({ request }) => request.startRevision <= newest);
     this.#isStopping = true;
-    this.#round = new ProgressRound(begun, newest, now + LAST_ROUND_MS_MAX, this.#ask);
+    this.#round = new ProgressRound(
+      started,
+      newest,
+      now + LAST_ROUND_MS_MAX,
+      this.#requestProgress,
+    );
     release();
   }
 
-  /** Before the stream ends. Otherwise an idle watch would continue at an old revision, which may be compacted. */
-  tellAll(): void {
+  /** Reports the progress of each watch, just before the stream ends. */
+  reportAll(): void {
     const { watches, responses } = this.#dependencies;
     for (const watch of watches.values()) {
-      if (!watch.holdsEvents && watch.revision > watch.told) responses.progress(watch);
+      if (!watch.holdsEvents && watch.revision > watch.reportedRevision)
+        responses.writeProgress(watch);
     }
   }
 
-  /** Does what is due. Call it after each event. */
+  /** Starts and ends rounds and intervals. Call it after each event. */
   step(now: number): void {
     if (now >= this.#notifyAt) this.#notify(now);
-    if (this.#round !== null) this.#continue(this.#round, now);
-    if (this.#round !== null || this.#waiting === 0 || this.#isStopping) return;
+    if (this.#round !== null) this.#continueRound(this.#round, now);
+    if (this.#round !== null || this.#requestsWaiting === 0 || this.#isStopping) return;
     const { watches, headers } = this.#dependencies;
-    this.#answers = this.#waiting;
-    this.#waiting = 0;
+    this.#requestsInRound = this.#requestsWaiting;
+    this.#requestsWaiting = 0;
     if (!this.#mayReport(headers.revision)) return;
     this.#round = new ProgressRound(
       watches.values(),
       headers.revision,
       now + ROUND_MS_MAX,
-      this.#ask,
+      this.#requestProgress,
     );
   }
 
-  #continue(round: ProgressRound, now: number): void {
+  #continueRound(round: ProgressRound, now: number): void {
     const { watches, responses, release } = this.#dependencies;
     round.tick(now);
     if (round.isReached && round.limit === Infinity && !this.#isStopping) {
-      const begun = [...watches.values()].filter(
+      const started = [...watches.values()].filter(
         ({ revision, request }) => revision >= request.startRevision,
       );
-      round.chooseLimit(begun, responses.newest);
+      round.chooseLimit(started, responses.newest);
     }
     if (!round.isReached && now < round.endsAt) return;
     if (this.#isStopping) this.#hasStopped = true;
@@ -139,11 +155,11 @@ export class WatchProgress {
     const { watches, responses } = this.#dependencies;
     let revision = limit;
     for (const watch of watches.values()) {
-      revision = Math.min(revision, watch.isGathering ? watch.told : watch.revision);
+      revision = Math.min(revision, watch.isGathering ? watch.reportedRevision : watch.revision);
     }
     if (revision < responses.newest || !this.#mayReport(revision)) return;
-    for (let left = this.#answers; left > 0; left--)
-      responses.progressOfAll(watches.values(), revision);
+    for (let left = this.#requestsInRound; left > 0; left--)
+      responses.writeStreamProgress(watches.values(), revision);
   }
 
   /** A client would continue a watch before its start, if it got an earlier revision as progress. */
@@ -158,13 +174,13 @@ export class WatchProgress {
     this.#notifyAt = now + everyMs;
     for (const watch of watches.values()) {
       if (!watch.request.progressNotify) continue;
-      watch.owesProgress = watch.isQuiet;
-      watch.isQuiet = true;
-      if (watch.owesProgress) this.#ask(watch);
+      watch.isProgressDue = watch.isIdle;
+      watch.isIdle = true;
+      if (watch.isProgressDue) this.#requestProgress(watch);
     }
   }
 
-  readonly #ask = ({ callId }: ServedWatch): void => {
+  readonly #requestProgress = ({ callId }: ServedWatch): void => {
     if (callId !== 0) this.#dependencies.ports.askProgress(callId);
   };
 }

@@ -1,11 +1,15 @@
-/** Writes the responses of one watch stream, with etcd's fields and texts. Source: server/etcdserver/api/v3rpc/watch.go. */
+/**
+ * Encodes and writes the responses of one `WatchStream`, and records which revisions its client has seen.
+ * Clients match on the fields and texts, so these are exactly etcd's. Source:
+ * server/etcdserver/api/v3rpc/watch.go.
+ */
 import { encode, type Int64 } from '../../../../../core/protobuf/index.js';
 import { WatchResponse } from '../../../../../proto/generated/messages.js';
 import type { CallPorts, Failure, Headers } from '../machine.js';
 import type { ServedWatch } from './served-watch.js';
-import { fragmentsOf, type EncodedEvent, type EventGroup } from './watch-updates.js';
+import { splitIntoFragments, type EncodedEvent, type EventGroup } from './watch-updates.js';
 
-/** In responses that concern no watch, or all of them. */
+/** The watch id in responses that concern no watch, or all of them. */
 const NO_WATCH = -1;
 
 /** Why a watch is not created. */
@@ -22,7 +26,8 @@ const STATUS_NAMES = new Map([
   ['not-authenticated', 'InvalidArgument'],
 ]);
 
-export function reasonOf({ code, message }: Failure): string {
+/** Returns the `cancel_reason` that etcd would give for this failure. */
+export function formatCancelReason({ code, message }: Failure): string {
   const status = STATUS_NAMES.get(code);
   return status === undefined ? message : `rpc error: code = ${status} desc = ${message}`;
 }
@@ -44,53 +49,56 @@ export class WatchResponses {
     this.#fragmentBytesMax = fragmentBytesMax;
   }
 
-  /** A client that has named no revision continues after the one in this header. */
-  created({ id, createdAt }: Pick<ServedWatch, 'id' | 'createdAt'>): void {
+  /** Confirms a new watch. A client that has named no start revision resumes after the one in this header. */
+  writeCreated({ id, createdAt }: Pick<ServedWatch, 'id' | 'createdAt'>): void {
     this.newest = Math.max(this.newest, createdAt);
     this.#write({ watchId: id, created: true }, createdAt);
   }
 
-  refused(cancelReason: string): void {
+  writeRefused(cancelReason: string): void {
     this.#write({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
   }
 
-  canceled(watchId: Int64, cancelReason = ''): void {
+  writeCanceled(watchId: Int64, cancelReason = ''): void {
     this.#write({ watchId, canceled: true, cancelReason });
   }
 
-  /** The header has no revision, as in etcd. */
-  compacted(watchId: Int64, compactRevision: number, cancelReason: string): void {
+  /** Ends a watch whose next events are compacted. The header has no revision, as in etcd. */
+  writeCompacted(watchId: Int64, compactRevision: number, cancelReason: string): void {
     this.#write({ watchId, canceled: true, compactRevision, cancelReason }, 0);
   }
 
-  /** All fragments follow each other: etcd's Go client drops the responses of other watches that come between them. */
-  events(watch: ServedWatch, { revision, events }: EventGroup): void {
+  /**
+   * Writes all fragments in a row, because etcd's Go client drops the responses of other watches between
+   * them.
+   */
+  writeEvents(watch: ServedWatch, { revision, events }: EventGroup): void {
     const watchId = watch.id;
-    this.#tell(watch, revision);
+    this.#recordReported(watch, revision);
     if (!watch.request.fragment) {
       this.#write({ watchId }, revision, events);
       return;
     }
     const room =
       this.#fragmentBytesMax - this.#encode({ watchId, fragment: true }, revision).length;
-    const fragments = fragmentsOf(events, room);
+    const fragments = splitIntoFragments(events, room);
     for (const part of fragments) {
       this.#write({ watchId, fragment: part !== fragments.at(-1) }, revision, part);
     }
   }
 
-  progress(watch: ServedWatch): void {
-    this.#tell(watch, watch.revision);
+  writeProgress(watch: ServedWatch): void {
+    this.#recordReported(watch, watch.revision);
     this.#write({ watchId: watch.id }, watch.revision);
   }
 
-  progressOfAll(watches: Iterable<ServedWatch>, revision: number): void {
-    for (const watch of watches) this.#tell(watch, revision);
+  writeStreamProgress(watches: Iterable<ServedWatch>, revision: number): void {
+    for (const watch of watches) this.#recordReported(watch, revision);
     this.#write({ watchId: NO_WATCH }, revision);
   }
 
-  #tell(watch: ServedWatch, revision: number): void {
-    watch.told = revision;
+  #recordReported(watch: ServedWatch, revision: number): void {
+    watch.reportedRevision = revision;
     this.newest = Math.max(this.newest, revision);
   }
 

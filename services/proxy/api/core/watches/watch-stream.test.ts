@@ -21,7 +21,7 @@ function openStream(unreadMax = Infinity) {
     },
     updates: new WatchUpdates((one, other) => Buffer.compare(one, other) === 0),
     unread: {
-      problem: (bytes: number) => (proxy.unread + bytes > unreadMax ? 'too much' : null),
+      hasRoom: () => proxy.unread < unreadMax,
       hold: (bytes: number) => void (proxy.unread += bytes),
       release: (bytes: number) => void (proxy.unread -= bytes),
     },

@@ -1,7 +1,9 @@
 /**
- * One stream of etcdserverpb.Watch. Each watch on it is a call at the back end, which continues over lost nodes. The stream answers
- * the requests in order, gives the ids, and slows the back end down for a slow client. Source: etcd's API guarantees, and
- * server/etcdserver/api/v3rpc/watch.go.
+ * The state machine for one stream of etcd's service Watch, on which a client creates and cancels any number
+ * of watches. Each watch is a call at the back end, which the router resumes at another node after a failure.
+ *
+ * The stream answers the requests in order, assigns the watch ids, and slows the back end down for a slow
+ * client. Source: etcd's API guarantees, and server/etcdserver/api/v3rpc/watch.go.
  */
 import { NO_BYTES } from '../../../../../core/session/frames.js';
 import { decode, encode, type Int64 } from '../../../../../core/protobuf/index.js';
@@ -11,7 +13,7 @@ import {
   type WatchCreateRequest,
 } from '../../../../../proto/generated/messages.js';
 import {
-  failureWith,
+  createFailure,
   type CallEvent,
   type CallMachine,
   type CallPorts,
@@ -22,8 +24,13 @@ import {
 import { ServedWatch } from './served-watch.js';
 import { WatchBacklog, type UnreadLimit } from './watch-backlog.js';
 import { WatchProgress } from './watch-progress.js';
-import { reasonOf, REFUSALS, WatchResponses } from './watch-responses.js';
-import { updateOf, type EventGroup, type WatchUpdate, type WatchUpdates } from './watch-updates.js';
+import { formatCancelReason, REFUSALS, WatchResponses } from './watch-responses.js';
+import {
+  parseUpdate,
+  type EventGroup,
+  type WatchUpdate,
+  type WatchUpdates,
+} from './watch-updates.js';
 
 export interface WatchConfig {
   /** A watch that allows fragments gets only responses below this size, or with one event. */
@@ -42,22 +49,25 @@ export interface WatchDependencies {
 
 /** Each request causes a response. So a client that does not read may send only this many. */
 const REQUESTS_WHILE_FULL_MAX = 32;
-/** Further requests wait in the connection while so many are not answered. */
+/** Further requests wait in the connection while this many are not answered. */
 const UNANSWERED_MAX = 256;
-/** Limits the fields and the filters of a request. There are two different filters. */
+/** The decoder accepts this many fields and filters in a request. A normal one has about ten. */
 const REQUEST_PARTS_MAX = 1_024;
 /** How many ids of compacted watches a stream keeps. */
 const COMPACTED_IDS_MAX = 1_024;
-/** The pause of a watch for whose events the proxy had no room. */
+/** How long a watch pauses if the proxy has no memory for its events. */
 const PAUSE_MS = 250;
 
-type BackEndEvent = Extract<CallEvent, { readonly id: number }>;
+type BackendEvent = Extract<CallEvent, { readonly id: number }>;
 
-/** The back end begins the watch at once. Its events wait here until all earlier requests are answered. */
+/**
+ * A request to create a watch. The back end begins at once, and its messages wait here until all earlier
+ * requests are answered.
+ */
 interface Creation {
   readonly kind: 'create';
   readonly request: WatchCreateRequest;
-  readonly events: BackEndEvent[];
+  readonly events: BackendEvent[];
 }
 
 type Unanswered =
@@ -80,15 +90,21 @@ export class WatchStream implements CallMachine {
   readonly #responses: WatchResponses;
   readonly #progress: WatchProgress;
   readonly #backlog: WatchBacklog<Delivery>;
-  /** The oldest first. */
+  /** The requests that have no response yet, the oldest first. */
   readonly #unanswered: Unanswered[] = [];
-  /** By the id of the call. */
+  /** The unanswered creations, by the id of their call at the back end. */
   readonly #creations = new Map<number, Creation>();
   readonly #byId = new Map<Int64, ServedWatch>();
   readonly #byCallId = new Map<number, ServedWatch>();
-  /** As in etcd, a compacted watch keeps its id until the client cancels it, and the stream reports no progress so long. */
+  /**
+   * As in etcd, a compacted watch keeps its id until the client cancels it. Until then, progress requests get
+   * no response.
+   */
   readonly #compactedIds = new Set<Int64>();
-  /** They have no call at the back end, and get a new one at `#resumeAt`, or when the client has read. Each with its position. */
+  /**
+   * The paused watches, each with its position. They get a new call at `#resumeAt`, if the client has read by
+   * then.
+   */
   readonly #paused = new Map<ServedWatch, Uint8Array | undefined>();
   #resumeAt = Infinity;
   #nextId = 0;
@@ -96,7 +112,7 @@ export class WatchStream implements CallMachine {
   #requestsWhileFull = 0;
   #isClosed = false;
 
-  /** `address`: of the client. */
+  /** `address` is the client's IP address, for the limits on memory. */
   constructor(
     ports: CallPorts,
     { config, headers, updates, unread }: WatchDependencies,
@@ -130,21 +146,21 @@ export class WatchStream implements CallMachine {
 
   handle(event: CallEvent, now: number): void {
     if (this.#isClosed) return;
-    this.#take(event, now);
+    this.#dispatch(event, now);
     this.#answerRequests(now);
     if (now >= this.#resumeAt && !this.#responses.isFull) this.#resume();
     this.#progress.step(now);
     if (this.#progress.hasStopped) this.#interrupt('the proxy stops, or reaches no node');
   }
 
-  #take(event: CallEvent, now: number): void {
+  #dispatch(event: CallEvent, now: number): void {
     switch (event.type) {
       case 'request':
-        this.#takeRequest(decode(WatchRequest, event.message, REQUEST_PARTS_MAX));
+        this.#receiveRequest(decode(WatchRequest, event.message, REQUEST_PARTS_MAX));
         return;
       case 'message':
       case 'result':
-        this.#takeFromBackEnd(event, now);
+        this.#receiveFromBackend(event, now);
         return;
       case 'drained':
         this.#drain(now);
@@ -161,7 +177,7 @@ export class WatchStream implements CallMachine {
     }
   }
 
-  #takeRequest({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
+  #receiveRequest({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
     if (this.#responses.isFull) this.#requestsWhileFull += 1;
     if (createRequest !== undefined) this.#unanswered.push(this.#beginCreation(createRequest));
     else if (progressRequest !== undefined) this.#unanswered.push({ kind: 'progress' });
@@ -173,18 +189,20 @@ export class WatchStream implements CallMachine {
   #beginCreation(request: WatchCreateRequest): Unanswered {
     if (request.startRevision < 0) return { kind: 'refuse', reason: REFUSALS.negativeRevision };
     const creation: Creation = { kind: 'create', request, events: [] };
-    // A client that reconnects continues after a revision that it has seen. Only a revision that nobody has seen may be in the future.
+    // A client that reconnects resumes after a revision that it has seen. If this proxy has seen it too, the
+    // back end must have it, or else the cluster was replaced. Any other revision may simply be in the
+    // future.
     const seenRevision = request.startRevision - 1;
     const wasSeen = seenRevision > 0 && seenRevision <= this.#headers.highestRevision;
     const position = wasSeen ? encode(Position, { seenRevision }).slice() : undefined;
-    this.#creations.set(this.#call(request, position), creation);
+    this.#creations.set(this.#startCall(request, position), creation);
     return creation;
   }
 
   /** Begins a watch at the back end. Returns the id of the call. */
-  #call(request: WatchCreateRequest, position: Uint8Array | undefined): number {
+  #startCall(request: WatchCreateRequest, position: Uint8Array | undefined): number {
     const createRequest = { ...request, watchId: 0, fragment: false, progressNotify: false };
-    // A copy, because the watch may last long.
+    // The request is copied out of the encoder's buffer, because the watch may last long.
     this.#ports.watch(
       ++this.#lastCallId,
       encode(WatchRequest, { createRequest }).slice(),
@@ -198,52 +216,56 @@ export class WatchStream implements CallMachine {
       if (next.kind === 'create' && next.events.length === 0) return;
       this.#unanswered.shift();
       if (next.kind === 'create') this.#answerCreation(next, now);
-      else if (next.kind === 'refuse') this.#responses.refused(next.reason);
+      else if (next.kind === 'refuse') this.#responses.writeRefused(next.reason);
       else if (next.kind === 'cancel') this.#cancel(next.watchId);
       else if (this.#compactedIds.size === 0) this.#progress.request();
     }
   }
 
   #answerCreation({ request, events }: Creation, now: number): void {
-    const [first, ...later] = events as [BackEndEvent, ...BackEndEvent[]];
+    const [first, ...later] = events as [BackendEvent, ...BackendEvent[]];
     this.#creations.delete(first.id);
     // The back end checks the rights, which etcd does before it looks at the range and the id.
     const isRefused = first.type === 'result' && !isReplaced(first.result);
-    const refusal = isRefused ? reasonIn(first.result) : this.#refusalOf(request);
+    const refusal = isRefused ? readCancelReason(first.result) : this.#validate(request);
     if (isRefused || refusal !== '') {
       this.#ports.cancel(first.id);
-      this.#responses.refused(refusal);
+      this.#responses.writeRefused(refusal);
       return;
     }
     const id = request.watchId === 0 ? this.#newId() : request.watchId;
     if (first.type === 'result') {
       this.#ports.cancel(first.id);
-      this.#responses.created({ id, createdAt: this.#headers.revision });
-      this.#compacted(id, this.#compactRevisionFor(first.result), reasonIn(first.result));
+      this.#responses.writeCreated({ id, createdAt: this.#headers.revision });
+      this.#reportCompacted(
+        id,
+        this.#compactRevisionFor(first.result),
+        readCancelReason(first.result),
+      );
       return;
     }
-    const watch = new ServedWatch(id, first.id, request, updateOf(first.payload), this.#updates);
+    const watch = new ServedWatch(id, first.id, request, parseUpdate(first.payload), this.#updates);
     this.#byId.set(id, watch);
     this.#byCallId.set(first.id, watch);
-    this.#responses.created(watch);
+    this.#responses.writeCreated(watch);
     this.#progress.add(watch, now);
-    this.#ports.taken(first.id);
-    for (const event of later) this.#takeFromBackEnd(event, now);
+    this.#ports.acknowledge(first.id);
+    for (const event of later) this.#receiveFromBackend(event, now);
   }
 
-  /** Why the watch can't be created; empty: it can. */
-  #refusalOf({ watchId, key, rangeEnd }: WatchCreateRequest): string {
+  /** Returns why the watch can't be created, or an empty string if it can. */
+  #validate({ watchId, key, rangeEnd }: WatchCreateRequest): string {
     if (rangeEnd !== '' && rangeEnd !== '\0' && key >= rangeEnd) return REFUSALS.emptyRange;
-    return watchId !== 0 && this.#isTaken(watchId) ? REFUSALS.duplicateId : '';
+    return watchId !== 0 && this.#isIdInUse(watchId) ? REFUSALS.duplicateId : '';
   }
 
-  #isTaken(id: Int64): boolean {
+  #isIdInUse(id: Int64): boolean {
     return this.#byId.has(id) || this.#compactedIds.has(id);
   }
 
-  /** Gives no id twice, because clients also cancel watches that have ended already. */
+  /** Ids are never reused, because clients also cancel watches that have already ended. */
   #newId(): number {
-    while (this.#isTaken(this.#nextId)) this.#nextId += 1;
+    while (this.#isIdInUse(this.#nextId)) this.#nextId += 1;
     return this.#nextId++;
   }
 
@@ -251,10 +273,10 @@ export class WatchStream implements CallMachine {
   #cancel(id: Int64): void {
     const watch = this.#byId.get(id);
     if (watch !== undefined) this.#remove(watch);
-    if (watch !== undefined || this.#compactedIds.delete(id)) this.#responses.canceled(id);
+    if (watch !== undefined || this.#compactedIds.delete(id)) this.#responses.writeCanceled(id);
   }
 
-  #takeFromBackEnd(event: BackEndEvent, now: number): void {
+  #receiveFromBackend(event: BackendEvent, now: number): void {
     const watch = this.#byCallId.get(event.id);
     if (
       event.type === 'result' &&
@@ -263,23 +285,23 @@ export class WatchStream implements CallMachine {
     ) {
       this.#interrupt(event.result.message);
     } else if (watch === undefined) this.#creations.get(event.id)?.events.push(event);
-    else if (event.type === 'result') this.#takeResult(watch, event.result, now);
+    else if (event.type === 'result') this.#receiveResult(watch, event.result, now);
     else {
       const update = this.#updates.read(event.payload, this.#backlog.updates);
       if (this.#backlog.hasRoom(update, this.#responses.isFull))
-        this.#offer({ watch, update, isResult: false }, now);
+        this.#deliverOrBuffer({ watch, update, isResult: false }, now);
       else this.#pause(watch, event.position ?? NO_BYTES, now);
     }
   }
 
-  #takeResult(watch: ServedWatch, result: Result, now: number): void {
-    if (hasLostLogin(result)) this.#interrupt(reasonIn(result));
+  #receiveResult(watch: ServedWatch, result: Result, now: number): void {
+    if (hasLostLogin(result)) this.#interrupt(readCancelReason(result));
     else if (result.outcome === 'ok')
-      this.#offer({ watch, update: updateOf(result.payload), isResult: true }, now);
-    else this.#end(watch, reasonOf(result), this.#compactRevisionFor(result));
+      this.#deliverOrBuffer({ watch, update: parseUpdate(result.payload), isResult: true }, now);
+    else this.#endWatch(watch, formatCancelReason(result), this.#compactRevisionFor(result));
   }
 
-  #offer(delivery: Delivery, now: number): void {
+  #deliverOrBuffer(delivery: Delivery, now: number): void {
     if (this.#responses.isFull) this.#backlog.add(delivery);
     else this.#deliver(delivery, now);
   }
@@ -288,7 +310,7 @@ export class WatchStream implements CallMachine {
     const responses = this.#responses;
     responses.isFull = false;
     this.#requestsWhileFull = 0;
-    this.#backlog.drained();
+    this.#backlog.releaseWritten();
     for (const delivery of this.#backlog.take(() => !responses.isFull))
       this.#deliver(delivery, now);
   }
@@ -296,23 +318,23 @@ export class WatchStream implements CallMachine {
   #deliver({ watch, update, isResult }: Delivery, now: number): void {
     if (this.#byId.get(watch.id) !== watch) return;
     if (isResult) {
-      this.#end(watch, update.cancelReason, update.compactRevision);
+      this.#endWatch(watch, update.cancelReason, update.compactRevision);
       return;
     }
-    watch.isUntaken = true;
-    this.#send(watch, watch.take(update, this.#progress.limit));
-    this.#progress.heard(watch, update, now);
+    watch.isUnacknowledged = true;
+    this.#send(watch, watch.receive(update, this.#progress.limit));
+    this.#progress.recordUpdate(watch, update, now);
     // A node does not say by itself that there are no further past events.
     if (watch.isGathering) this.#ports.askProgress(watch.callId);
-    if (this.#responses.isFull) this.#backlog.filled(update);
+    if (this.#responses.isFull) this.#backlog.holdWritten(update);
   }
 
   /** While events wait for the progress of other watches, the back end gets no credit. */
   #send(watch: ServedWatch, responses: readonly EventGroup[]): void {
-    for (const response of responses) this.#responses.events(watch, response);
-    if (!watch.isUntaken || (watch.holdsEvents && !watch.isGathering)) return;
-    watch.isUntaken = false;
-    this.#ports.taken(watch.callId);
+    for (const response of responses) this.#responses.writeEvents(watch, response);
+    if (!watch.isUnacknowledged || (watch.holdsEvents && !watch.isGathering)) return;
+    watch.isUnacknowledged = false;
+    this.#ports.acknowledge(watch.callId);
   }
 
   #releaseAll(): void {
@@ -321,7 +343,10 @@ export class WatchStream implements CallMachine {
     }
   }
 
-  /** The events stay in the history of the back end, where they cost nothing. etcd does not end the watch of a slow client either. */
+  /**
+   * Cancels the call of a watch for which there is no memory. Its events stay in the history of the back end,
+   * and the client notices only a delay, as in etcd.
+   */
   #pause(watch: ServedWatch, position: Uint8Array, now: number): void {
     this.#endCall(watch);
     const { seenRevision, seenEpoch } = decode(Position, position);
@@ -336,23 +361,28 @@ export class WatchStream implements CallMachine {
     this.#resumeAt = Infinity;
     for (const [watch, position] of this.#paused) {
       watch.dropIncomplete();
-      watch.callId = this.#call({ ...watch.request, startRevision: watch.revision + 1 }, position);
+      watch.callId = this.#startCall(
+        { ...watch.request, startRevision: watch.revision + 1 },
+        position,
+      );
       this.#byCallId.set(watch.callId, watch);
     }
     this.#paused.clear();
   }
 
-  /** The back end has ended the watch. `compactRevision`: not 0 if its next events are compacted. */
-  #end(watch: ServedWatch, cancelReason: string, compactRevision: number): void {
+  /**
+   * Ends a watch that the back end has ended. `compactRevision` is 0 unless its next events are compacted.
+   */
+  #endWatch(watch: ServedWatch, cancelReason: string, compactRevision: number): void {
     this.#send(watch, watch.release(Infinity));
     this.#remove(watch);
-    if (compactRevision === 0) this.#responses.canceled(watch.id, cancelReason);
-    else this.#compacted(watch.id, compactRevision, cancelReason);
+    if (compactRevision === 0) this.#responses.writeCanceled(watch.id, cancelReason);
+    else this.#reportCompacted(watch.id, compactRevision, cancelReason);
   }
 
-  #compacted(id: Int64, compactRevision: number, cancelReason: string): void {
+  #reportCompacted(id: Int64, compactRevision: number, cancelReason: string): void {
     if (this.#compactedIds.size < COMPACTED_IDS_MAX) this.#compactedIds.add(id);
-    this.#responses.compacted(id, compactRevision, cancelReason);
+    this.#responses.writeCompacted(id, compactRevision, cancelReason);
   }
 
   /** A replaced cluster is reported as a compaction, because etcd's clients then read their keys again. They ignore other reasons. */
@@ -373,11 +403,14 @@ export class WatchStream implements CallMachine {
     watch.callId = 0;
   }
 
-  /** For etcd's clients, a cancelled watch is over. After an error of the whole stream, they connect and log in again, and continue. */
+  /**
+   * Fails the whole stream. etcd's clients then reconnect, log in, and resume their watches. They would not
+   * resume a cancelled one.
+   */
   #interrupt(message: string): void {
     if (this.#isClosed) return;
-    this.#progress.tellAll();
-    this.#close(failureWith('watch-interrupted', message));
+    this.#progress.reportAll();
+    this.#close(createFailure('watch-interrupted', message));
   }
 
   #close(failure: Failure | null): void {
@@ -393,12 +426,17 @@ export class WatchStream implements CallMachine {
 const isReplaced = (result: Result): boolean =>
   result.outcome !== 'ok' && result.code === 'cluster-replaced';
 
-function reasonIn(result: Result): string {
-  return result.outcome === 'ok' ? updateOf(result.payload).cancelReason : reasonOf(result);
+function readCancelReason(result: Result): string {
+  return result.outcome === 'ok'
+    ? parseUpdate(result.payload).cancelReason
+    : formatCancelReason(result);
 }
 
-/** A member of etcd says this in a response, if a watch begins there again after a pause. */
+/**
+ * Whether the token is no longer valid. A member of etcd reports that in a normal response when a paused
+ * watch resumes.
+ */
 function hasLostLogin(result: Result): boolean {
-  if (result.outcome === 'ok') return reasonIn(result).includes('invalid auth token');
+  if (result.outcome === 'ok') return readCancelReason(result).includes('invalid auth token');
   return result.code === 'login-expired' || result.code === 'not-authenticated';
 }

@@ -1,13 +1,13 @@
 import { WAITING_MAX } from '../../../../../core/session/password-queue.js';
 import { AuthenticateRequest } from '../../../../../proto/generated/messages.js';
 import { RecordedCall } from '../../../testing/recorded-call.js';
-import { LoginCall, LoginTurns } from './logins.js';
+import { LoginCall, LoginThrottle } from './logins.js';
 
 const FAILED = 'etcdserver: authentication failed, invalid user ID or password';
 
 function logins() {
   const proxy = { wakeAt: Infinity, wrong: [] as object[] };
-  const turns = new LoginTurns({
+  const turns = new LoginThrottle({
     wakeAt: (time) => (proxy.wakeAt = time),
     wrongPassword: (attempt) => void proxy.wrong.push(attempt),
   });

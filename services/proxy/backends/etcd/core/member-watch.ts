@@ -19,7 +19,11 @@ import {
   WatchResponse,
   type ResponseHeader,
 } from '../../../../../proto/generated/messages.js';
-import { revisionOf, updateOf, type WatchUpdate } from '../../../api/core/watches/watch-updates.js';
+import {
+  readEventRevision,
+  parseUpdate,
+  type WatchUpdate,
+} from '../../../api/core/watches/watch-updates.js';
 
 /** etcd uses this watch id in responses that concern all watches of a stream. */
 const ALL_WATCHES = -1;
@@ -112,7 +116,7 @@ export class MemberWatch {
 
   /** Handles an encoded WatchResponse of the member. */
   receive(response: Uint8Array): void {
-    const update = updateOf(response);
+    const update = parseUpdate(response);
     if (update.header === undefined || this.#hasEnded) return;
     this.#ports.recordHeader(update.header);
     if (update.canceled) {
@@ -120,11 +124,11 @@ export class MemberWatch {
       return;
     }
     const events = this.#skipsOldEvents
-      ? update.events.filter((event) => revisionOf(event) >= this.#nextRevision)
+      ? update.events.filter((event) => readEventRevision(event) >= this.#nextRevision)
       : update.events;
     const newest = events.at(-1);
     if (newest !== undefined) {
-      this.#nextRevision = revisionOf(newest) + 1;
+      this.#nextRevision = readEventRevision(newest) + 1;
       this.#skipsOldEvents = false;
     } else if (update.events.length > 0) return;
     else this.#recordProgress(update);

@@ -1,0 +1,40 @@
+import { SnapshotRestorer } from '../../../core/kv/index.js';
+import { logIndex, type SnapshotMeta } from '../../../core/raft/index.js';
+import { PROGRAM } from '../../../core/session/versions.js';
+import { ReplicaCounters } from '../../node/core/replica-counters.js';
+import { SnapshotInstall } from './snapshot-install.js';
+
+const SNAPSHOT = { index: logIndex(9), size: 100 } as SnapshotMeta;
+
+function newInstall(program = PROGRAM) {
+  const steps: string[] = [];
+  const install = new SnapshotInstall(
+    {
+      config: { name: 'ada', program },
+      ports: { report: () => undefined },
+      counters: new ReplicaCounters(),
+      driver: { step: ({ type }) => steps.push(type) },
+      snapshots: { replaceState: () => steps.push('state-replaced') },
+    },
+    new SnapshotRestorer(),
+  );
+  return { install, steps };
+}
+
+test('the state is replaced before Raft acknowledges the snapshot', () => {
+  const { install, steps } = newInstall();
+  expect(install.install(SNAPSHOT, 0)).toBeNull();
+  expect(steps).toEqual(['state-replaced', 'snapshot-installed']);
+});
+
+test('a snapshot that needs a newer release is neither installed nor acknowledged', () => {
+  const { install, steps } = newInstall({ ...PROGRAM, formatMax: 0 });
+  expect(install.install(SNAPSHOT, 0)).toMatchObject({ code: 'failed' });
+  expect(steps).toEqual([]);
+});
+
+test('a damaged snapshot leaves the state as it is', () => {
+  const { install, steps } = newInstall();
+  install.reject(SNAPSHOT.index, 'wrong checksum', 0);
+  expect(steps).toEqual(['snapshot-rejected']);
+});

@@ -159,8 +159,27 @@ export const ENGLISH = {
   'timers-aligned': 'all election timers expire in {ms} ms',
   'timers-aligned-with-leader':
     'all election timers expire in {ms} ms, unless the leader restarts them',
-  'dashboard-action': 'dashboard: {command}',
-  'dashboard-action-failed': 'dashboard: {command} failed: {detail}',
+
+  // What the user has asked a running cluster to do.
+  'dashboard-action': 'dashboard: {Action}',
+  'dashboard-action-failed': 'dashboard: {Action} failed: {detail}',
+  'request-via-proxy': '{type} {key} through the proxy',
+  'request-at-node': '{type} {key} at #{node}',
+  'do-kill': 'kill #{node}',
+  'do-stop': 'stop #{node}',
+  'do-start': 'start #{node}',
+  'do-pause': 'pause #{node}',
+  'do-resume': 'resume #{node}',
+  'do-isolate': 'isolate #{node}',
+  'do-remove-node': 'remove #{node}',
+  'do-add-node': 'add a node',
+  'do-expire': 'expire the election timer of #{node}',
+  'do-transfer': 'transfer the leadership to #{node}',
+  'do-cut': 'cut the link from #{from} to #{to}',
+  'do-mend': 'restore the link from #{from} to #{to}',
+  'do-break-disk': 'break the disk of #{node}',
+  'do-repair-disk': 'repair the disk of #{node}',
+  'do-heal': 'remove all faults',
 
   // Why the playground refuses an action.
   'no-such-node': 'there is no node {node}',

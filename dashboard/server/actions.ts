@@ -4,6 +4,7 @@
  * buttons work for both.
  */
 import { z } from 'zod';
+import { phrase, type Phrase } from '../../core/events/phrase.js';
 import { escapeControl } from '../../core/text/safe-text.js';
 import type { InflictRequest } from '../../proto/generated/relevo/v1/observe.js';
 import { RelevoError, type Compare, type Relevo } from '../../services/client/index.js';
@@ -234,29 +235,25 @@ async function inflict(
 }
 
 /** Describes an action for the feed. It leaves out values, because all viewers see the feed. */
-export function describeAction(action: LiveAction): string {
+export function describeAction(action: LiveAction): Phrase {
+  if ('via' in action) {
+    const values = { type: action.type, key: JSON.stringify(action.key), node: action.via };
+    return phrase(action.via === 'proxy' ? 'request-via-proxy' : 'request-at-node', values);
+  }
   switch (action.type) {
-    case 'set':
-    case 'get':
-    case 'delete':
-    case 'cas':
-      return `${action.type} ${JSON.stringify(action.key)} ${action.via === 'proxy' ? 'through the proxy' : `at #${action.via}`}`;
-    case 'expire':
-      return `expire the election timer of #${action.node}`;
     case 'cut':
     case 'mend':
-      return `${action.type} the link from #${action.from} to #${action.to}`;
+      return phrase(`do-${action.type}`, { from: action.from, to: action.to });
     case 'disk':
-      return action.how === 'works'
-        ? `repair the disk of #${action.node}`
-        : `disk fault at #${action.node}: ${action.how}`;
+      return phrase(action.how === 'works' ? 'do-repair-disk' : 'do-break-disk', {
+        node: action.node,
+      });
     case 'add-node':
-      return 'add a node';
     case 'heal':
-      return 'remove all faults';
+      return phrase(`do-${action.type}`);
     case 'transfer':
-      return `transfer the leadership to #${action.to}`;
+      return phrase('do-transfer', { node: action.to });
     default:
-      return `${action.type} #${action.node}`;
+      return phrase(`do-${action.type}`, { node: action.node });
   }
 }

@@ -297,7 +297,7 @@ export class DashboardServer {
       ms,
     });
     const code = ok ? 'dashboard-action' : 'dashboard-action-failed';
-    const event = phrase(code, { command: describeAction(action), detail });
+    const event = phrase(code, { Action: describeAction(action), detail });
     watch.addEvent(node ?? 0, 'via' in action ? 'call' : 'action', event);
     return answer;
   }

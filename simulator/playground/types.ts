@@ -140,7 +140,7 @@ export interface CallStatus {
   readonly sentMs: number;
   /** Null while the request is pending. */
   readonly doneMs: number | null;
-  /** `not-done`: it was not applied. `refused`: it is not possible. `unknown`: it may have been applied. */
+  /** A request that is `not-done` or `refused` was not applied. One that is `unknown` may have been. */
   readonly outcome: 'pending' | 'ok' | 'not-done' | 'refused' | 'unknown';
   /** The error code and message of a failure. */
   readonly code: string;

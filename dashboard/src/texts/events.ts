@@ -340,11 +340,30 @@ export const EVENT_TEXTS = checkTranslations({
     'todos los plazos de elección se agotan en {ms} ms, salvo que el líder los reinicie',
     'tous les délais d’élection expirent dans {ms} ms, sauf si le leader les relance',
   ],
-  'dashboard-action': ['panel: {command}', 'tableau de bord : {command}'],
+
+  // What the user has asked a running cluster to do.
+  'dashboard-action': ['panel: {Action}', 'tableau de bord : {Action}'],
   'dashboard-action-failed': [
-    'panel: {command} ha fallado: {detail}',
-    'tableau de bord : {command} a échoué : {detail}',
+    'panel: {Action} ha fallado: {detail}',
+    'tableau de bord : {Action} a échoué : {detail}',
   ],
+  'request-via-proxy': ['{type} {key} a través del proxy', '{type} {key} par le proxy'],
+  'request-at-node': ['{type} {key} en #{node}', '{type} {key} sur #{node}'],
+  'do-kill': ['matar a #{node}', 'tuer #{node}'],
+  'do-stop': ['detener a #{node}', 'arrêter #{node}'],
+  'do-start': ['arrancar a #{node}', 'démarrer #{node}'],
+  'do-pause': ['pausar a #{node}', 'suspendre #{node}'],
+  'do-resume': ['reanudar a #{node}', 'reprendre #{node}'],
+  'do-isolate': ['aislar a #{node}', 'isoler #{node}'],
+  'do-remove-node': ['quitar a #{node}', 'retirer #{node}'],
+  'do-add-node': ['añadir un nodo', 'ajouter un nœud'],
+  'do-expire': ['agotar el plazo de #{node}', 'faire expirer le délai de #{node}'],
+  'do-transfer': ['ceder el liderazgo a #{node}', 'passer la main à #{node}'],
+  'do-cut': ['cortar el enlace de #{from} a #{to}', 'couper le lien de #{from} vers #{to}'],
+  'do-mend': ['restablecer el enlace de #{from} a #{to}', 'rétablir le lien de #{from} vers #{to}'],
+  'do-break-disk': ['averiar el disco de #{node}', 'casser le disque de #{node}'],
+  'do-repair-disk': ['reparar el disco de #{node}', 'réparer le disque de #{node}'],
+  'do-heal': ['quitar todos los fallos', 'supprimer toutes les pannes'],
 
   // Why the playground refuses an action.
   'no-such-node': ['no existe el nodo {node}', 'le nœud {node} n’existe pas'],

@@ -27,7 +27,7 @@ export interface Settings {
   /** The number of entries between two snapshots. */
   readonly snapshotEntries: number | null;
   readonly heartbeatMs: number | null;
-  /** `timeout auto`: the timeouts adapt to the network. */
+  /** Whether the timeouts adapt to the network (`timeout auto`). */
   readonly adaptive: boolean;
   /** The one-way delay of a link; only in the playground. */
   readonly linkMs: number | null;

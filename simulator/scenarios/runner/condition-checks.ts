@@ -6,7 +6,7 @@ import type { Condition, NodeName } from '../language/syntax.js';
 import { insertNames, nodeName, type NameResolver } from './name-resolver.js';
 import { checkOutcome } from './outcome-checks.js';
 import {
-  nodeEvents,
+  readEvents,
   readCall,
   readLog,
   readSnapshots,
@@ -104,7 +104,7 @@ function* checkReported(
 ): StageTask<Verdict> {
   const node = resolver.find(name, view);
   if (node === null) return verdict(false, `${name} is not known`);
-  const events = (yield* nodeEvents(0)).filter((event) => event.node === node.id);
+  const events = (yield* readEvents(0)).filter((event) => event.node === node.id);
   const texts = events.map(({ text }) => insertNames(text, view));
   const found = texts.findLast((text) => text.includes(description));
   if (found !== undefined) return verdict(true, `${node.name} ${found}`);

@@ -16,7 +16,7 @@ import type { ScenarioRunOptions } from './run-options.js';
 import {
   announceStep,
   begin,
-  nodeEvents,
+  readEvents,
   readSnapshots,
   type StageTask,
 } from './stage-requests.js';
@@ -56,7 +56,7 @@ export function* runScenario(
   let eventCount = 0;
   for (const step of scenario.steps) {
     const record = yield* runStep(step, interpreter, options, steps.every(isPassed));
-    const newEvents = yield* nodeEvents(eventCount);
+    const newEvents = yield* readEvents(eventCount);
     eventCount += newEvents.length;
     const view = yield* interpreter.readView();
     const events = newEvents.slice(-STEP_EVENTS_MAX).map(({ atMs, node, text }): EventRecord => {

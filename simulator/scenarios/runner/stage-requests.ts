@@ -21,7 +21,7 @@ import type {
 export type StageTask<Result> = Generator<StageRequest, Result, Answer>;
 
 function* send<Type extends StageRequest['type']>(
-  request: Extract<StageRequest, { readonly type: Type }>,
+  request: StageRequest & { readonly type: Type },
 ): StageTask<AnswerTo<Type>> {
   const answer = yield request;
   if (answer.type !== request.type) {
@@ -31,44 +31,44 @@ function* send<Type extends StageRequest['type']>(
 }
 
 export function* begin(world: WorldSpec): StageTask<void> {
-  yield* send<'begin'>({ type: 'begin', world });
+  yield* send({ type: 'begin', world });
 }
 
 export function* announceStep(id: string): StageTask<void> {
-  yield* send<'step'>({ type: 'step', id });
+  yield* send({ type: 'step', id });
 }
 
 /** Applies an action. `timeoutMs` matters only for the request of a client. */
-export function* applyAction(what: StageAction, timeoutMs: number): StageTask<StageResult> {
-  return (yield* send<'action'>({ type: 'action', action: what, timeoutMs })).result;
+export function* applyAction(action: StageAction, timeoutMs: number): StageTask<StageResult> {
+  return (yield* send({ type: 'action', action, timeoutMs })).result;
 }
 
 export function* passTime(ms: number): StageTask<void> {
-  yield* send<'pass'>({ type: 'pass', ms });
+  yield* send({ type: 'pass', ms });
 }
 
 export function* readView(): StageTask<View> {
-  return (yield* send<'view'>({ type: 'view' })).view;
+  return (yield* send({ type: 'view' })).view;
 }
 
 export function* readCall(call: number): StageTask<CallView> {
-  return (yield* send<'call'>({ type: 'call', call })).call;
+  return (yield* send({ type: 'call', call })).call;
 }
 
 export function* readLog(node: number): StageTask<LogView> {
-  return (yield* send<'log'>({ type: 'log', node })).log;
+  return (yield* send({ type: 'log', node })).log;
 }
 
 /** Returns the version of a key at one node: 0 if it does not exist, and null if the node does not answer. */
 export function* readVersion(node: number, key: string): StageTask<number | null> {
-  return (yield* send<'version'>({ type: 'version', node, key })).version;
+  return (yield* send({ type: 'version', node, key })).version;
 }
 
 export function* readSnapshots(): StageTask<readonly StateFile[]> {
-  return (yield* send<'files'>({ type: 'files' })).files;
+  return (yield* send({ type: 'files' })).files;
 }
 
 /** Returns the events of the run, without the first `from`. */
-export function* nodeEvents(from: number): StageTask<readonly NodeEvent[]> {
-  return (yield* send<'events'>({ type: 'events', from })).nodeEvents;
+export function* readEvents(from: number): StageTask<readonly NodeEvent[]> {
+  return (yield* send({ type: 'events', from })).nodeEvents;
 }

@@ -53,7 +53,7 @@ export async function runLesson(
     language,
     stage: where,
     runs,
-    environment: environment(where, options.fast),
+    environment: describeEnvironment(where, options.fast),
   };
   if (options.reportDirectory !== null) writeReport(options.reportDirectory, report, printDetail);
   const passed = hasPassed(report);
@@ -108,7 +108,7 @@ function writeReport(directory: string, report: Report, printDetail: Print): voi
   printDetail(`report: ${file}.md, ${file}.html`);
 }
 
-function environment(where: StageName, fast: boolean): readonly string[] {
+function describeEnvironment(where: StageName, fast: boolean): readonly string[] {
   const [cpu] = cpus();
   return [
     new Date().toISOString(),

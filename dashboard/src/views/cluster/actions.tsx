@@ -1,5 +1,5 @@
 /**
- * The panel of the Cluster view in which the user acts: it has the form for requests, and the buttons that stop nodes,
+ * The panel of the Cluster view in which the user changes the cluster: it has the form for requests, and the buttons that stop nodes,
  * inject faults and change the members. Actions that real processes cannot do appear only in the playground.
  */
 import type { MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';

@@ -19,7 +19,7 @@ export interface RequestLimits {
 }
 
 /** A message that needs no more memory than this is not counted, because the call itself already needs more. */
-const UNCOUNTED_BYTES_MAX = 4 * 1024;
+export const UNCOUNTED_BYTES_MAX = 4 * 1024;
 
 export class CallMemory implements Holder {
   readonly address: string;

@@ -6,7 +6,7 @@ import type { ServerHttp2Stream } from 'node:http2';
 import type { ServerInterceptor } from '@grpc/grpc-js';
 import type { CallStatus } from '../http2/stream.js';
 import { sendableDetails } from '../server/call-boundary.js';
-import { CallMemory, type RequestLimits } from './call-memory.js';
+import { CallMemory, UNCOUNTED_BYTES_MAX, type RequestLimits } from './call-memory.js';
 import { decompress } from '../server/decompression.js';
 import { NOT_COMPRESSED, passThrough } from '../transport/raw-messages.js';
 import { asInterceptor } from '../server/interceptors.js';
@@ -46,6 +46,10 @@ export function limitInterceptor(
     /** The frames of the incomplete message after its first one. */
     let frames = 0;
     let isEnded = false;
+    const reportBuffered = (): void => {
+      const bytes = bufferedBytes + frames * FRAME_OVERHEAD_BYTES;
+      memory.buffered(bytes > UNCOUNTED_BYTES_MAX ? bytes : 0);
+    };
     const release = (): void => {
       isEnded = true;
       memory.release();
@@ -60,7 +64,7 @@ export function limitInterceptor(
     base.handleDataFrame = (data) => {
       if (bufferedBytes > 0) frames += 1;
       bufferedBytes += data.length;
-      memory.buffered(bufferedBytes + frames * FRAME_OVERHEAD_BYTES);
+      reportBuffered();
       if (isEnded) return;
       const isCopied = frames > 0 && data.length < VIEW_BYTES_MIN;
       handleDataFrame(isCopied ? Buffer.from(new Uint8Array(data).buffer) : data);
@@ -76,7 +80,7 @@ export function limitInterceptor(
         const failed = (problem: CallStatus): void => reject(Object.assign(new Error(), problem));
         const done = (decompressed: Buffer): void => {
           bufferedBytes -= framed.length;
-          memory.buffered(bufferedBytes + frames * FRAME_OVERHEAD_BYTES);
+          reportBuffered();
           const problem = isRaw ? null : memory.admit(decompressed);
           if (problem !== null) failed(problem);
           else if (!isEnded) resolve(decompressed);

@@ -1,5 +1,4 @@
 /** How the library connects to a proxy or node: over the network, or over another transport in a test or a proxy. */
-import { METHODS } from '../../../core/api/methods.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
 import { dialSession, type SessionEvents } from '../../../runtime/rpc/session/dial.js';
@@ -49,12 +48,7 @@ export function networkTransport(
       };
       const stream = dialSession(endpoint, greeting, heard, { identity });
       return {
-        send: (requests) => {
-          stream.send(requests);
-          // The program may block its event loop for seconds before this turn ends.
-          if (requests.some(({ method }) => method === METHODS.LeaseKeepAlive.number))
-            stream.flush();
-        },
+        send: (requests) => stream.send(requests),
         close: () => stream.close(),
       };
     },

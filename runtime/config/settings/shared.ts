@@ -128,9 +128,9 @@ export const SERVICE_SETTINGS = {
   fastHttp2: setting('FAST_HTTP2', {
     default: 'true',
     description:
-      "Uses Relevo's own HTTP/2 code for gRPC calls. With false, all calls of this process go " +
-      'through the library grpc-js, which is several times slower. The protocol and the limits ' +
-      'are the same, so each process can have its own value.',
+      "Uses Relevo's own HTTP/2 code at the client port, and from a proxy to its back end. With false, " +
+      'the library grpc-js is used there, which is several times slower. Between nodes, grpc-js is ' +
+      'always used. The protocol is the same, so each process can have its own value.',
     parser: parsers.boolean,
   }),
   reflection: setting('REFLECTION', {

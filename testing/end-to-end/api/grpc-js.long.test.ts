@@ -1,4 +1,4 @@
-/** With FAST_HTTP2=false, grpc-js carries all calls. Other tests of real processes use the fast path. */
+/** With FAST_HTTP2=false, grpc-js carries all calls. Other tests of real processes use the fast path at the client ports. */
 import { once } from 'node:events';
 import { connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
 import { leaderOf, withCluster } from '../temporary.js';

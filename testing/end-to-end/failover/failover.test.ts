@@ -76,7 +76,7 @@ describe('a takeover', () => {
                 cluster.resume(leader);
               });
         const comeback = await rejoin(cluster, leader, back, NEVER);
-        expect(comeback).toMatchObject({ type: 'back', role: 'follower', term: takeover?.term });
+        expect(comeback).toMatchObject({ type: 'rejoined', role: 'follower', term: takeover?.term });
       }
     });
   });

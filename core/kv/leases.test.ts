@@ -226,9 +226,9 @@ describe('leases in files', () => {
   test.each([
     ['{"lease":7,"ttl":60,"granted":3}', /out of order/],
     ['{"lease":7,"ttl":60,"granted":4}', /second line of a lease/],
-    ['{"lease":9007199254740993,"ttl":1,"granted":4}', /no integer of 64 bits/],
-    ['{"lease":"9223372036854775808","ttl":1,"granted":4}', /no integer of 64 bits/],
-    ['{"lease":"8","ttl":1,"granted":4}', /no integer of 64 bits/],
+    ['{"lease":9007199254740993,"ttl":1,"granted":4}', /not an integer of 64 bits/],
+    ['{"lease":"9223372036854775808","ttl":1,"granted":4}', /not an integer of 64 bits/],
+    ['{"lease":"8","ttl":1,"granted":4}', /not an integer of 64 bits/],
     ['{"lease":8,"ttl":0,"granted":4}', /"ttl" 0/],
     ['{"lease":8,"ttl":1,"granted":4}', /announces 2 leases, not 3/],
   ])('a line that does not fit is refused: %s', (line, why) => {

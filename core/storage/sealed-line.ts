@@ -5,7 +5,7 @@
  * The checksum covers the bytes before `,"crc":"`. The rest of the line, its tail, has a fixed width, so it is found
  * without parsing. The lines of entries have the same tail (`log/entry-line.ts`).
  */
-import { crc32, readHex, hex } from './crc32.js';
+import { crc32, readHex, writeHex } from './crc32.js';
 
 /** The format of the data files. Each header contains it. */
 export const FORMAT = 1;
@@ -24,7 +24,10 @@ export function seal(name: string, value: object): Uint8Array {
   const body = encoder.encode(`{"${name}":${JSON.stringify(value)}`);
   const line = new Uint8Array(body.length + TAIL_BYTES + 1);
   line.set(body);
-  line.set(encoder.encode(`,"crc":"${hex(crc32(body))}"}\n`), body.length);
+  line.set(TAIL_START, body.length);
+  writeHex(line, body.length + TAIL_START.length, crc32(body));
+  line.set(TAIL_END, line.length - 1 - TAIL_END.length);
+  line[line.length - 1] = LINE_FEED;
   return line;
 }
 

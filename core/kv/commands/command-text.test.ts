@@ -100,7 +100,7 @@ describe('the text of commands', () => {
   });
 
   test.each([
-    ['', 'of no kind'],
+    ['', 'unknown kind'],
     ['"put":{"key":"a"}', '"value"'],
     ['"put":{"key":1,"value":"b"}', '"key"'],
     ['"put":{"key":"\\ud800","value":"b"}', 'unpaired surrogate'],
@@ -116,7 +116,7 @@ describe('the text of commands', () => {
     ['"txn":{"if":[{"key":"a","target":"size","result":"equal","number":1}]}', '"target"'],
     ['"txn":{"if":[{"key":"a","target":"mod","result":"like","number":1}]}', '"result"'],
     ['"member":{"node":0,"store":"s","name":"n"}', '"node"'],
-    ['"__proto__":{"put":{"key":"a","value":"1"}}', 'of no kind'],
+    ['"__proto__":{"put":{"key":"a","value":"1"}}', 'unknown kind'],
   ])('refuses %s', (text, why) => {
     expect(() => decodeCommand(text)).toThrow(CommandMalformed);
     expect(() => decodeCommand(text)).toThrow(why);

@@ -112,6 +112,7 @@ export class SnapshotRestorer {
 
 /** Collects the state line by line. Throws `Malformed` at a line that does not fit the earlier ones. */
 class StateBuilder {
+  /** The first line, which has the revision and the size of each section. */
   head: StateHead | null = null;
   private lastKey: ByteString = '';
   private lastOld: Pair | null = null;
@@ -254,7 +255,7 @@ class StateBuilder {
     else items.get(id).supersede(version, sub);
   }
 
-  /** This is called after all older versions of a key: the key must exist now, or end with a deletion. */
+  /** Checks a key after its last older version. The key must exist now, or end with a deletion. */
   #checkLastOld(): void {
     const last = this.lastOld;
     if (last === null || isTombstone(last) || this.live.get(last.key) !== undefined) return;

@@ -222,7 +222,12 @@ describe('a state that does not fit together', () => {
     ['a key from the future', [head, a.replace('"mod":5', '"mod":10')], 2, 'newer than the state'],
     ['a fraction', [head, a.replace('"mod":5', '"mod":5.5')], 2, '"mod"'],
     ['version 0', [head, a.replace('"version":2', '"version":0')], 2, 'begin at 1'],
-    ['an old version of nothing', [head, a, `{"old":${a.replace('"a"', '"b"')}}`], 4, 'nowhere'],
+    [
+      'an old version of nothing',
+      [head, a, `{"old":${a.replace('"a"', '"b"')}}`],
+      4,
+      'neither exists nor was deleted',
+    ],
     ['an old version that is new', [head, a, `{"old":${a}}`], 3, 'newer than its key'],
     ['old versions out of order', [head, a, ...[4, 3].map(old)], 4, 'out of order'],
     ['a deletion of nothing', [head, a, deletion(4)], 3, 'not there'],

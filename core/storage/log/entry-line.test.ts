@@ -170,11 +170,11 @@ describe('what is no line is refused', () => {
     ['an index of 0', '{"index":0,"term":1,"empty":{}', /whole number/],
     ['an index beyond 2^53', '{"index":9007199254740993,"term":1,"empty":{}', /whole number/],
     ['no term', '{"index":1,"empty":{}', /no term/],
-    ['nothing to do', '{"index":1,"term":1', /what it does/],
+    ['nothing to do', '{"index":1,"term":1', /has no content/],
     [
       'a membership in other words',
       '{"index":1,"term":1,"membership":{"voters":[ 1],"learners":[]}',
-      /in the way/,
+      /invalid format/,
     ],
   ])('%s, under a checksum that holds', (_name, start, expected) => {
     expect(reason(`${sealedAs(start)}\n`)).toMatch(expected);

@@ -51,7 +51,7 @@ export const COMMA = ','.charCodeAt(0);
 export function withLazyText(entry: Entry, run: LineRun & { readonly first: number }): Entry {
   const { index, term: entryTerm, body } = entry;
   const { first, starts } = run;
-  // A text may be a part of the text of the whole run, so the average counts.
+  // In V8, one substring keeps the text of the whole run in memory. So all lines of a run are treated alike.
   const bytes = (starts.at(-1) ?? 0) - (starts[0] ?? 0);
   if (body.kind !== 'command' || bytes < LONG_LINE_BYTES * (starts.length - 1)) return entry;
   const at = index - first;

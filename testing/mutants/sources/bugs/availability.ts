@@ -51,10 +51,10 @@ export const AVAILABILITY: readonly SourceBug[] = [
     file: 'services/proxy/api/core/watches/watch-stream.ts',
     edits: [
       {
-        text: "this.#close(failureWith('watch-interrupted', message));",
+        text: "this.#close(createFailure('watch-interrupted', message));",
         replacement:
           'for (const id of [...this.#byId.keys()]) this.#cancel(id);\n' +
-          "this.#close(failureWith('watch-interrupted', message));",
+          "this.#close(createFailure('watch-interrupted', message));",
       },
     ],
     test: {

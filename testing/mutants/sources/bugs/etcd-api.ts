@@ -31,7 +31,7 @@ export const ETCD_API: readonly SourceBug[] = [
     what: 'A stream reports the revision of its slowest watch, although another has sent later events.',
     file: 'services/proxy/api/core/watches/watch-progress.ts',
     edits: [
-      { text: 'round.chooseLimit(begun, responses.newest);', replacement: 'void begun;' },
+      { text: 'round.chooseLimit(started, responses.newest);', replacement: 'void started;' },
       { text: 'revision < responses.newest || ', replacement: '' },
     ],
     test: WATCHES,

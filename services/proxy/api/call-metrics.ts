@@ -1,14 +1,12 @@
 /**
- * Measures the calls of the API, by wrapping each endpoint. The metrics have etcd's names and labels, so that
- * existing dashboards and alerts for etcd work with the proxy. As in etcd, calls through the JSON gateway
- * count too.
+ * Measures the calls of the API, by wrapping each endpoint. The metrics have etcd's names and labels, so that existing
+ * dashboards and alerts for etcd work with the proxy. As in etcd, calls through the JSON gateway count too.
  */
 import { Status } from '../../../core/api/errors.js';
-import type { Method } from '../../../core/api/methods.js';
 import { addDuration, newDurations } from '../../../core/diagnostics/durations.js';
 import { bucketReading } from '../../../runtime/lifecycle/index.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
-import type { Endpoint } from './dispatch.js';
+import { BLOCKING_METHODS, intercept, type Endpoint } from './dispatch.js';
 import { statusOfError } from './errors.js';
 import type { ApiCall, Responses } from './handler.js';
 
@@ -37,8 +35,6 @@ const TYPES = { unary: 'unary', serverStream: 'server_stream', duplex: 'bidi_str
 const LABELS = ['grpc_type', 'grpc_service', 'grpc_method'];
 /** Prometheus' default buckets, which etcd has here. */
 const BOUNDS_MS = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000];
-/** These calls wait for other clients, so their time would only set off the alert for slow requests. */
-const BLOCKING_METHODS: ReadonlySet<Method['name']> = new Set(['Lock', 'Campaign']);
 /** A client cancels at its deadline, which comes a little before the one that the server has computed. */
 const DEADLINE_SLACK_MS = 100;
 /** Only these versions of clients get a series, so a client can't cause more than 20 for each type. */
@@ -63,6 +59,7 @@ class MethodCounters {
   constructor({ kind, method: { path, name } }: Endpoint) {
     const [, service = '', method = ''] = path.split('/');
     this.labels = { grpc_type: TYPES[kind], grpc_service: service, grpc_method: method };
+    // The time that a call waits for other clients would only set off the alert for slow requests.
     this.isTimed = kind === 'unary' && !BLOCKING_METHODS.has(name);
   }
 
@@ -78,9 +75,7 @@ class MethodCounters {
     return response;
   }
 
-  /**
-   * Counts a call now, and again at its end. Returns the same promise, so that the response is not delayed.
-   */
+  /** Counts a call now, and again at its end. Returns the same promise, so that the response is not delayed. */
   count<Result>(call: ApiCall, handled: Promise<Result>): Promise<Result> {
     const startedAt = performance.now();
     this.started += 1;
@@ -143,35 +138,11 @@ function wrapEndpoint(endpoint: Endpoint, counters: MethodCounters): Endpoint {
   async function* countRequests(requests: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const request of requests) yield counters.countRequest(request);
   }
-  switch (endpoint.kind) {
-    case 'unary':
-      return {
-        method: endpoint.method,
-        kind: 'unary',
-        handle: (request, call) =>
-          counters.count(call, endpoint.handle(counters.countRequest(request), call)),
-      };
-    case 'serverStream':
-      return {
-        method: endpoint.method,
-        kind: 'serverStream',
-        handle: (request, call, responses) =>
-          counters.count(
-            call,
-            endpoint.handle(counters.countRequest(request), call, countResponses(responses)),
-          ),
-      };
-    case 'duplex':
-      return {
-        method: endpoint.method,
-        kind: 'duplex',
-        handle: (requests, call, responses) =>
-          counters.count(
-            call,
-            endpoint.handle(countRequests(requests), call, countResponses(responses)),
-          ),
-      };
-  }
+  return intercept(endpoint, (next) => (input, call, responses) => {
+    const counted =
+      Symbol.asyncIterator in input ? countRequests(input) : counters.countRequest(input);
+    return counters.count(call, next(counted, call, responses && countResponses(responses)));
+  });
 }
 
 /** Each series is there from the start. Otherwise a rate would miss its first calls. */

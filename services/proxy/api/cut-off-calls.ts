@@ -1,38 +1,32 @@
 /**
- * Ends some calls while this proxy is cut off from the cluster (../core/health.ts), so that their clients try
- * another proxy. It wraps each endpoint. All other calls wait in the election queue.
+ * Ends some calls while this proxy is cut off from the cluster (../core/health.ts), so that their clients try another
+ * proxy. It wraps each endpoint. All other calls wait in the election queue.
  *
- * - Calls with the metadata `hasleader: true` get etcd's error. etcd's Go client sends it with each
- *   keep-alive stream, and Kubernetes with each watch. etcd refuses such calls during every election, but
- *   here they wait for its end. Source: etcd's v3rpc/interceptor.go.
+ * - Calls with the metadata `hasleader: true` get etcd's error. etcd's Go client sends it with each keep-alive stream,
+ *   and Kubernetes with each watch. etcd refuses such calls during every election, but here they wait for its end.
+ *   Source: etcd's v3rpc/interceptor.go.
  * - Other keep-alive streams end too, because the lease would expire while they wait.
- * - Other watches end only if the proxy reaches no node. That is what clients see when a member of etcd is
- *   down.
- * - The Go client logs in before it opens a stream, so its login must not wait. It retries the login by
- *   itself.
+ * - Other watches end only if the proxy reaches no node. That is what clients see when a member of etcd is down.
+ * - The Go client logs in before it opens a stream, so its login must not wait. It retries the login by itself.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MethodName } from '../../../core/api/methods.js';
 import { RelevoError } from '../../client/index.js';
 import type { CutOffReason, RouterReport } from '../core/types.js';
-import type { Endpoint } from './dispatch.js';
+import { intercept, type Endpoint } from './dispatch.js';
 import { apiError } from './errors.js';
-import type { ApiCall, Responses, UnaryHandler } from './handler.js';
+import type { ApiCall } from './handler.js';
 
 /**
- * Clients retry a call without `hasleader` at once. This delay prevents a busy loop in those that know no
- * other proxy.
+ * Clients retry a call without `hasleader` at once. This delay prevents a busy loop in those that know no other proxy.
  */
 const REFUSAL_DELAY_MS = 250;
 
-/** After exactly this text, etcd's Go client repeats any call at its next endpoint (`isSafeRetryMutableRPC` in retry.go). */
+/**
+ * After exactly this text, etcd's Go client repeats any call at its next endpoint (`isSafeRetryMutableRPC` in
+ * retry.go).
+ */
 const CUT_OFF = 'there is no connection available';
-
-type Handler<Input, Output> = (
-  input: Input,
-  call: ApiCall,
-  responses: Responses,
-) => Promise<Output>;
 
 /** The error of a call that was refused before its handler ran. gRPC may retry such a call by itself. */
 export class NotBegun extends RelevoError {
@@ -71,31 +65,14 @@ export class CutOffCalls {
   /** Returns the same endpoint, whose calls now end as described at the top of this file. */
   guard(endpoint: Endpoint): Endpoint {
     const { name } = endpoint.method;
-    switch (endpoint.kind) {
-      case 'unary':
-        return { ...endpoint, handle: this.#guardUnary(name, endpoint.handle) };
-      case 'serverStream':
-        return { ...endpoint, handle: this.#guardStream(name, endpoint.handle) };
-      case 'duplex':
-        return { ...endpoint, handle: this.#guardStream(name, endpoint.handle) };
-    }
-  }
-
-  /**
-   * The error tells the client that nothing has happened. So a request with `hasleader` waits here until
-   * there is a leader, and is never ended after it was sent. Only a login may be ended at any time.
-   */
-  #guardUnary(name: MethodName, handle: UnaryHandler): UnaryHandler {
-    if (name === 'Authenticate')
-      return (request, call) => this.#run(name, call, () => handle(request, call));
-    return (request, call) =>
-      call.requiresLeader !== true || this.#hasLeader
-        ? handle(request, call)
-        : this.#waitForLeader(call).then(() => handle(request, call));
-  }
-
-  #guardStream<Input>(name: MethodName, handle: Handler<Input, void>): Handler<Input, void> {
-    return (input, call, responses) => this.#run(name, call, () => handle(input, call, responses));
+    // The error tells the client that nothing has happened, so a unary request is never ended after it was sent.
+    // Only a login may be, because it is safe to retry.
+    const mayEndLater = endpoint.kind !== 'unary' || name === 'Authenticate';
+    return intercept(endpoint, (next) => (input, call, responses) => {
+      if (mayEndLater) return this.#run(name, call, () => next(input, call, responses));
+      if (call.requiresLeader !== true || this.#hasLeader) return next(input, call);
+      return this.#waitForLeader(call).then(() => next(input, call));
+    });
   }
 
   async #run<Output>(
@@ -120,10 +97,7 @@ export class CutOffCalls {
     });
   }
 
-  /**
-   * Returns the error that ends this call now, or null if it may continue. Only the Go client sends
-   * `apiVersion`.
-   */
+  /** Returns the error that ends this call now, or null if it may continue. Only the Go client sends `apiVersion`. */
   #findError(name: MethodName, { requiresLeader, apiVersion }: ApiCall): RelevoError | null {
     if (this.#reason === null) return null;
     if (requiresLeader === true) return apiError('leader-required');

@@ -1,7 +1,7 @@
 /**
  * Builds the endpoints that gRPC and the JSON gateway serve: one for each row of the table of methods
- * (core/api/methods.ts). A method gets the back end's own handler, or a state machine (machines.ts). Without
- * either, its request goes to the cluster unchanged.
+ * (core/api/methods.ts). A method gets the back end's own handler, or a state machine (machines.ts). Without either,
+ * its request goes to the cluster unchanged.
  */
 import { ALL_METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
 import {
@@ -33,21 +33,31 @@ export type Endpoint = { readonly method: Method } & (
   | { readonly kind: 'duplex'; readonly handle: DuplexHandler }
 );
 
-/**
- * These calls wait for other clients, so only their single steps count toward the concurrency limit
- * (machines.ts).
- */
-const BLOCKING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
+/** These calls wait for other clients, so only their single steps count toward the concurrency limit (machines.ts). */
+export const BLOCKING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
 
 /** What a back end gives to the API. */
 export interface Api {
   readonly cluster: Cluster;
   /** The methods that the proxy answers itself with this back end, besides those of machines.ts. */
   readonly handlers: Partial<Handlers<MethodName>>;
-  /**
-   * Reads the names of the active alarms for the health checks, without a login. Rejects with a RelevoError.
-   */
+  /** Reads the names of the active alarms for the health checks, without a login. Rejects with a RelevoError. */
   readonly alarms: (isLinearizable: boolean, call: ApiCall) => Promise<readonly string[]>;
+}
+
+/** Runs around each call of an endpoint. `next` calls the endpoint's handler. A unary call has no `responses`. */
+type Interceptor = (next: AnyHandler) => AnyHandler;
+type AnyHandler = (
+  input: Uint8Array | AsyncIterable<Uint8Array>,
+  call: ApiCall,
+  responses?: Responses,
+) => Promise<unknown>;
+
+/**
+ * Wraps an endpoint of any kind. The interceptor must pass on the same kind of input, and return the result of `next`.
+ */
+export function intercept(endpoint: Endpoint, interceptor: Interceptor): Endpoint {
+  return { ...endpoint, handle: interceptor(endpoint.handle as AnyHandler) } as Endpoint;
 }
 
 /** Creates all endpoints. `unread` counts the responses that clients have not read. */
@@ -56,42 +66,37 @@ export function createEndpoints(
   unread: UnreadResponses,
   watchStreams: WatchStreams,
 ): readonly Endpoint[] {
-  const ownHandlers: Partial<Record<MethodName, AnyHandler>> = {
+  const ownHandlers = {
     ...createMachineHandlers(cluster, unread.events, watchStreams),
     ...handlers,
   };
-  const endpoints = ALL_METHODS.map((method): Endpoint => {
-    const handler = ownHandlers[method.name];
-    if (handler === undefined) {
-      if (method.responseStream) throw new TypeError(`the stream ${method.name} needs a handler`);
-      const send: UnaryHandler = (request, call) =>
-        cluster.answer?.(method, request, call) ?? cluster.send(method, request, call);
-      return { method, kind: 'unary', handle: trackMemory(send, unread) };
-    }
-    const handle = refuseRequestIds(method, handler);
+  return ALL_METHODS.map((method): Endpoint => {
+    const handler = ownHandlers[method.name] as AnyHandler | undefined;
+    const handle = handler ? refuseRequestIds(method, handler) : forwardTo(cluster, method);
     if (method.requestStream) return { method, kind: 'duplex', handle: handle as DuplexHandler };
     if (method.responseStream) {
       return { method, kind: 'serverStream', handle: handle as ServerStreamHandler };
     }
-    return { method, kind: 'unary', handle: trackMemory(handle as UnaryHandler, unread) };
+    const tracked = trackMemory(handle as UnaryHandler, unread);
+    return { method, kind: 'unary', handle: limitConcurrency(method, tracked) };
   });
-  return endpoints.map(limitConcurrency);
 }
 
-function limitConcurrency(endpoint: Endpoint): Endpoint {
-  if (endpoint.kind !== 'unary' || BLOCKING_METHODS.has(endpoint.method.name)) return endpoint;
-  const { method, handle } = endpoint;
+function forwardTo(cluster: Cluster, method: Method): UnaryHandler {
+  if (method.responseStream) throw new TypeError(`the stream ${method.name} needs a handler`);
+  return (request, call) =>
+    cluster.answer?.(method, request, call) ?? cluster.send(method, request, call);
+}
+
+function limitConcurrency(method: Method, handler: UnaryHandler): UnaryHandler {
+  if (BLOCKING_METHODS.has(method.name)) return handler;
   const limit = new ConcurrencyLimit();
-  return {
-    method,
-    kind: 'unary',
-    handle: (request, call) => limit.run(method, call, () => handle(request, call)),
-  };
+  return (request, call) => limit.run(method, call, () => handler(request, call));
 }
 
 /**
- * Makes a handler from a function on decoded messages. It gets fields of type `bytes` as strings with one
- * character for each byte.
+ * Makes a handler from a function on decoded messages. It gets fields of type `bytes` as strings with one character for
+ * each byte.
  */
 export function withDecoding<Request, Response>(
   method: Rpc<MessageType<Request>, MessageType<unknown, Response>>,
@@ -101,11 +106,8 @@ export function withDecoding<Request, Response>(
     encode(method.response, await answer(decode(method.request, request), call));
 }
 
-type AnyHandler = (input: never, call: ApiCall, responses: Responses) => Promise<unknown>;
-
 /**
- * Refuses calls with a request id. The proxy's own handlers make any number of writes, which one id can't
- * deduplicate.
+ * Refuses calls with a request id. The proxy's own handlers make any number of writes, which one id can't deduplicate.
  */
 function refuseRequestIds({ name }: Method, handler: AnyHandler): AnyHandler {
   return async (input, call, responses) => {

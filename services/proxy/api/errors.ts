@@ -1,7 +1,7 @@
 /**
- * Creates the errors that handlers throw, and converts them to what a client gets over gRPC or the gateway.
- * etcd's clients decide by status and text whether to retry, so both must be etcd's. They are in the table of
- * errors (core/api/errors.ts).
+ * Creates the errors that handlers throw, and converts them to what a client gets over gRPC or the gateway. etcd's
+ * clients decide by status and text whether to retry, so both must be etcd's. They are in the table of errors
+ * (core/api/errors.ts).
  */
 import { errorRule, Status, type ErrorCode, ERRORS } from '../../../core/api/errors.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
@@ -16,9 +16,7 @@ export interface ApiFailure extends Failure {
   readonly status: number;
 }
 
-/**
- * An error without a row in the table has this prefix and its gRPC status as its code, such as `status-14`.
- */
+/** An error without a row in the table has this prefix and its gRPC status as its code, such as `status-14`. */
 const STATUS_PREFIX = 'status-';
 
 /** Creates an error of the table. Clients get `message` only if etcd has no text for this code. */
@@ -36,9 +34,9 @@ export function statusError(
 }
 
 /**
- * The login of a write with a request id has expired, and an earlier attempt may have been applied. The
- * client gets etcd's error, which makes it log in again, but with the outcome "unknown". Its retry is safe
- * because of the request id.
+ * The login of a write with a request id has expired, and an earlier attempt may have been applied. The client gets
+ * etcd's error, which makes it log in again, but with the outcome "unknown". Its retry is safe because of the request
+ * id.
  */
 export class LoginBeforeRetry extends Error {
   override readonly name = 'LoginBeforeRepeat';
@@ -57,9 +55,7 @@ export class WithoutStatus extends Error {
   }
 }
 
-/**
- * Converts anything that a handler throws to what the client gets. It logs unexpected errors, which are bugs.
- */
+/** Converts anything that a handler throws to what the client gets. It logs unexpected errors, which are bugs. */
 export function toApiFailure(error: unknown): ApiFailure {
   if (error instanceof WithoutStatus)
     return { ...toApiFailure(error.refusal), status: Status.unknown };

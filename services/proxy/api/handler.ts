@@ -1,7 +1,7 @@
 /**
- * The interfaces around a handler of the API. The two transports, gRPC and the JSON gateway, give it an
- * `ApiCall`. The two back ends, Relevo's nodes and etcd, give it a `Cluster`. So each handler is written only
- * once. All messages are encoded.
+ * The interfaces around a handler of the API. The two transports, gRPC and the JSON gateway, give it an `ApiCall`. The
+ * two back ends, Relevo's nodes and etcd, give it a `Cluster`. So each handler is written only once. All messages are
+ * encoded.
  */
 import type { Method, MethodName, METHODS } from '../../../core/api/methods.js';
 import type { KnownCaller } from '../../../runtime/rpc/caller.js';
@@ -10,21 +10,15 @@ import type { MessageReader } from '../../client/library/calls.js';
 import type { CallSettings, CancelSignal, OpenWatch } from '../../client/index.js';
 import type { Headers } from './core/machine.js';
 
-/**
- * The context of one call. A handler may copy it with another deadline or signal, for a request of its own.
- */
+/** The context of one call. A handler may copy it with another deadline or signal, for a request of its own. */
 export interface ApiCall {
   readonly caller: KnownCaller;
   /** The deadline in the time of `Date.now()`, or Infinity if there is none. */
   readonly deadline: number;
-  /**
-   * The signal aborts at the end of every call, also after a complete response. It takes any number of
-   * listeners.
-   */
+  /** The signal aborts at the end of every call, also after a complete response. It takes any number of listeners. */
   readonly signal: CancelSignal;
   /**
-   * The metadata `relevo-request-id`, with which a client makes the retry of a write safe. It is null if
-   * there is none.
+   * The metadata `relevo-request-id`, with which a client makes the retry of a write safe. It is null if there is none.
    */
   readonly requestId: CallSettings['requestId'];
   /** Whether the call has the metadata `hasleader: true` (cut-off-calls.ts). */
@@ -41,7 +35,10 @@ export interface Responses {
   drained(): Promise<void>;
 }
 
-/** A handler fails by throwing or rejecting with a `RelevoError` (errors.ts), or with a `MalformedMessage` for the request. */
+/**
+ * A handler fails by throwing or rejecting with a `RelevoError` (errors.ts), or with a `MalformedMessage` for the
+ * request.
+ */
 export type UnaryHandler = (request: Uint8Array, call: ApiCall) => Promise<EncodedMessage>;
 
 /** The stream ends when the promise settles. */
@@ -52,8 +49,8 @@ export type ServerStreamHandler = (
 ) => Promise<void>;
 
 /**
- * The client is slowed down while the handler takes no request. `requests` ends when the client has sent its last one, or when
- * the call ends. The adapter lets other clients run between the requests of a large packet.
+ * The client is slowed down while the handler takes no request. `requests` ends when the client has sent its last one,
+ * or when the call ends. The adapter lets other clients run between the requests of a large packet.
  */
 export type DuplexHandler = (
   requests: AsyncIterable<Uint8Array>,
@@ -77,18 +74,16 @@ export interface Cluster extends Headers {
   /** Whether the back end knows the methods of extensions.proto. */
   readonly hasExtensions: boolean;
   /**
-   * Sends one request of a method that has a route. Resolves with the whole response, as the client may get it: with a complete
-   * header. Throws, or rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the signal.
+   * Sends one request of a method that has a route. Resolves with the whole response, as the client may get it: with a
+   * complete header. Throws, or rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the
+   * signal.
    */
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array>;
-  /**
-   * Works like `send`, but may leave a large response in parts, which saves a copy on its way to the client.
-   */
+  /** Works like `send`, but may leave a large response in parts, which saves a copy on its way to the client. */
   answer?(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage>;
   /**
-   * Begins one watch, from a WatchRequest with a `createRequest`. The messages and the result are
-   * WatchResponses, as session.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the
-   * client may not watch these keys.
+   * Begins one watch, from a WatchRequest with a `createRequest`. The messages and the result are WatchResponses, as
+   * session.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch these keys.
    */
   watch(
     request: Uint8Array,

@@ -1,7 +1,6 @@
 /**
- * Runs the pure state machines of core/ as handlers of the API: watch streams, keep-alive streams, locks and
- * elections. It turns promises, timers and abort signals into their events, and implements their ports with
- * the back end.
+ * Runs the pure state machines of core/ as handlers of the API: watch streams, keep-alive streams, locks and elections.
+ * It turns promises, timers and abort signals into their events, and implements their ports with the back end.
  */
 import { performance } from 'node:perf_hooks';
 import { NO_BYTES } from '../../../core/session/frames.js';
@@ -24,13 +23,13 @@ import { ConcurrencyLimit } from './limits/concurrency-limit.js';
 type MachineFactory = (ports: CallPorts, call: ApiCall) => CallMachine;
 
 /**
- * The limit for the requests of all machines. Calls have another one (dispatch.ts), or they could block their
- * own requests.
+ * The limit for the requests of all machines. Calls have another one (dispatch.ts), or they could block their own
+ * requests.
  */
 const STEP_LIMIT = new ConcurrencyLimit();
 /**
- * Each candidate of a lock makes a node scan the keys of all others. If thousands did that at the same time,
- * all would time out.
+ * Each candidate of a lock makes a node scan the keys of all others. If thousands did that at the same time, all would
+ * time out.
  */
 const RANGES_PER_ADDRESS = 32;
 const RANGE_LIMIT = new ConcurrencyLimit(RANGES_PER_ADDRESS, 'address');
@@ -60,8 +59,7 @@ export class WatchStreams {
 }
 
 /**
- * Creates the handlers, which are the same for both back ends. `unread` limits the events that clients have
- * not read.
+ * Creates the handlers, which are the same for both back ends. `unread` limits the events that clients have not read.
  */
 export function createMachineHandlers(
   cluster: Cluster,

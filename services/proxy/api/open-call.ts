@@ -1,6 +1,6 @@
 /**
- * Implements `ApiCall`: the caller, the deadline, the metadata and the abort signal of one call. gRPC and the
- * JSON gateway create one for each call, and end it when the response is sent or the client has left.
+ * Implements `ApiCall`: the caller, the deadline, the metadata and the abort signal of one call. gRPC and the JSON
+ * gateway create one for each call, and end it when the response is sent or the client has left.
  */
 import type { KnownCaller } from '../../../runtime/rpc/caller.js';
 import { parseRequestId, type CancelSignal } from '../../client/index.js';
@@ -10,8 +10,7 @@ import type { ApiCall } from './handler.js';
 /** The gRPC metadata, or HTTP header, with which a client makes the retry of a write safe. */
 export const REQUEST_ID = 'relevo-request-id';
 /**
- * The metadata with which etcd's clients ask to fail if there is no leader. In HTTP it has the prefix
- * `grpc-metadata-`.
+ * The metadata with which etcd's clients ask to fail if there is no leader. In HTTP it has the prefix `grpc-metadata-`.
  */
 export const HAS_LEADER = 'hasleader';
 /** etcd's Go client sends its version under this name, such as `3.7`. */
@@ -52,8 +51,8 @@ export class OpenCall extends CallSignal implements ApiCall {
   readonly signal: CancelSignal = this;
 
   /**
-   * The last three parameters are the values of the metadata `REQUEST_ID`, `HAS_LEADER` and `API_VERSION`.
-   * Throws a RelevoError if the request id is malformed, or if there are several.
+   * The last three parameters are the values of the metadata `REQUEST_ID`, `HAS_LEADER` and `API_VERSION`. Throws a
+   * RelevoError if the request id is malformed, or if there are several.
    */
   constructor(
     caller: KnownCaller,

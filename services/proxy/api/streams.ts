@@ -1,6 +1,6 @@
 /**
- * Adapts the streams of Node.js to what a streaming handler takes: an iterable of requests, and `Responses`.
- * gRPC and the JSON gateway both use it, so both have the same backpressure.
+ * Adapts the streams of Node.js to what a streaming handler takes: an iterable of requests, and `Responses`. gRPC and
+ * the JSON gateway both use it, so both have the same backpressure.
  */
 import type { EventEmitter } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
@@ -8,10 +8,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { CancelSignal } from '../../client/index.js';
 import type { Responses } from './handler.js';
 
-/**
- * After this many requests, other clients get a turn of the event loop. One packet can hold thousands of
- * requests.
- */
+/** After this many requests, other clients get a turn of the event loop. One packet can hold thousands of requests. */
 const REQUESTS_AT_ONCE = 32;
 
 /** Wraps a stream in object mode, which takes one encoded message with each write. */
@@ -30,8 +27,8 @@ export function adaptResponses(stream: Writable, signal: CancelSignal): Response
 }
 
 /**
- * Yields the requests until the stream or the call ends. It pauses while the client does not read its
- * responses, because each request may cause another one.
+ * Yields the requests until the stream or the call ends. It pauses while the client does not read its responses,
+ * because each request may cause another one.
  */
 export async function* readRequests(
   stream: Readable,

@@ -1,9 +1,8 @@
 /**
- * Sends the requests of the API to the router, through the client library inside the proxy. Both back ends
- * use it.
+ * Sends the requests of the API to the router, through the client library inside the proxy. Both back ends use it.
  *
- * etcd's clients have no session, so their writes use the proxy's own, unless they have a request id. A write
- * that is in flight when the leader dies is thus retried under the same sequence number, and applied once.
+ * etcd's clients have no session, so their writes use the proxy's own, unless they have a request id. A write that is
+ * in flight when the leader dies is thus retried under the same sequence number, and applied once.
  */
 import type { Method, Route } from '../../../core/api/methods.js';
 import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/session/frames.js';
@@ -15,8 +14,8 @@ import type { ApiCall, Cluster } from './handler.js';
 import { timeLeftMs } from './open-call.js';
 
 /**
- * Looks up the route in the table of methods. Throws a `MalformedMessage` if it depends on a request that
- * can't be decoded.
+ * Looks up the route in the table of methods. Throws a `MalformedMessage` if it depends on a request that can't be
+ * decoded.
  */
 export function findRoute(method: Method, request: Uint8Array): Route {
   const { route } = method;
@@ -30,8 +29,8 @@ export function createEnvelope(method: Method, route: Route, payload: Uint8Array
 }
 
 /**
- * Takes a part of a long response. With `isFirst`, all earlier parts must be discarded. If it returns a
- * promise, the next part waits for that.
+ * Takes a part of a long response. With `isFirst`, all earlier parts must be discarded. If it returns a promise, the
+ * next part waits for that.
  */
 export type PartReader = (part: Uint8Array, isFirst: boolean) => unknown;
 
@@ -85,8 +84,8 @@ export class Upstream {
   }
 
   /**
-   * Begins a watch. With `revision`, the newest one that this proxy knows, it can begin while there is no
-   * leader, as in etcd.
+   * Begins a watch. With `revision`, the newest one that this proxy knows, it can begin while there is no leader, as in
+   * etcd.
    */
   watch(
     revision: number,

@@ -1,6 +1,6 @@
 /**
- * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster
- * (etcd/). process/start.ts creates one of them. The rest of the proxy works in the same way with both.
+ * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (etcd/).
+ * process/start.ts creates one of them. The rest of the proxy works in the same way with both.
  */
 import type { ConnectionProblems, Reply, Request } from '../../../core/session/frames.js';
 import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';

@@ -1,10 +1,10 @@
 /**
- * The election queue: requests wait here while no node can take them. So a client sees an election as a short
- * delay, and not as an error. Requests also wait here while their nodes are at their limits.
+ * The election queue: requests wait here while no node can take them. So a client sees an election as a short delay,
+ * and not as an error. Requests also wait here while their nodes are at their limits.
  *
- * The router drains the queue after every event, for example when a new leader has reported its state.
- * Clients take turns. The requests of one client leave in the order of their arrival at the proxy, so those
- * that came back from a failed node go first.
+ * The router drains the queue after every event, for example when a new leader has reported its state. Clients take
+ * turns. The requests of one client leave in the order of their arrival at the proxy, so those that came back from a
+ * failed node go first.
  *
  * The settings QUEUE_REQUESTS, QUEUE_BYTES and QUEUE_TIMEOUT limit the queue.
  */
@@ -18,8 +18,8 @@ type RequestFilter = (pending: PendingRequest) => boolean;
 export class ElectionQueue {
   readonly #config: RouterConfig;
   /**
-   * The requests by type and client. The order of each map is the order in which the clients are served.
-   * Types are separate, because stale reads can go on while writes wait for a leader.
+   * The requests by type and client. The order of each map is the order in which the clients are served. Types are
+   * separate, because stale reads can go on while writes wait for a leader.
    */
   readonly #waiting: Record<RequestType, Map<ClientLink, Heap<PendingRequest>>> = {
     write: new Map(),
@@ -69,11 +69,11 @@ export class ElectionQueue {
   }
 
   /**
-   * Offers the waiting requests to `trySend`, which returns false if no node takes that type of request now.
-   * Skips a client while its first request fails `isReady`.
+   * Offers the waiting requests to `trySend`, which returns false if no node takes that type of request now. Skips a
+   * client while its first request fails `isReady`.
    *
-   * One call sends a limited amount, so that a long queue does not block the proxy. Returns true if it has
-   * stopped for that reason. The caller must then call again soon.
+   * One call sends a limited amount, so that a long queue does not block the proxy. Returns true if it has stopped for
+   * that reason. The caller must then call again soon.
    */
   drain(isReady: RequestFilter, trySend: (pending: PendingRequest) => boolean): boolean {
     const { queueRequestsAtOnce, queueBytesAtOnce } = this.#config;

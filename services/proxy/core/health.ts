@@ -8,8 +8,8 @@
  * - The node has rejected a request that its last state said it would take. It is then *suspected*.
  * - The node reports its state, but leaves requests unanswered. Its reads or writes are then *stalled*.
  *
- * The proxy also tracks its own health. It is *cut off* if it reaches no node, or sees no leader for longer
- * than an election takes. Its clients should then try another proxy.
+ * The proxy also tracks its own health. It is *cut off* if it reaches no node, or sees no leader for longer than an
+ * election takes. Its clients should then try another proxy.
  *
  * All times are milliseconds on the router's clock.
  */
@@ -21,13 +21,13 @@ import type { LostConnection } from './requests/pending-request.js';
 import type { CutOffReason, Report, RouterConfig, RouterNodeView } from './types.js';
 
 /**
- * The proxy is cut off after this time without a live node. Clients renew a lease of 10 s while it has more
- * than 6 s left, so they have time to move to another proxy.
+ * The proxy is cut off after this time without a live node. Clients renew a lease of 10 s while it has more than 6 s
+ * left, so they have time to move to another proxy.
  */
 const NO_NODE_MS = 1_500;
 /**
- * The proxy is also cut off after this many election timeouts without a leader, as in etcd (`maxNoLeaderCnt`
- * in v3rpc/interceptor.go), but never before `NO_LEADER_MS_MIN`.
+ * The proxy is also cut off after this many election timeouts without a leader, as in etcd (`maxNoLeaderCnt` in
+ * v3rpc/interceptor.go), but never before `NO_LEADER_MS_MIN`.
  */
 const NO_LEADER_ELECTION_TIMEOUTS = 3;
 const NO_LEADER_MS_MIN = 3_000;

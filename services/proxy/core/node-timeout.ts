@@ -1,6 +1,6 @@
 /**
- * Decides how long a node may be silent before health tracking counts it as failed. The setting NODE_SILENCE
- * chooses between a fixed timeout and one that adapts to the measured delays. All times are milliseconds.
+ * Decides how long a node may be silent before health tracking counts it as failed. The setting NODE_SILENCE chooses
+ * between a fixed timeout and one that adapts to the measured delays. All times are milliseconds.
  */
 import { STATE_EVERY_MS } from '../../../core/session/frames.js';
 import * as detection from '../../../core/failure-detector/index.js';
@@ -22,15 +22,11 @@ export interface NodeTimeout {
   recordReadLatency(ms: number): void;
   isAlive(now: number): boolean;
   /**
-   * Returns how long a leader must be silent before writes go through a follower. If the leader has failed,
-   * its followers have noticed by then. An adaptive timeout ignores `backoffFactor`, because it grows by
-   * itself.
+   * Returns how long a leader must be silent before writes go through a follower. If the leader has failed, its
+   * followers have noticed by then. An adaptive timeout ignores `backoffFactor`, because it grows by itself.
    */
   unreachableAfterMs(backoffFactor: number): number;
-  /**
-   * Whether this shorter silence counts as a failure, given that the others have elected a leader without the
-   * node.
-   */
+  /** Whether this shorter silence counts as a failure, given that the others have elected a leader without the node. */
   hasFailedAfterElection(silentMs: number): boolean;
 }
 
@@ -70,14 +66,10 @@ export class FixedTimeout implements NodeTimeout {
   }
 }
 
-/**
- * Uses the failure detector with which followers watch their leader (docs/decisions/failure-detection.md).
- */
+/** Uses the failure detector with which followers watch their leader (docs/decisions/failure-detection.md). */
 export class AdaptiveTimeout implements NodeTimeout {
   readonly #detector = detection.newDetector(STATE_EVERY_MS);
-  /**
-   * The latency of a read if no process pauses: one round trip to the node, and one from there to the leader.
-   */
+  /** The latency of a read if no process pauses: one round trip to the node, and one from there to the leader. */
   #readMs = 0;
 
   get timeoutMs(): number {

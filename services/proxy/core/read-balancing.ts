@@ -1,9 +1,9 @@
 /**
  * Read balancing: reads go round-robin to the healthy followers, so that the leader has its time for writes.
  *
- * The router calls `update` whenever the health of a node changes, and `pickNode` for each read. The choice
- * of a node affects only the speed: a follower makes each linearizable read safe by itself, with ReadIndex
- * (Raft dissertation, section 6.4).
+ * The router calls `update` whenever the health of a node changes, and `pickNode` for each read. The choice of a node
+ * affects only the speed: a follower makes each linearizable read safe by itself, with ReadIndex (Raft dissertation,
+ * section 6.4).
  */
 import { NodeRole } from '../../../core/session/frames.js';
 import type { TrackedNode } from './health.js';
@@ -17,9 +17,7 @@ export const LAG_ENTRIES_MAX = 20_000;
 
 /** Tests and lessons can replace this rule (rules.ts). */
 export const READ_RULES = {
-  /**
-   * A follower or learner gets linearizable reads if it is healthy, knows a leader, and is not far behind.
-   */
+  /** A follower or learner gets linearizable reads if it is healthy, knows a leader, and is not far behind. */
   readsOnlyFromHealthy: (node: TrackedNode, lagEntries: number): boolean =>
     (node.isHealthyAs(NodeRole.follower) || node.isHealthyAs(NodeRole.learner)) &&
     node.state.leader !== 0 &&
@@ -42,12 +40,10 @@ export class ReadBalancing {
   }
 
   /**
-   * Chooses the node for the next read. Returns null if no candidate has room. The read then waits in the
-   * queue.
+   * Chooses the node for the next read. Returns null if no candidate has room. The read then waits in the queue.
    *
-   * This method is the whole balancing policy. Round-robin takes the candidate with the next higher id, and
-   * starts again after the last one. It ignores the load of a node: `node.inFlight`, its number of open
-   * requests.
+   * This method is the whole balancing policy. Round-robin takes the candidate with the next higher id, and starts
+   * again after the last one. It ignores the load of a node: `node.inFlight`, its number of open requests.
    */
   pickNode(type: ReadType): TrackedNode | null {
     const candidates = this.candidates(type);

@@ -1,10 +1,10 @@
 /**
- * The router composes the four duties of the proxy: write routing, read balancing, health tracking and the
- * election queue. Events of nodes change the health, and so the routes. Events of clients go to the
- * dispatcher, which sends each request along its route.
+ * The router composes the four duties of the proxy: write routing, read balancing, health tracking and the election
+ * queue. Events of nodes change the health, and so the routes. Events of clients go to the dispatcher, which sends each
+ * request along its route.
  *
- * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports. The
- * proxy's process and the simulator both run it. README.md has its contract.
+ * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports. The proxy's
+ * process and the simulator both run it. README.md has its contract.
  */
 import type { Reply } from '../../../core/session/frames.js';
 import { ElectionQueue } from './election-queue.js';

@@ -1,9 +1,9 @@
 /**
- * The rules on which the router's promises depend, each as a named function. Production uses `ROUTER_RULES`.
- * Tests and lessons replace one rule to show what breaks without it.
+ * The rules on which the router's promises depend, each as a named function. Production uses `ROUTER_RULES`. Tests and
+ * lessons replace one rule to show what breaks without it.
  *
- * The rules for choosing a node stand in the files of their duties. The rules for retries stand here. An
- * *attempt* is one sending of a request to a node.
+ * The rules for choosing a node stand in the files of their duties. The rules for retries stand here. An *attempt* is
+ * one sending of a request to a node.
  */
 import { RequestKind } from '../../../core/session/frames.js';
 import type { NextId } from '../../../core/session/outgoing-calls.js';
@@ -19,8 +19,8 @@ export const ROUTER_RULES = Object.freeze({
   ...READ_RULES,
 
   /**
-   * Whether a request may be retried although an earlier attempt may have been applied. A write needs a
-   * session for that, because the nodes deduplicate writes by session and sequence number.
+   * Whether a request may be retried although an earlier attempt may have been applied. A write needs a session for
+   * that, because the nodes deduplicate writes by session and sequence number.
    */
   resendsOnlyWithSession: (kind: number, session: number): boolean =>
     kind !== RequestKind.write || session > 0,
@@ -29,8 +29,8 @@ export const ROUTER_RULES = Object.freeze({
   nextAttemptId,
 
   /**
-   * Returns why the reads of a node should be retried at other nodes, or null if they stay. `waitedMs` is the
-   * time for which the node has answered no read.
+   * Returns why the reads of a node should be retried at other nodes, or null if they stay. `waitedMs` is the time for
+   * which the node has answered no read.
    */
   takesReadsBack: (node: TrackedNode, waitedMs: number, timeoutMs: number): RetryReason | null => {
     if (!node.isAlive) return 'silent';
@@ -45,10 +45,7 @@ export const ROUTER_RULES = Object.freeze({
   notDoneLeavesResentUnknown: (kind: number, mayHaveHappened: boolean): boolean =>
     mayHaveHappened && kind === RequestKind.write,
 
-  /**
-   * Credit for a watch or a long range goes to a node only after its first message. It would ignore earlier
-   * credit.
-   */
+  /** Credit for a watch or a long range goes to a node only after its first message. It would ignore earlier credit. */
   grantsOnlyIfServed: (isServed: boolean): boolean => isServed,
 });
 

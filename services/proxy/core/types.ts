@@ -1,7 +1,6 @@
 /**
- * The interface of the router to the code that runs it, which is the proxy's process or the simulator. That
- * code gives the router a configuration and events. The router acts through its ports, and shows its state in
- * a view.
+ * The interface of the router to the code that runs it, which is the proxy's process or the simulator. That code gives
+ * the router a configuration and events. The router acts through its ports, and shows its state in a view.
  */
 import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/session/frames.js';
 import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
@@ -13,20 +12,13 @@ export interface RouterConfig {
   /** Ids of the nodes that the proxy dials at first, ascending. */
   readonly nodes: readonly number[];
   /**
-   * A node that has sent nothing for this time gets no new requests. Nodes report their state every 100 ms.
-   * With `auto`, the time follows the measured delays, and the other timeouts for nodes grow with them
-   * (node-timeout.ts).
+   * A node that has sent nothing for this time gets no new requests. Nodes report their state every 100 ms. With
+   * `auto`, the time follows the measured delays, and the other timeouts for nodes grow with them (node-timeout.ts).
    */
   readonly nodeSilenceMs: number | 'auto';
-  /**
-   * Writes go through a follower when the leader has been silent for this multiple of a fixed
-   * `nodeSilenceMs`.
-   */
+  /** Writes go through a follower when the leader has been silent for this multiple of a fixed `nodeSilenceMs`. */
   readonly unreachableFactor: number;
-  /**
-   * The time that a follower has for its first reply when it begins to forward writes. Then the next one is
-   * tried.
-   */
+  /** The time that a follower has for its first reply when it begins to forward writes. Then the next one is tried. */
   readonly forwarderStallMs: number;
   /** If a node has answered no read for this time, its reads are retried at other nodes. */
   readonly readStallMs: number;
@@ -171,9 +163,7 @@ export interface RequestReport {
 
 export interface RouterNodeView {
   readonly id: number;
-  /**
-   * The last state that the node has reported. It is null until the first report on the current connection.
-   */
+  /** The last state that the node has reported. It is null until the first report on the current connection. */
   readonly state: NodeState | null;
   readonly connected: boolean;
   /** When its last message arrived, on the router's clock. It is null if none has. */

@@ -1,26 +1,26 @@
 /**
  * Write routing: writes go to the leader, which the proxy finds in the states that the nodes report.
  *
- * The node that gets the writes is the *writer*. It is normally the leader. If only this proxy can't reach
- * the leader, the writer is a follower, which forwards the writes. During an election there is no writer, and
- * writes wait in the election queue.
+ * The node that gets the writes is the *writer*. It is normally the leader. If only this proxy can't reach the leader,
+ * the writer is a follower, which forwards the writes. During an election there is no writer, and writes wait in the
+ * election queue.
  *
- * The router calls `update` whenever the health of a node changes, and `pickNode` for each write. All times
- * are milliseconds on the router's clock.
+ * The router calls `update` whenever the health of a node changes, and `pickNode` for each write. All times are
+ * milliseconds on the router's clock.
  */
 import { NodeRole } from '../../../core/session/frames.js';
 import type { Health, TrackedNode } from './health.js';
 import type { Report, RouterConfig } from './types.js';
 
 /**
- * If the writer has answered no write for this time, it probably does not receive them. The time is long,
- * because a write waits for the disks of a majority, and disks may pause.
+ * If the writer has answered no write for this time, it probably does not receive them. The time is long, because a
+ * write waits for the disks of a majority, and disks may pause.
  */
 const WRITE_STALL_MS = 1_500;
 
 /**
- * If the writes return to a leader this soon after they bypassed it, the leader was only busy. It has then
- * got some writes twice, which makes it even busier. So its timeouts double.
+ * If the writes return to a leader this soon after they bypassed it, the leader was only busy. It has then got some
+ * writes twice, which makes it even busier. So its timeouts double.
  */
 const FALSE_ALARM_MS = 4_000;
 const BACKOFF_FACTOR_MAX = 16;
@@ -36,8 +36,8 @@ interface Backoff {
 }
 
 /**
- * Tests and lessons can replace these rules (rules.ts). `leaderTerm` is the newest term in which any node
- * knows a leader.
+ * Tests and lessons can replace these rules (rules.ts). `leaderTerm` is the newest term in which any node knows a
+ * leader.
  */
 export const WRITE_RULES = {
   /** A node that claims to lead in an older term was replaced, and does not know it yet. */
@@ -106,8 +106,8 @@ export class WriteRouting {
   }
 
   /**
-   * Replaces a writer that has answered no write for too long, if another node can take the writes.
-   * `updateRoutes` must call `update`.
+   * Replaces a writer that has answered no write for too long, if another node can take the writes. `updateRoutes` must
+   * call `update`.
    */
   replaceStalledWriter(now: number, updateRoutes: (now: number) => void): void {
     const writer = this.#writer;
@@ -119,8 +119,8 @@ export class WriteRouting {
   }
 
   /**
-   * Stops waiting for the writes at a former writer, and returns true, if they should now be retried at the
-   * new one. A former writer that still works has its timeout to answer them.
+   * Stops waiting for the writes at a former writer, and returns true, if they should now be retried at the new one. A
+   * former writer that still works has its timeout to answer them.
    */
   abandonFormerWriter(node: TrackedNode, now: number): boolean {
     if (this.#writer === null || this.#writer === node) return false;

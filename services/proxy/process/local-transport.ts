@@ -1,6 +1,6 @@
 /**
- * Connects the client library inside the proxy to the router, without a network. The API and the dashboard
- * send their requests this way, so they get the same sessions and retries as any other client.
+ * Connects the client library inside the proxy to the router, without a network. The API and the dashboard send their
+ * requests this way, so they get the same sessions and retries as any other client.
  *
  * Its connections have negative ids, because the ids of real streams are positive.
  */

@@ -1,6 +1,6 @@
 /**
- * Exports the proxy's own metrics to Prometheus (/metrics). The router keeps the counts as plain numbers.
- * They are read only when Prometheus asks, so the export costs a request nothing.
+ * Exports the proxy's own metrics to Prometheus (/metrics). The router keeps the counts as plain numbers. They are read
+ * only when Prometheus asks, so the export costs a request nothing.
  */
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import { bucketReading } from '../../../runtime/lifecycle/index.js';
@@ -10,6 +10,18 @@ import type { Metrics, MetricValue } from '../../../runtime/telemetry/index.js';
 import { REQUEST_TYPES } from '../core/requests/request-type.js';
 import { LATENCY_BOUNDS_MS } from '../core/metrics/request-metrics.js';
 import type { RouterNodeView, RouterView } from '../core/types.js';
+
+/** The metrics that are one field of the router's view: name, field and help. Counters end with `_total`. */
+const ROUTER_METRICS = [
+  ['clients', 'clients', 'Number of open client streams.'],
+  ['queue_requests', 'queued', 'Number of requests that wait for a node, or for their turn.'],
+  ['queue_bytes', 'queuedBytes', 'Size of the waiting requests, in bytes.'],
+  ['in_flight', 'inFlight', 'Number of requests that were sent to nodes and have no answer yet.'],
+  ['watches', 'watches', 'Number of open watches.'],
+  ['resends_total', 'resends', 'Number of retries, at another node or a new leader.'],
+  ['overloaded_total', 'overloaded', 'Number of requests that were rejected because of a limit.'],
+  ['timeouts_total', 'timedOut', 'Number of requests that timed out in the proxy.'],
+] as const;
 
 /** Registers all metrics. `view` and `cluster` return the current state, and `nameOf` the label of a node. */
 export function addProxyMetrics(
@@ -22,45 +34,17 @@ export function addProxyMetrics(
   addHealthMetrics(metrics, cluster);
   addRequestMetrics(metrics, view);
   addFailoverMetrics(metrics, view);
-  const gauge = (name: string, help: string, read: (view: RouterView) => number): void =>
-    metrics.gauge(`relevo_proxy_${name}`, help, () => read(view()));
-  const counter = (name: string, help: string, read: (view: RouterView) => number): void =>
-    metrics.counter(`relevo_proxy_${name}_total`, help, () => read(view()));
-  gauge(
-    'has_leader',
+  for (const [name, field, help] of ROUTER_METRICS) {
+    const kind = name.endsWith('_total') ? 'counter' : 'gauge';
+    metrics[kind](`relevo_proxy_${name}`, help, () => view()[field]);
+  }
+  metrics.gauge(
+    'relevo_proxy_has_leader',
     '1 if the proxy knows a leader to which it can send writes, otherwise 0.',
-    ({ leader }) => (leader ? 1 : 0),
+    () => (view().leader === 0 ? 0 : 1),
   );
-  gauge('clients', 'Number of open client streams.', ({ clients }) => clients);
-  gauge(
-    'queue_requests',
-    'Number of requests that wait for a node, or for their turn.',
-    ({ queued }) => queued,
-  );
-  gauge('queue_bytes', 'Size of the waiting requests, in bytes.', ({ queuedBytes }) => queuedBytes);
-  gauge(
-    'in_flight',
-    'Number of requests that were sent to nodes and have no answer yet.',
-    ({ inFlight }) => inFlight,
-  );
-  gauge('watches', 'Number of open watches.', ({ watches }) => watches);
   // etcd has this metric on its client port, so the proxy has it too. The nodes count the same watches.
   metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => view().watches);
-  counter(
-    'resends',
-    'Number of requests that were sent again, to another node or a new leader.',
-    ({ resends }) => resends,
-  );
-  counter(
-    'overloaded',
-    'Number of requests that were rejected because of a limit.',
-    ({ overloaded }) => overloaded,
-  );
-  counter(
-    'timeouts',
-    'Number of requests that timed out in the proxy.',
-    ({ timedOut }) => timedOut,
-  );
 }
 
 /** Uses the same definition of health as `relevo cluster`. */

@@ -1,7 +1,6 @@
 /**
- * Turns the router's reports into log lines, because the router is pure code and can't log. The rest of the
- * proxy logs through it too, so that each line has the current term, and can be matched with the logs of the
- * nodes.
+ * Turns the router's reports into log lines, because the router is pure code and can't log. The rest of the proxy logs
+ * through it too, so that each line has the current term, and can be matched with the logs of the nodes.
  */
 import { loggedRequestId } from '../../../core/diagnostics/request-log.js';
 import { outcomeName } from '../../../runtime/rpc/errors.js';

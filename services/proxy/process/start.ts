@@ -1,7 +1,6 @@
 /**
- * Assembles a proxy and runs it in this process. It connects the router to its back end and to the client
- * port, serves the API and the dashboard, and shuts all of them down in order. run.ts and the tests start
- * proxies here.
+ * Assembles a proxy and runs it in this process. It connects the router to its back end and to the client port, serves
+ * the API and the dashboard, and shuts all of them down in order. run.ts and the tests start proxies here.
  */
 import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
@@ -107,9 +106,7 @@ export class RunningProxy {
   httpPort = 0;
   readonly #config: ProxyConfig;
   readonly #log: ReportLog;
-  /**
-   * The proxy presents the certificate `server` to clients, and `client` to nodes. Each is null without TLS.
-   */
+  /** The proxy presents the certificate `server` to clients, and `client` to nodes. Each is null without TLS. */
   readonly #identities: {
     readonly server: TlsIdentity | null;
     readonly client: TlsIdentity | null;
@@ -403,8 +400,8 @@ export class RunningProxy {
 }
 
 /**
- * Ends the process after an error in the router. The error is thrown later, so that no port mistakes it for
- * the error of one request.
+ * Ends the process after an error in the router. The error is thrown later, so that no port mistakes it for the error
+ * of one request.
  */
 function endProcess(error: unknown): void {
   queueMicrotask(() => {

@@ -1,25 +1,22 @@
 /**
- * Keeps a connection with thousands of calls from delaying other connections. It is a semaphore for each
- * connection, which limits/concurrency-limit.ts uses.
+ * Keeps a connection with thousands of calls from delaying other connections. It is a semaphore for each connection,
+ * which limits/concurrency-limit.ts uses.
  *
- * The requests of all clients share one queue on their way to the back end. So each connection gets a fixed
- * number of *slots* there. Its other requests wait here, where they can be cancelled at no cost. Each method
- * has its own slots, so that many puts do not delay the renewal of a lease.
+ * The requests of all clients share one queue on their way to the back end. So each connection gets a fixed number of
+ * *slots* there. Its other requests wait here, where they can be cancelled at no cost. Each method has its own slots,
+ * so that many puts do not delay the renewal of a lease.
  */
 
 /**
- * The limit for the waiting requests of all connections. The limit on open calls is not enough, because one
- * stream can send many requests.
+ * The limit for the waiting requests of all connections. The limit on open calls is not enough, because one stream can
+ * send many requests.
  */
 export const WAITING_MAX = 100_000;
 
 /** The requests of one method on one connection. */
 interface ConnectionSlots {
   running: number;
-  /**
-   * The callbacks that start the waiting requests, the oldest first. The set is created when it is first
-   * needed.
-   */
+  /** The callbacks that start the waiting requests, the oldest first. The set is created when it is first needed. */
   waiting: Set<() => void> | null;
 }
 
@@ -45,8 +42,8 @@ export class CallSlots {
   }
 
   /**
-   * Waits for a slot after `tryAcquire` has returned false, and then calls `start`. Returns false if too many
-   * requests wait, and this connection has at least an average share of them.
+   * Waits for a slot after `tryAcquire` has returned false, and then calls `start`. Returns false if too many requests
+   * wait, and this connection has at least an average share of them.
    */
   wait(connection: string, start: () => void): boolean {
     const slots = this.#byConnection.get(connection);

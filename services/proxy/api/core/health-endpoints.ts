@@ -1,7 +1,7 @@
 /**
- * Builds the responses of etcd's health checks /health, /livez and /readyz, which load balancers and
- * Kubernetes call. The texts are exactly etcd's. gateway/monitoring.ts makes the reads and serves the
- * responses. Source: "Monitoring etcd" in etcd's documentation.
+ * Builds the responses of etcd's health checks /health, /livez and /readyz, which load balancers and Kubernetes call.
+ * The texts are exactly etcd's. gateway/monitoring.ts makes the reads and serves the responses. Source: "Monitoring
+ * etcd" in etcd's documentation.
  */
 
 /** What one read of the cluster has shown. */

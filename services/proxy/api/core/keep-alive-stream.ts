@@ -1,9 +1,9 @@
 /**
- * The state machine for one stream of LeaseKeepAlive, on which a client renews its leases. It sends each
- * renewal as an ordinary request through the router, so the stream survives a failover.
+ * The state machine for one stream of LeaseKeepAlive, on which a client renews its leases. It sends each renewal as an
+ * ordinary request through the router, so the stream survives a failover.
  *
- * Renewals that arrive while one is on its way to Relevo's leader follow in one batch. etcd has no batches,
- * so it gets several requests at the same time instead.
+ * Renewals that arrive while one is on its way to Relevo's leader follow in one batch. etcd has no batches, so it gets
+ * several requests at the same time instead.
  */
 import { METHODS } from '../../../../core/api/methods.js';
 import { RENEWED_LEASES_MAX } from '../../../../core/api/sizes.js';
@@ -32,9 +32,7 @@ export class KeepAliveStream implements CallMachine {
   readonly #batchMax: number;
   /** How many of the waiting leases go one by one, because their batch was refused. */
   #unbatchedLeft = 0;
-  /**
-   * The error of a request that can't be decoded. It ends the stream after the responses to earlier requests.
-   */
+  /** The error of a request that can't be decoded. It ends the stream after the responses to earlier requests. */
   #malformed: Error | null = null;
   /** The requests to the back end by their id, the oldest first. */
   readonly #inFlight = new Map<number, { readonly ids: readonly Int64[]; result?: Result }>();

@@ -1,7 +1,7 @@
 /**
- * Tracks the revisions that a proxy has seen in responses and in the states of nodes. Each back end has one
- * instance. The API uses it for the headers of its own responses, and to notice a watch that resumes in a
- * cluster that was restored from an older backup.
+ * Tracks the revisions that a proxy has seen in responses and in the states of nodes. Each back end has one instance.
+ * The API uses it for the headers of its own responses, and to notice a watch that resumes in a cluster that was
+ * restored from an older backup.
  */
 export class KnownRevisions {
   #newest = 0;
@@ -12,9 +12,7 @@ export class KnownRevisions {
     return this.#newest;
   }
 
-  /**
-   * The highest revision since the proxy started. A client may resume a watch from it, even after a restore.
-   */
+  /** The highest revision since the proxy started. A client may resume a watch from it, even after a restore. */
   get highest(): number {
     return this.#highest;
   }
@@ -25,8 +23,8 @@ export class KnownRevisions {
   }
 
   /**
-   * Forgets `newest`, because the cluster may have been restored. A needless reset does no harm: the proxy
-   * then knows as much as after its own start.
+   * Forgets `newest`, because the cluster may have been restored. A needless reset does no harm: the proxy then knows
+   * as much as after its own start.
    */
   reset(): void {
     this.#newest = 0;

@@ -1,9 +1,9 @@
 /**
- * Implements etcd's services Lock and Election with transactions, ranges and watches, so they work with both
- * back ends. These elections are among clients, and have nothing to do with Raft's.
+ * Implements etcd's services Lock and Election with transactions, ranges and watches, so they work with both back ends.
+ * These elections are among clients, and have nothing to do with Raft's.
  *
- * Each candidate puts a key below the name of the lock, and the oldest key wins. The keys are those of etcd's
- * Go client (concurrency/mutex.go, election.go), so that both kinds of candidates exclude each other.
+ * Each candidate puts a key below the name of the lock, and the oldest key wins. The keys are those of etcd's Go client
+ * (concurrency/mutex.go, election.go), so that both kinds of candidates exclude each other.
  */
 import { KEY_IN_USE, type ErrorCode } from '../../../../core/api/errors.js';
 import type { NewRequest } from '../../../../core/api/methods.js';
@@ -131,8 +131,8 @@ function* acquire(
 }
 
 /**
- * Puts the key of a candidate, and returns the revision of its creation. With the same lease, a client may win again what it already
- * has. A key without that lease is somebody's data, and stays as it is.
+ * Puts the key of a candidate, and returns the revision of its creation. With the same lease, a client may win again
+ * what it already has. A key without that lease is somebody's data, and stays as it is.
  */
 function* putCandidate(
   key: string,
@@ -152,8 +152,8 @@ function* putCandidate(
 }
 
 /**
- * Waits until the key that was created at `rev` is the oldest. It reads only this key and its predecessor,
- * because thousands of candidates may wait.
+ * Waits until the key that was created at `rev` is the oldest. It reads only this key and its predecessor, because
+ * thousands of candidates may wait.
  */
 function* waitUntilOldest(name: string, key: string, rev: number): Procedure<Header> {
   const order = { sortOrder: SortOrder.DESCEND, maxCreateRevision: rev, limit: 2 };
@@ -167,8 +167,8 @@ function* waitUntilOldest(name: string, key: string, rev: number): Procedure<Hea
 }
 
 /**
- * Sends the values that the leader has after this header, until its key is deleted or its events are compacted. Without a leader, it follows the
- * next candidate. Returns the newest value that it knows.
+ * Sends the values that the leader has after this header, until its key is deleted or its events are compacted. Without
+ * a leader, it follows the next candidate. Returns the newest value that it knows.
  */
 function* followLeader(
   name: string,
@@ -208,7 +208,10 @@ function* readCandidates(name: string, order: NewRequest<'Range'>): Procedure<Ra
 const readOldest = (name: string) =>
   readCandidates(name, { sortOrder: SortOrder.ASCEND, limit: 1 });
 
-/** Waits until one of these keys has changed after this revision. Returns a WatchResponse, without events if they are compacted. */
+/**
+ * Waits until one of these keys has changed after this revision. Returns a WatchResponse, without events if they are
+ * compacted.
+ */
 function* waitForChange(
   keys: { key: string; rangeEnd?: string },
   revision = 0,

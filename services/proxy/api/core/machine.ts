@@ -1,7 +1,7 @@
 /**
- * The interface of the state machines that serve one call of etcd's API, such as a watch stream or a lock. A
- * machine stands between one client and the back end. It gets events and calls ports, so that the proxy's
- * process (../machines.ts) and the simulator can both run it. All messages are encoded.
+ * The interface of the state machines that serve one call of etcd's API, such as a watch stream or a lock. A machine
+ * stands between one client and the back end. It gets events and calls ports, so that the proxy's process
+ * (../machines.ts) and the simulator can both run it. All messages are encoded.
  */
 import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
 import type { Method } from '../../../../core/api/methods.js';
@@ -31,8 +31,7 @@ export type CallEvent =
   /** The client is gone, or its deadline has passed. The results of detached requests still follow. */
   | { readonly type: 'cancelled' }
   /**
-   * A message of a watch at the back end. Its next message, or its successful result, comes only after
-   * `acknowledge`.
+   * A message of a watch at the back end. Its next message, or its successful result, comes only after `acknowledge`.
    */
   | {
       readonly type: 'message';
@@ -43,23 +42,26 @@ export type CallEvent =
   | { readonly type: 'result'; readonly id: number; readonly result: Result };
 
 /**
- * The outputs of a machine. No port calls the machine before it returns. The machine chooses each `id`, and
- * uses it only once.
+ * The outputs of a machine. No port calls the machine before it returns. The machine chooses each `id`, and uses it
+ * only once.
  */
 export interface CallPorts {
   /** Sends one response, which is these parts in a row. Returns false if the client should read first. */
   write(parts: readonly Uint8Array[]): boolean;
   /**
-   * Ends the call, with success if `failure` is null. This cancels its watches, and its requests unless they
-   * are detached.
+   * Ends the call, with success if `failure` is null. This cancels its watches, and its requests unless they are
+   * detached.
    */
   end(failure: Failure | null): void;
   /**
-   * Sends a request to the back end, with the rights of the client. A *detached* request does not end with
-   * the call or its deadline, so the machine learns its result in any case.
+   * Sends a request to the back end, with the rights of the client. A *detached* request does not end with the call or
+   * its deadline, so the machine learns its result in any case.
    */
   send(id: number, method: Method, request: Uint8Array, isDetached: boolean): void;
-  /** Begins a watch at the back end. Its position, its messages and its result are those of REQUEST_KIND_WATCH (session.proto). */
+  /**
+   * Begins a watch at the back end. Its position, its messages and its result are those of REQUEST_KIND_WATCH
+   * (session.proto).
+   */
   watch(id: number, request: Uint8Array, position?: Uint8Array): void;
   /** Acknowledges the last message of a watch, so that it may send another one. */
   acknowledge(id: number): void;
@@ -71,8 +73,8 @@ export interface CallPorts {
 
 export interface CallMachine {
   /**
-   * Handles one event. `now` is in milliseconds, from any monotonic clock. Throws a `MalformedMessage` for a
-   * request that can't be decoded. The event `cancelled` must then follow.
+   * Handles one event. `now` is in milliseconds, from any monotonic clock. Throws a `MalformedMessage` for a request
+   * that can't be decoded. The event `cancelled` must then follow.
    */
   handle(event: CallEvent, now: number): void;
   /** While this is false, further requests must wait. */

@@ -1,10 +1,9 @@
 /**
- * Turns a *procedure* into a `CallMachine`. A procedure is a generator that yields one step at a time, and
- * gets the result of that step. So locks and elections read like async code, although pure code has no
- * promises.
+ * Turns a *procedure* into a `CallMachine`. A procedure is a generator that yields one step at a time, and gets the
+ * result of that step. So locks and elections read like async code, although pure code has no promises.
  *
- * A step that fails throws `StepFailed` into the generator. After the call is cancelled, so does every step
- * except a detached request.
+ * A step that fails throws `StepFailed` into the generator. After the call is cancelled, so does every step except a
+ * detached request.
  */
 import { METHODS, type MethodName, type NewRequest } from '../../../../core/api/methods.js';
 import { NO_BYTES } from '../../../../core/session/frames.js';
@@ -27,7 +26,10 @@ type Step =
       readonly request: Uint8Array;
       readonly isDetached: boolean;
     }
-  /** Waits until this watch has an event, or has ended because its events are compacted. Its result is that WatchResponse. */
+  /**
+   * Waits until this watch has an event, or has ended because its events are compacted. Its result is that
+   * WatchResponse.
+   */
   | { readonly type: 'wait'; readonly request: Uint8Array }
   /** Writes a response, and waits until the client can take another. */
   | { readonly type: 'respond'; readonly response: Uint8Array };

@@ -9,7 +9,7 @@ const claimOf = (address: string, port = 0) =>
 test('a connection that never reads leaves room for another one of its address', () => {
   const memory = new ResponseMemory();
   const granted = Array.from({ length: 100 }, () => memory.grow(claimOf('a', 1), 4 * MIB));
-  // Twelve in the pool, and one with the turn.
+  // Twelve in the pool, and one with the overflow slot.
   expect(granted.filter(Boolean)).toHaveLength(13);
   expect(memory.grow(claimOf('a', 2), 80 * MIB)).toBe(true);
   expect(memory.grow(claimOf('a', 3), MIB)).toBe(false);
@@ -17,7 +17,7 @@ test('a connection that never reads leaves room for another one of its address',
   expect(memory.grow(claimOf('b'), 64 * MIB)).toBe(true);
 });
 
-test('the turn goes to another address first, and never to a call that has ended', () => {
+test('the overflow slot goes to another address first, and never to a call that has ended', () => {
   const memory = new ResponseMemory();
   const claims = [claimOf('a'), claimOf('a', 1), claimOf('a', 2), claimOf('b')] as const;
   const started: number[] = [];

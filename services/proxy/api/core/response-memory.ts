@@ -1,11 +1,10 @@
 /**
- * Decides which large responses get memory, and which must wait. limits/unread-responses.ts runs the reads
- * accordingly. A client gets a response as one message, so the proxy holds all of it until the client has
- * read it.
+ * Decides which large responses get memory, and which must wait. limits/unread-responses.ts runs the reads accordingly.
+ * A client gets a response as one message, so the proxy holds all of it until the client has read it.
  *
- * Responses share a pool. One more response at a time has the *overflow slot*, and may have any size. A read
- * that gets neither frees all that it holds, waits, and then starts again. So no read waits while it holds
- * memory, and reads can't deadlock.
+ * Responses share a pool. One more response at a time has the *overflow slot*, and may have any size. A read that gets
+ * neither frees all that it holds, waits, and then starts again. So no read waits while it holds memory, and reads
+ * can't deadlock.
  */
 
 const MIB = 1024 * 1024;
@@ -17,14 +16,14 @@ export interface ResponseLimits {
   readonly poolBytes: number;
   /** The share of the pool for one client address. */
   readonly addressBytes: number;
-  /**
-   * The share for a connection with several responses. A single response may take the whole share of its
-   * address.
-   */
+  /** The share for a connection with several responses. A single response may take the whole share of its address. */
   readonly connectionBytes: number;
 }
 
-/** Clients that never read can't take the whole pool from one address, nor the share of their address from one connection. */
+/**
+ * Clients that never read can't take the whole pool from one address, nor the share of their address from one
+ * connection.
+ */
 const RESPONSE_LIMITS: ResponseLimits = {
   poolBytes: 192 * MIB,
   addressBytes: 128 * MIB,
@@ -55,8 +54,8 @@ interface Waiter {
 type WaitQueue = Map<Claim, Waiter>;
 
 /**
- * Freed memory is offered to at most this many queues. Otherwise thousands of reads that end together would
- * block the proxy.
+ * Freed memory is offered to at most this many queues. Otherwise thousands of reads that end together would block the
+ * proxy.
  */
 const QUEUES_AT_ONCE = 128;
 
@@ -64,9 +63,7 @@ export class ResponseMemory {
   readonly #limits: ResponseLimits;
   readonly #byAddress = new Map<string, number>();
   readonly #byConnection = new Map<string, number>();
-  /**
-   * The queues in the order in which they get the overflow slot. That slot is never free while a claim waits.
-   */
+  /** The queues in the order in which they get the overflow slot. That slot is never free while a claim waits. */
   readonly #queues = new Map<string | Claim, WaitQueue>();
   #overflow: Claim | null = null;
   #bytes = 0;
@@ -85,10 +82,7 @@ export class ResponseMemory {
     return this.#queues.size > 0 || this.#bytes > this.#limits.poolBytes;
   }
 
-  /**
-   * Whether `force` has given this address more than the whole pool. Its writes are then refused in front of
-   * etcd.
-   */
+  /** Whether `force` has given this address more than the whole pool. Its writes are then refused in front of etcd. */
   isOverdrawn(address: string): boolean {
     return (this.#byAddress.get(address) ?? 0) > this.#limits.poolBytes;
   }
@@ -108,8 +102,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Frees the claim's memory, and calls `start` when the claim has `bytes` or the overflow slot, perhaps at
-   * once. With Infinity, it waits for the overflow slot. `release` ends the wait.
+   * Frees the claim's memory, and calls `start` when the claim has `bytes` or the overflow slot, perhaps at once. With
+   * Infinity, it waits for the overflow slot. `release` ends the wait.
    */
   wait(claim: Claim, bytes: number, start: () => void): void {
     const key = queueKey(claim);
@@ -150,8 +144,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Gives the overflow slot to the next connection, if possible of another address than `lastAddress`. Returns the
-   * read to start.
+   * Gives the overflow slot to the next connection, if possible of another address than `lastAddress`. Returns the read
+   * to start.
    */
   #passOverflow(lastAddress: string): (() => void)[] {
     let next: [Claim, Waiter] | undefined;

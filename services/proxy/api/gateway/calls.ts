@@ -1,7 +1,6 @@
 /**
- * Runs one call of the JSON gateway: it reads the JSON of the requests within the memory limits of the port,
- * calls the endpoint's handler, and writes the responses as JSON. HTTP requests, WebSockets and the dashboard
- * all use it.
+ * Runs one call of the JSON gateway: it reads the JSON of the requests within the memory limits of the port, calls the
+ * endpoint's handler, and writes the responses as JSON. HTTP requests, WebSockets and the dashboard all use it.
  */
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
@@ -117,10 +116,7 @@ function answerStream(
   endWith(endpoint.handle(readRequests(messages, responses, call), call, responses));
 }
 
-/**
- * Replaces a `MalformedMessage`, which would blame the client's request, and say that a write was not
- * applied.
- */
+/** Replaces a `MalformedMessage`, which would blame the client's request, and say that a write was not applied. */
 function formatResponse({ method }: Endpoint, encoded: Uint8Array): string {
   try {
     return toJson(method.response, encoded);
@@ -192,8 +188,8 @@ class RequestReader {
   }
 
   /**
-   * Reads a stream of requests. `onMessage` gets null after the last one. As in etcd, malformed JSON after
-   * the first request ends only the requests, and not the call.
+   * Reads a stream of requests. `onMessage` gets null after the last one. As in etcd, malformed JSON after the first
+   * request ends only the requests, and not the call.
    */
   readMany(onMessage: (message: Uint8Array | null) => void): void {
     const splitter = this.#splitter;

@@ -1,6 +1,6 @@
 /**
- * Reads the HTTP headers of a request to the JSON gateway, as etcd's gateway does: gRPC metadata, the token
- * and the timeout. It also decides which web pages may call the API (CORS).
+ * Reads the HTTP headers of a request to the JSON gateway, as etcd's gateway does: gRPC metadata, the token and the
+ * timeout. It also decides which web pages may call the API (CORS).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { apiError } from '../errors.js';
@@ -40,8 +40,8 @@ export function readAuthorization(request: Pick<IncomingMessage, 'headers'>): st
 }
 
 /**
- * Returns the deadline in the time of `Date.now()`, or Infinity if there is none. Throws a RelevoError for a
- * malformed header. Source: "gRPC over HTTP2", Timeout.
+ * Returns the deadline in the time of `Date.now()`, or Infinity if there is none. Throws a RelevoError for a malformed
+ * header. Source: "gRPC over HTTP2", Timeout.
  */
 export function readDeadline({ headers }: Pick<IncomingMessage, 'headers'>): number {
   const text = String(headers['grpc-timeout'] ?? '');
@@ -56,8 +56,8 @@ export function readDeadline({ headers }: Pick<IncomingMessage, 'headers'>): num
 }
 
 /**
- * Returns why a web page may not call the API, or null if it may. Without this check, any page that somebody
- * opens in this network could write keys. `origins` is the setting CORS.
+ * Returns why a web page may not call the API, or null if it may. Without this check, any page that somebody opens in
+ * this network could write keys. `origins` is the setting CORS.
  */
 export function checkOrigin(
   { headers: { origin } }: IncomingMessage,
@@ -69,8 +69,8 @@ export function checkOrigin(
 }
 
 /**
- * Whether the client's certificate logs it in. A browser presents its certificate for any page, so a page
- * that only `*` allows needs a token.
+ * Whether the client's certificate logs it in. A browser presents its certificate for any page, so a page that only `*`
+ * allows needs a token.
  */
 export function usesCertificate(
   { headers: { origin } }: IncomingMessage,

@@ -1,24 +1,25 @@
 /**
- * Converts the JSON of a gateway request to Protocol Buffers, as strictly as etcd's gateway. As in etcd,
- * unknown fields and unknown names in enums are ignored. Source: "ProtoJSON Format" in the documentation of
- * Protocol Buffers.
+ * Converts the JSON of a gateway request to Protocol Buffers, as strictly as etcd's gateway. As in etcd, unknown fields
+ * and unknown names in enums are ignored. Source: "ProtoJSON Format" in the documentation of Protocol Buffers.
  *
- * It has its own parser, because `JSON.parse` would round numbers above 2^53, hide repeated names, and build
- * millions of objects from a hostile text.
+ * It has its own parser, because `JSON.parse` would round numbers above 2^53, hide repeated names, and build millions
+ * of objects from a hostile text.
  */
 import { isUtf8 } from 'node:buffer';
 import { encode, type Field, type MessageType } from '../../../../core/protobuf/index.js';
 import { DEPTH_MAX, TooComplex } from '../../../../runtime/rpc/limits/message-cost.js';
 import { TextBuffer } from './text-buffer.js';
 
-/** The text is not a message of the wanted type. The error names the field, and never its value, which may be a secret. */
+/**
+ * The text is not a message of the wanted type. The error names the field, and never its value, which may be a secret.
+ */
 export class InvalidJson extends Error {
   override readonly name = 'InvalidJson';
 }
 
 /**
- * Encodes one request. `text` has one character for each byte. As in etcd, what follows the object is
- * ignored. Throws InvalidJson or TooComplex.
+ * Encodes one request. `text` has one character for each byte. As in etcd, what follows the object is ignored. Throws
+ * InvalidJson or TooComplex.
  */
 export function encodeJson(type: MessageType, text: string): Uint8Array {
   const tokens = new Tokenizer(text);
@@ -26,8 +27,7 @@ export function encodeJson(type: MessageType, text: string): Uint8Array {
 }
 
 /**
- * Parsing blocks the event loop, so the number of values has a limit. A transaction of 128 operations has
- * about 1,000.
+ * Parsing blocks the event loop, so the number of values has a limit. A transaction of 128 operations has about 1,000.
  */
 const VALUES_MAX = 32_768;
 /** A string that needs no decoding: printable ASCII without escapes. */
@@ -195,8 +195,8 @@ function readScalar(type: string, enumValues: Field['values'], tokens: Tokenizer
 }
 
 /**
- * Decodes base64 with either alphabet of RFC 4648, with or without padding. Line breaks are skipped, but
- * count for the padding. Returns null for an invalid text.
+ * Decodes base64 with either alphabet of RFC 4648, with or without padding. Line breaks are skipped, but count for the
+ * padding. Returns null for an invalid text.
  */
 function parseBase64(text: string): Buffer | null {
   const data = text.replace(/[\r\n]/g, '');
@@ -212,8 +212,8 @@ const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
 const NUMBER_LENGTH_MAX = 100;
 
 /**
- * Accepts any JSON number whose exact value is an integer of this type, such as `1.0` or `1e3`. Otherwise it
- * returns null.
+ * Accepts any JSON number whose exact value is an integer of this type, such as `1.0` or `1e3`. Otherwise it returns
+ * null.
  */
 function parseInteger(text: string, type: string): bigint | null {
   const [, unsigned, bits] = INTEGER_TYPE.exec(type) ?? [];

@@ -1,7 +1,7 @@
 /**
- * Converts an encoded response to the JSON that etcd's gateway would send, for calls.ts. A long response is
- * converted piece by piece, so that it neither blocks the proxy nor fills its heap. Source: "ProtoJSON
- * Format" in the documentation of Protocol Buffers.
+ * Converts an encoded response to the JSON that etcd's gateway would send, for calls.ts. A long response is converted
+ * piece by piece, so that it neither blocks the proxy nor fills its heap. Source: "ProtoJSON Format" in the
+ * documentation of Protocol Buffers.
  */
 import {
   decodeViews,
@@ -23,8 +23,8 @@ export function toJson(type: MessageType, response: Uint8Array): string {
 export const UNSPLIT_BYTES_MAX = 256 * 1024;
 
 /**
- * Yields the same JSON in pieces, each made when it is needed. A long message is split at the elements of its
- * list, which then comes before its other fields.
+ * Yields the same JSON in pieces, each made when it is needed. A long message is split at the elements of its list,
+ * which then comes before its other fields.
  */
 export function* toJsonPieces(
   type: MessageType,

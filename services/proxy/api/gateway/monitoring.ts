@@ -1,7 +1,6 @@
 /**
- * Serves the HTTP paths that etcd has for monitoring: /health, /livez, /readyz, /metrics, /version and
- * /debug/vars. So probes and scrapers that were set up for etcd work with the proxy. Both the client port and
- * the HTTP port serve them.
+ * Serves the HTTP paths that etcd has for monitoring: /health, /livez, /readyz, /metrics, /version and /debug/vars. So
+ * probes and scrapers that were set up for etcd work with the proxy. Both the client port and the HTTP port serve them.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../../../core/api/version.js';

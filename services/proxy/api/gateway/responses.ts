@@ -1,6 +1,6 @@
 /**
- * Writes the HTTP responses of the JSON gateway, with the statuses and the error format of etcd's gateway. It
- * writes only as fast as the client reads, and drops a stalled client when the proxy is short of memory.
+ * Writes the HTTP responses of the JSON gateway, with the statuses and the error format of etcd's gateway. It writes
+ * only as fast as the client reads, and drops a stalled client when the proxy is short of memory.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { status } from '@grpc/grpc-js';
@@ -30,9 +30,7 @@ const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
 };
 
 const JSON_HEADERS = { 'content-type': 'application/json', 'x-content-type-options': 'nosniff' };
-/**
- * Responses are written in pieces of this size. A client counts as stalled if it does not read one in time.
- */
+/** Responses are written in pieces of this size. A client counts as stalled if it does not read one in time. */
 const PIECE_BYTES = 64 * 1024;
 /** If a client still sends its request this long after the response, its connection is closed. */
 const CLOSING_MS = 1_000;
@@ -70,8 +68,8 @@ export class GatewayResponse {
   }
 
   /**
-   * Sends a long response to a unary call. It takes each piece when the client has room for it, and lets
-   * other calls run in between.
+   * Sends a long response to a unary call. It takes each piece when the client has room for it, and lets other calls
+   * run in between.
    */
   async sendInPieces(pieces: Iterable<string>): Promise<void> {
     const response = this.#response;
@@ -157,7 +155,9 @@ export class GatewayResponse {
   }
 }
 
-/** Writes the pieces in turns of the event loop, each when the one before was sent. Returns the rest, which is short. */
+/**
+ * Writes the pieces in turns of the event loop, each when the one before was sent. Returns the rest, which is short.
+ */
 export async function writePieces(
   pieces: Iterable<string>,
   write: (text: string, onSent: () => void) => void,

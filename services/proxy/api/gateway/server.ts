@@ -14,9 +14,9 @@ import { GatewayResponse, type StalledReaders } from './responses.js';
 import { answerWebSocket, restrictUpgrades } from './websocket.js';
 
 /**
- * Creates the HTTP server. It does not listen: the client port hands it connections with `emit('connection',
- * socket)`, and shares its limits with it. `handleOtherPath` answers the paths outside /v3/, and returns false for
- * unknown ones. `origins` lists the web pages that may call the API.
+ * Creates the HTTP server. It does not listen: the client port hands it connections with `emit('connection', socket)`,
+ * and shares its limits with it. `handleOtherPath` answers the paths outside /v3/, and returns false for unknown ones.
+ * `origins` lists the web pages that may call the API.
  */
 export function createJsonGateway(
   endpoints: readonly Endpoint[],

@@ -1,7 +1,6 @@
 /**
- * Serves calls of the JSON gateway over a WebSocket, as etcd does. Browsers need this for streams in both
- * directions, such as Watch. One connection carries one call, with one message for each request and each
- * response.
+ * Serves calls of the JSON gateway over a WebSocket, as etcd does. Browsers need this for streams in both directions,
+ * such as Watch. One connection carries one call, with one message for each request and each response.
  */
 import { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
@@ -16,9 +15,9 @@ import { writePieces, type Failure, type Output, type StalledReaders } from './r
 const CHUNK_BYTES = 256;
 
 /**
- * Returns a request class for `createServer` in which only the requests that pass `isWanted` are upgrades.
- * Node.js would otherwise hand over the connection of every request with the header `Upgrade`. But some
- * clients offer HTTP/2 in that way, and must get a normal response.
+ * Returns a request class for `createServer` in which only the requests that pass `isWanted` are upgrades. Node.js
+ * would otherwise hand over the connection of every request with the header `Upgrade`. But some clients offer HTTP/2 in
+ * that way, and must get a normal response.
  */
 export function restrictUpgrades(
   isWanted: (request: IncomingMessage) => boolean,
@@ -72,8 +71,8 @@ export function answerWebSocket(
 }
 
 /**
- * Counts the bytes of an unfinished message toward the memory of the port. Call the returned function when a
- * message is complete.
+ * Counts the bytes of an unfinished message toward the memory of the port. Call the returned function when a message is
+ * complete.
  */
 function countUnfinished(
   socket: WebSocket,

@@ -1,7 +1,7 @@
 /**
- * Serves the endpoints of the API over gRPC. It turns each gRPC call into an `ApiCall`, and each error of a
- * handler into a status with trailers. Messages stay encoded in both directions, because the proxy forwards
- * most of them unread.
+ * Serves the endpoints of the API over gRPC. It turns each gRPC call into an `ApiCall`, and each error of a handler
+ * into a status with trailers. Messages stay encoded in both directions, because the proxy forwards most of them
+ * unread.
  */
 import type {
   sendUnaryData,
@@ -48,10 +48,7 @@ export function serveGrpc(server: Server, endpoints: readonly Endpoint[]): strin
   return [...new Set(endpoints.flatMap(({ method }) => method.path.split('/', 2).slice(1)))];
 }
 
-/**
- * Reads the caller, the deadline and the metadata of a call. Throws a RelevoError if the request id is
- * malformed.
- */
+/** Reads the caller, the deadline and the metadata of a call. Throws a RelevoError if the request id is malformed. */
 export function openCall(grpc: GrpcCall): OpenCall {
   const deadline = Number(grpc.getDeadline());
   const { metadata } = grpc;
@@ -103,11 +100,11 @@ async function answerStream(
 }
 
 /**
- * Refuses a stream at the level of HTTP/2, so that its client retries at another proxy. Returns true if that
- * has ended the stream. Only our own HTTP/2 server can do this.
+ * Refuses a stream at the level of HTTP/2, so that its client retries at another proxy. Returns true if that has ended
+ * the stream. Only our own HTTP/2 server can do this.
  *
- * etcd's Go client uses its endpoints round-robin. With two of them, and a login before each attempt, every
- * attempt would come here. So such a client is also asked to close its connection.
+ * etcd's Go client uses its endpoints round-robin. With two of them, and a login before each attempt, every attempt
+ * would come here. So such a client is also sent away for some seconds.
  */
 function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
   if (!(stream instanceof StreamingCall)) return false;
@@ -117,7 +114,6 @@ function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
 }
 
 /**
- * This is not `passThrough`, because the port does not measure or decompress the messages of methods with
- * that codec.
+ * This is not `passThrough`, because the port does not measure or decompress the messages of methods with that codec.
  */
 const keepEncoded = (request: Buffer): Uint8Array => request;

@@ -1,7 +1,6 @@
 /**
- * Rewrites the errors with which gRPC itself refuses a unary call, before any handler runs: a message over
- * its limit, or bytes that it can't decode. The client port calls this, because those errors lack our
- * trailers and etcd's texts.
+ * Rewrites the errors with which gRPC itself refuses a unary call, before any handler runs: a message over its limit,
+ * or bytes that it can't decode. The client port calls this, because those errors lack our trailers and etcd's texts.
  */
 import { status } from '@grpc/grpc-js';
 import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
@@ -11,10 +10,7 @@ import { formatTooLarge } from '../limits/request-size.js';
 const INTERNAL: number = status.INTERNAL;
 const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 
-/**
- * Returns the replacement, or null if the error stays as it is. `requestBytesMax` is the setting
- * MAX_REQUEST_BYTES.
- */
+/** Returns the replacement, or null if the error stays as it is. `requestBytesMax` is the setting MAX_REQUEST_BYTES. */
 export function explainRefusal(
   { code, details: grpcText }: { readonly code: number; readonly details: string },
   requestBytesMax: number,

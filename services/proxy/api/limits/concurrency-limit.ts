@@ -1,7 +1,7 @@
 /**
- * Limits how many requests of one method a connection has in flight, so that a busy client does not delay the
- * others. Unary endpoints and state machines send their requests through it. It adds promises and
- * cancellation to the pure `CallSlots`.
+ * Limits how many requests of one method a connection has in flight, so that a busy client does not delay the others.
+ * Unary endpoints and state machines send their requests through it. It adds promises and cancellation to the pure
+ * `CallSlots`.
  */
 import type { Method } from '../../../../core/api/methods.js';
 import { RelevoError } from '../../../client/index.js';
@@ -25,9 +25,8 @@ export class ConcurrencyLimit {
   }
 
   /**
-   * Calls `send` when the call's connection has a free slot. Rejects with a RelevoError if too many requests
-   * wait, or if the call ends while it waits. A call that had already ended still gets a slot, so that it can
-   * clean up.
+   * Calls `send` when the call's connection has a free slot. Rejects with a RelevoError if too many requests wait, or
+   * if the call ends while it waits. A call that had already ended still gets a slot, so that it can clean up.
    */
   async run<Result>(method: Method, call: ApiCall, send: () => Promise<Result>): Promise<Result> {
     const connection = call.caller[this.#per];

@@ -1,13 +1,11 @@
 /**
- * Refuses a request that is too large for etcd's gRPC server, with the same error. The proxy wraps each
- * endpoint with this check. The port can't make it, because it must accept larger messages for the batches of
- * session streams.
+ * Refuses a request that is too large for etcd's gRPC server, with the same error. The proxy wraps each endpoint with
+ * this check. The port can't make it, because it must accept larger messages for the batches of session streams.
  */
 import { Status } from '../../../../core/api/errors.js';
 import { receivedBytesMax } from '../../../../core/api/sizes.js';
-import type { Endpoint } from '../dispatch.js';
+import { intercept, type Endpoint } from '../dispatch.js';
 import { statusError } from '../errors.js';
-import type { DuplexHandler, ServerStreamHandler, UnaryHandler } from '../handler.js';
 
 /** Returns the error text of gRPC for Go. `requestBytesMax` is the setting MAX_REQUEST_BYTES. */
 export function formatTooLarge(bytes: number, requestBytesMax: number): string {
@@ -25,25 +23,9 @@ export function limitRequestSize(endpoint: Endpoint, requestBytesMax: number): E
       yield request;
     }
   }
-  switch (endpoint.kind) {
-    case 'unary': {
-      const handle: UnaryHandler = (request, call) =>
-        request.length > bytesMax
-          ? Promise.reject(createError(request))
-          : endpoint.handle(request, call);
-      return { ...endpoint, handle };
-    }
-    case 'serverStream': {
-      const handle: ServerStreamHandler = (request, ...rest) =>
-        request.length > bytesMax
-          ? Promise.reject(createError(request))
-          : endpoint.handle(request, ...rest);
-      return { ...endpoint, handle };
-    }
-    case 'duplex': {
-      const handle: DuplexHandler = (requests, ...rest) =>
-        endpoint.handle(checkEach(requests), ...rest);
-      return { ...endpoint, handle };
-    }
-  }
+  return intercept(endpoint, (next) => (input, call, responses) => {
+    if (Symbol.asyncIterator in input) return next(checkEach(input), call, responses);
+    if (input.length > bytesMax) return Promise.reject(createError(input));
+    return next(input, call, responses);
+  });
 }

@@ -1,7 +1,6 @@
 /**
- * Counts the memory of the watch events that clients have not read, for all watch streams of a proxy. At the
- * limit, a stream pauses its watches. Ranges have a separate limit, so that large reads never hold up a
- * watch.
+ * Counts the memory of the watch events that clients have not read, for all watch streams of a proxy. At the limit, a
+ * stream pauses its watches. Ranges have a separate limit, so that large reads never hold up a watch.
  */
 import type { UnreadLimit } from '../core/index.js';
 

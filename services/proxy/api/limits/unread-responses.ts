@@ -1,7 +1,7 @@
 /**
- * Keeps large responses from exhausting the proxy's memory. Both back ends run their reads through it. A read
- * reserves memory while its response grows. If there is none, the read is abandoned, waits, and starts again.
- * The pure `ResponseMemory` decides which reads must wait (docs/decisions/large-responses.md).
+ * Keeps large responses from exhausting the proxy's memory. Both back ends run their reads through it. A read reserves
+ * memory while its response grows. If there is none, the read is abandoned, waits, and starts again. The pure
+ * `ResponseMemory` decides which reads must wait (docs/decisions/large-responses.md).
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
@@ -14,8 +14,8 @@ import { UnreadEvents } from './unread-events.js';
 
 const BACKEND_PAUSE_MS = 100;
 /**
- * The largest response is etcd's limit, or the size of the heap if that is less. A node with the same memory
- * holds half as much data, so only a transaction that reads the same keys many times reaches it.
+ * The largest response is etcd's limit, or the size of the heap if that is less. A node with the same memory holds half
+ * as much data, so only a transaction that reads the same keys many times reaches it.
  */
 const RESPONSE_BYTES_MAX = Math.min(2 ** 31 - 1, getHeapStatistics().heap_size_limit);
 const TOO_LARGE = `the response has more than ${RESPONSE_BYTES_MAX} bytes, the most that this proxy can hold; read it in pages`;
@@ -28,8 +28,8 @@ class NoRoom extends Error {
 }
 
 /**
- * Reserves memory for a response that has this size so far. `isComplete` is false if it will grow. Throws if
- * there is no room, and the caller must let that error end its attempt.
+ * Reserves memory for a response that has this size so far. `isComplete` is false if it will grow. Throws if there is
+ * no room, and the caller must let that error end its attempt.
  */
 export type ReserveMemory = (bytes: number, isComplete: boolean) => void;
 
@@ -45,8 +45,8 @@ export class UnreadResponses {
   }
 
   /**
-   * Calls `attempt` until its response has room. An attempt must change nothing. Rejects with the error of an attempt, or if the
-   * call ends while it waits.
+   * Calls `attempt` until its response has room. An attempt must change nothing. Rejects with the error of an attempt,
+   * or if the call ends while it waits.
    */
   async read<Response extends EncodedMessage>(
     call: ApiCall,
@@ -109,8 +109,8 @@ export class UnreadResponses {
   }
 
   /**
-   * The back end is receiving too many large responses. Waiting for the overflow slot makes such reads retry
-   * one at a time.
+   * The back end is receiving too many large responses. Waiting for the overflow slot makes such reads retry one at a
+   * time.
    */
   async #waitForBackend(claim: Claim, call: ApiCall): Promise<void> {
     await this.#wait(claim, Infinity, call);

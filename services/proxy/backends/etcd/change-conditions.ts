@@ -1,7 +1,7 @@
 /**
  * Builds the conditions under which the operations of a transaction change anything, as comparisons that etcd
- * evaluates. write-codec.ts updates its record only under these conditions. So a write without an effect,
- * such as the deletion of a missing key, does not raise the revision, just as without the proxy.
+ * evaluates. write-codec.ts updates its record only under these conditions. So a write without an effect, such as the
+ * deletion of a missing key, does not raise the revision, just as without the proxy.
  */
 import { decodeViews, encode } from '../../../../core/protobuf/index.js';
 import {
@@ -12,8 +12,8 @@ import {
 import type { Operation } from './transactions.js';
 
 /**
- * The number of conditions doubles with each nested transaction in a branch. Beyond these limits, a branch
- * always counts as a change.
+ * The number of conditions doubles with each nested transaction in a branch. Beyond these limits, a branch always
+ * counts as a change.
  */
 const NESTED_TRANSACTIONS_MAX = 4;
 const CONDITIONS_MAX = 64;
@@ -29,9 +29,9 @@ interface Budget {
 }
 
 /**
- * Returns operations that execute `onChange` if `operations` change something. If the budget runs out, they may
- * also execute it without a change. They can follow `operations`, because etcd evaluates all comparisons
- * before the first operation.
+ * Returns operations that execute `onChange` if `operations` change something. If the budget runs out, they may also
+ * execute it without a change. They can follow `operations`, because etcd evaluates all comparisons before the first
+ * operation.
  */
 export function onlyIfChanged(
   operations: readonly Operation[],

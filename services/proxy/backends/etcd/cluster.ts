@@ -1,16 +1,11 @@
 /**
- * Sends the requests of the API to an etcd cluster, through the router. Requests and responses pass
- * unchanged, except that the proxy hides its reserved keys. This class also decides whether a write may be
- * retried, or is sent only once.
+ * Sends the requests of the API to an etcd cluster, through the router. Requests and responses pass unchanged, except
+ * that the proxy hides its reserved keys. This class also decides whether a write may be retried, or is sent only once.
  */
 import { ERRORS } from '../../../../core/api/errors.js';
 import type { Method } from '../../../../core/api/methods.js';
 import { decodeViews } from '../../../../core/protobuf/index.js';
-import {
-  MemberListRequest,
-  TxnRequest,
-  type ResponseHeader,
-} from '../../../../proto/generated/messages.js';
+import { MemberListRequest, type ResponseHeader } from '../../../../proto/generated/messages.js';
 import { ONCE, RelevoError, type Done } from '../../../client/index.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
@@ -20,7 +15,7 @@ import { ONLY_ETCD } from './failures.js';
 import type { EtcdMembers } from './members.js';
 import { hideReservedKeys } from './reserved-keys.js';
 import { routeOverEtcd } from './routes.js';
-import { AnyResponse } from './transactions.js';
+import { AnyResponse, decodeTxn, type Txn } from './transactions.js';
 
 const NO_REQUEST_IDS =
   `this proxy stands in front of an etcd cluster, which has no sessions for ${REQUEST_ID}; send the request without it. ` +
@@ -76,11 +71,8 @@ export class EtcdCluster implements Cluster {
     // A full etcd refuses the put that makes a retry safe. Deletes must still free space, so they are sent
     // without it.
     return response.catch((error: unknown) => {
-      if (
-        !isRefusedForSpace(error) ||
-        (method.name === 'Txn' && hasPut(decodeViews(TxnRequest, request)))
-      )
-        throw error;
+      if (!isRefusedForSpace(error)) throw error;
+      if (method.name === 'Txn' && hasPut(decodeTxn(request))) throw error;
       return this.#upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
     });
   }
@@ -111,17 +103,7 @@ function isRefusedForSpace(error: unknown): boolean {
   );
 }
 
-interface Branches {
-  readonly success: readonly Step[];
-  readonly failure: readonly Step[];
-}
-
-interface Step {
-  readonly requestPut?: unknown;
-  readonly requestTxn?: Branches | undefined;
-}
-
-function hasPut({ success, failure }: Branches): boolean {
+function hasPut({ success, failure }: Txn): boolean {
   return [...success, ...failure].some(
     ({ requestPut, requestTxn }) =>
       requestPut !== undefined || (requestTxn !== undefined && hasPut(requestTxn)),

@@ -1,9 +1,9 @@
 /**
- * Finds out when a member of etcd has had no leader for longer than an election takes. Health tracking needs
- * this to decide that the proxy is cut off.
+ * Finds out when a member of etcd has had no leader for longer than an election takes. Health tracking needs this to
+ * decide that the proxy is cut off.
  *
- * etcd does not report its election timeout. But after three timeouts without a leader, it ends the streams
- * that have the metadata `hasleader`. So each `EtcdMember` keeps such a stream open, without any watch on it.
+ * etcd does not report its election timeout. But after three timeouts without a leader, it ends the streams that have
+ * the metadata `hasleader`. So each `EtcdMember` keeps such a stream open, without any watch on it.
  */
 import { Metadata, type Client, type ClientDuplexStream } from '@grpc/grpc-js';
 import { METHODS } from '../../../../core/api/methods.js';
@@ -16,17 +16,12 @@ const ELECTION_TIMEOUT_MS_MAX = 50_000;
 export class ElectionWatch {
   #stream: ClientDuplexStream<Buffer, Buffer> | null = null;
 
-  /**
-   * The value for `NodeState`. It is the maximum while the stream is open, and 0 once the member has ended
-   * it.
-   */
+  /** The value for `NodeState`. It is the maximum while the stream is open, and 0 once the member has ended it. */
   get electionTimeoutMs(): number {
     return this.#stream === null ? 0 : ELECTION_TIMEOUT_MS_MAX;
   }
 
-  /**
-   * Opens the stream, unless it is open. Call this while the member has a leader, or it refuses the stream.
-   */
+  /** Opens the stream, unless it is open. Call this while the member has a leader, or it refuses the stream. */
   open(client: Client): void {
     if (this.#stream !== null) return;
     const metadata = new Metadata();

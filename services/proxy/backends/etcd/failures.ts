@@ -1,6 +1,6 @@
 /**
- * Classifies the errors of calls to etcd, and converts them for the router and for clients. Two questions
- * matter: may etcd have applied the request, and may another member succeed with it?
+ * Classifies the errors of calls to etcd, and converts them for the router and for clients. Two questions matter: may
+ * etcd have applied the request, and may another member succeed with it?
  */
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { Outcome, type Reply, failure } from '../../../../core/session/frames.js';
@@ -36,8 +36,8 @@ export function wasRefused(error: unknown): boolean {
 }
 
 /**
- * Whether a member can't answer now, so that the request may go to another. All other errors are about the request, and go to the
- * client.
+ * Whether a member can't answer now, so that the request may go to another. All other errors are about the request, and
+ * go to the client.
  */
 export function isLost(error: unknown): boolean {
   if (error instanceof RelevoError) return false;
@@ -75,8 +75,8 @@ export function notConnected(): Error {
 }
 
 /**
- * Converts an error to a reply for the router, which retries the request if its member was lost. With
- * `isSentOnce`, a retry is not safe, so the client gets any error.
+ * Converts an error to a reply for the router, which retries the request if its member was lost. With `isSentOnce`, a
+ * retry is not safe, so the client gets any error.
  */
 export function toErrorReply(id: number, error: unknown, isSentOnce: boolean): Reply {
   if (isLost(error) && !isSentOnce) {

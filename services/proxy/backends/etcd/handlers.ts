@@ -1,6 +1,6 @@
 /**
- * The handlers for the methods that the proxy can't simply forward to etcd. They hide the proxy's leases, put
- * the proxy's addresses into the list of members, throttle logins, or choose a member themselves.
+ * The handlers for the methods that the proxy can't simply forward to etcd. They hide the proxy's leases, put the
+ * proxy's addresses into the list of members, throttle logins, or choose a member themselves.
  */
 import { METHODS, type Method, type MethodName } from '../../../../core/api/methods.js';
 import { isReservedLease } from '../../../../core/api/reserved.js';
@@ -22,9 +22,7 @@ import { toClientError } from './failures.js';
 import { clientToken } from './login.js';
 import type { EtcdMembers } from './members.js';
 
-/**
- * The methods of etcd that have no route in the table of methods. The compiler demands a handler for each.
- */
+/** The methods of etcd that have no route in the table of methods. The compiler demands a handler for each. */
 type WithoutRoute = {
   [Name in MethodName]: (typeof METHODS)[Name] extends
     { readonly overEtcd: string } | { readonly path: `${typeof RELEVO_PACKAGE}${string}` }
@@ -73,10 +71,7 @@ interface MemberListMethod extends Method {
   readonly response: MessageType<unknown, { members: Member[]; member?: Member | undefined }>;
 }
 
-/**
- * Replaces the members' client URLs by those of the proxies, because clients take their endpoints from this
- * list.
- */
+/** Replaces the members' client URLs by those of the proxies, because clients take their endpoints from this list. */
 function withClientUrls(
   cluster: Cluster,
   method: MemberListMethod,

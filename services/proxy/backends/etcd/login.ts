@@ -1,6 +1,6 @@
 /**
- * Sets the user for each call to etcd. A client's request runs with the client's token. The proxy's own calls
- * run as BACKEND_USER, or as the name in its certificate. A client must never get the proxy's rights.
+ * Sets the user for each call to etcd. A client's request runs with the client's token. The proxy's own calls run as
+ * BACKEND_USER, or as the name in its certificate. A client must never get the proxy's rights.
  */
 import { Metadata } from '@grpc/grpc-js';
 import type { MethodName } from '../../../../core/api/methods.js';
@@ -30,8 +30,8 @@ export function createAuthHeaders(token: string): readonly Field[] {
 }
 
 /**
- * For a call without a token, etcd takes the name in the certificate as the user. This header turns that off.
- * etcd's own JSON gateway sends it for the same reason.
+ * For a call without a token, etcd takes the name in the certificate as the user. This header turns that off. etcd's
+ * own JSON gateway sends it for the same reason.
  */
 const NO_CERTIFICATE: readonly Field[] = [['grpcgateway-accept', 'relevo']];
 

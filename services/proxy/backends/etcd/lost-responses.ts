@@ -1,7 +1,6 @@
 /**
- * Rebuilds the response of a transaction that etcd has applied, but whose response was lost in a failover.
- * The write must not run again. So write-codec.ts reads what it returned from etcd's history, just before and
- * at its revision.
+ * Rebuilds the response of a transaction that etcd has applied, but whose response was lost in a failover. The write
+ * must not run again. So write-codec.ts reads what it returned from etcd's history, just before and at its revision.
  */
 import { NO_BYTES } from '../../../../core/session/frames.js';
 import { decodeViews, encode, type Encodable } from '../../../../core/protobuf/index.js';
@@ -28,8 +27,8 @@ type SimpleOperation =
   | ({ readonly kind: 'put' | 'delete'; readonly prevKv: boolean } & Keys);
 
 /**
- * The encoded RangeRequest that rebuilds the response of an operation. It is `impossible` if the operation
- * saw a state in the middle of its transaction, which the history does not have.
+ * The encoded RangeRequest that rebuilds the response of an operation. It is `impossible` if the operation saw a state
+ * in the middle of its transaction, which the history does not have.
  */
 type HistoryRead = Uint8Array | 'nothing' | 'impossible';
 
@@ -93,8 +92,8 @@ function buildResponse(
 }
 
 /**
- * Chooses the read for `all[index]`. A range saw the state before the transaction if no earlier operation has
- * changed its keys, and the state after it if no later one has.
+ * Chooses the read for `all[index]`. A range saw the state before the transaction if no earlier operation has changed
+ * its keys, and the state after it if no later one has.
  */
 function planRead(
   operation: SimpleOperation,

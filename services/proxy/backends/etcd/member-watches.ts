@@ -1,6 +1,6 @@
 /**
- * Runs the router's watches at one member of etcd, for `EtcdMember`. Each watch gets a gRPC stream of its
- * own, so that it has its client's login and its own flow control. `MemberWatch` translates the messages.
+ * Runs the router's watches at one member of etcd, for `EtcdMember`. Each watch gets a gRPC stream of its own, so that
+ * it has its client's login and its own flow control. `MemberWatch` translates the messages.
  */
 import type { Client } from '@grpc/grpc-js';
 import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
@@ -43,9 +43,7 @@ export class MemberWatches {
   readonly #cluster: WatchedCluster;
   /** The watches that have a stream, by the id of their request. */
   readonly #open = new Map<number, MemberWatch>();
-  /**
-   * The watches that wait for a stream. The router sends no credit or cancellation before their first reply.
-   */
+  /** The watches that wait for a stream. The router sends no credit or cancellation before their first reply. */
   readonly #waiting: Request[] = [];
   readonly progress = new ProgressRounds(this.#open);
 

@@ -1,7 +1,6 @@
 /**
- * The connection to one member of an etcd cluster. It makes the member look like a node to the router. It
- * polls the member's status, because etcd does not push it, and turns each request of the router into gRPC
- * calls.
+ * The connection to one member of an etcd cluster. It makes the member look like a node to the router. It polls the
+ * member's status, because etcd does not push it, and turns each request of the router into gRPC calls.
  */
 import process from 'node:process';
 import {
@@ -64,15 +63,13 @@ import {
 } from './write-sessions.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 
-/**
- * The interval of status polls. It is shorter during an election, so that the new leader is found quickly.
- */
+/** The interval of status polls. It is shorter during an election, so that the new leader is found quickly. */
 const POLL_MS = 150;
 const POLL_WITHOUT_LEADER_MS = 20;
 const POLL_TIMEOUT_MS = 2_000;
 /**
- * After this many polls in a row have timed out, the member gets a new connection. TCP retransmits less and
- * less often, so the old one would stay silent long after the network is back.
+ * After this many polls in a row have timed out, the member gets a new connection. TCP retransmits less and less often,
+ * so the old one would stay silent long after the network is back.
  */
 const POLL_TIMEOUTS_MAX = 4;
 const DIAL_TIMEOUT_MS = 1_000;
@@ -121,17 +118,15 @@ export class EtcdMember {
   readonly #target: WriteTarget;
   #client: Client | null = null;
   /**
-   * Our faster HTTP/2 client carries keep-alives and the KV service, which are nearly all calls. The first
-   * one opens it.
+   * Our faster HTTP/2 client carries keep-alives and the KV service, which are nearly all calls. The first one opens
+   * it.
    */
   #fastConnection: ClientConnection | null = null;
   /** The replies of this turn of the event loop, which become one event of the router. */
   #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isUp = false;
-  /**
-   * What the proxy had seen before this connection. It is null once the member is known to have that history.
-   */
+  /** What the proxy had seen before this connection. It is null once the member is known to have that history. */
   #seenBeforeDial: SeenRevision | null = null;
   /** The number of polls that have timed out since the member last answered anything. */
   #pollTimeouts = 0;
@@ -199,9 +194,8 @@ export class EtcdMember {
   }
 
   /**
-   * Makes a unary call at this member, and rejects with etcd's error. A `timeoutMs` of 0 means no limit. On
-   * the fast connection, `mayHold` gets the size of the arriving response, and cancels the call by returning
-   * false.
+   * Makes a unary call at this member, and rejects with etcd's error. A `timeoutMs` of 0 means no limit. On the fast
+   * connection, `mayHold` gets the size of the arriving response, and cancels the call by returning false.
    */
   invoke(
     method: MethodName,
@@ -376,8 +370,8 @@ export class EtcdMember {
   }
 
   /**
-   * Checks whether the cluster was replaced. This must happen before the router learns of a leader, because
-   * its waiting writes would raise the revision and hide the replacement.
+   * Checks whether the cluster was replaced. This must happen before the router learns of a leader, because its waiting
+   * writes would raise the revision and hide the replacement.
    */
   async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
     const before = this.#seenBeforeDial;
@@ -485,10 +479,7 @@ export class EtcdMember {
   }
 }
 
-/**
- * Cuts the cause out of an error text of grpc-js. The rest has a timestamp, which would make each error look
- * new.
- */
+/** Cuts the cause out of an error text of grpc-js. The rest has a timestamp, which would make each error look new. */
 function extractCause(text: string): string {
   const [, reason = text] =
     /Last error: (.*?)(?:\s*\([-\d:.TZ]+\))?\. Resolution note/s.exec(text) ?? [];

@@ -1,9 +1,9 @@
 /**
- * Keeps a connection to each member of an etcd cluster, and presents the members to the router as its nodes.
- * It starts with the addresses in BACKEND, and then follows etcd's own list of members.
+ * Keeps a connection to each member of an etcd cluster, and presents the members to the router as its nodes. It starts
+ * with the addresses in BACKEND, and then follows etcd's own list of members.
  *
- * Each connection has a small *node id* for the router. The member's own 64-bit *member id* is known only
- * after it has answered.
+ * Each connection has a small *node id* for the router. The member's own 64-bit *member id* is known only after it has
+ * answered.
  */
 import type { MethodName } from '../../../../core/api/methods.js';
 import { NO_BYTES, type Request } from '../../../../core/session/frames.js';
@@ -162,9 +162,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     if (event.type === 'node-connected') void this.#refreshMembers();
   }
 
-  /**
-   * Whether all connected members check all rights within transactions. It is false while none is connected.
-   */
+  /** Whether all connected members check all rights within transactions. It is false while none is connected. */
   get checksRightsWithinTransactions(): boolean {
     const versions = [...this.#nodes.values()].flatMap(({ status }) => status?.version ?? []);
     return versions.length > 0 && versions.every(checksRightsWithinTransactions);
@@ -211,8 +209,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   }
 
   /**
-   * Implements `Api.alarms`, with the proxy's own rights. The linearizable read is a list of the members,
-   * because that needs a majority, but no right to a key.
+   * Implements `Api.alarms`, with the proxy's own rights. The linearizable read is a list of the members, because that
+   * needs a majority, but no right to a key.
    */
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
     const invoke = this.#anyMember().asProxy(timeLeftMs(call));

@@ -1,11 +1,9 @@
 /**
- * Keeps clients away from the keys and leases that the proxies reserve in etcd. The keys are the *records*
- * with which a proxy deduplicates writes (core/exactly-once/README.md). `EtcdCluster` passes every request
- * through here.
+ * Keeps clients away from the keys and leases that the proxies reserve in etcd. The keys are the *records* with which a
+ * proxy deduplicates writes (core/exactly-once/README.md). `EtcdCluster` passes every request through here.
  *
- * The reserved keys sort last, so they can be cut off from the end of any range. Our decoder reads the same
- * fields in a message as etcd's, or refuses it. So a client can't show one key to the proxy, and another to
- * etcd.
+ * The reserved keys sort last, so they can be cut off from the end of any range. Our decoder reads the same fields in a
+ * message as etcd's, or refuses it. So a client can't show one key to the proxy, and another to etcd.
  */
 import type { MethodName } from '../../../../core/api/methods.js';
 import { isReservedLease, RECORDS_PREFIX } from '../../../../core/api/reserved.js';
@@ -39,8 +37,8 @@ export function recordKey(lease: number, record: number): Uint8Array {
 }
 
 /**
- * Returns the request without the reserved keys in its ranges. Throws a `RelevoError` if it names a reserved
- * key or lease, and a `MalformedMessage` if it can't be decoded.
+ * Returns the request without the reserved keys in its ranges. Throws a `RelevoError` if it names a reserved key or
+ * lease, and a `MalformedMessage` if it can't be decoded.
  */
 export function hideReservedKeys(method: MethodName, request: Uint8Array): Uint8Array {
   return CUTS[method]?.(request) ?? request;

@@ -1,7 +1,6 @@
 /**
- * Chooses the route of a request in front of etcd, for `EtcdCluster`. A write is normally wrapped in a
- * transaction that makes its retry safe (write-codec.ts). With the route `sentOnce`, it goes to etcd
- * unchanged, and is never retried.
+ * Chooses the route of a request in front of etcd, for `EtcdCluster`. A write is normally wrapped in a transaction that
+ * makes its retry safe (write-codec.ts). With the route `sentOnce`, it goes to etcd unchanged, and is never retried.
  */
 import type { Method, Route } from '../../../../core/api/methods.js';
 import { decodeViews } from '../../../../core/protobuf/index.js';
@@ -22,7 +21,9 @@ export function routeOverEtcd(
   return hasWeakChecks && route === 'write' && escapesChecks(method, request) ? 'sentOnce' : route;
 }
 
-/** Whether an older etcd would check fewer rights for this write within the transaction that guards it (write-codec.ts). */
+/**
+ * Whether an older etcd would check fewer rights for this write within the transaction that guards it (write-codec.ts).
+ */
 function escapesChecks({ name }: Method, request: Uint8Array): boolean {
   if (name === 'Put') return decodeViews(PutRequest, request).prevKv;
   if (name !== 'Txn') return false;

@@ -1,7 +1,7 @@
 /**
- * Decodes only the structure of etcd's transactions, so that the proxy can wrap them and cut their ranges.
- * Comparisons and simple operations stay encoded. So no value is copied, and etcd gets even the fields that
- * this release does not know. `encode` accepts these half-decoded forms.
+ * Decodes only the structure of etcd's transactions, so that the proxy can wrap them and cut their ranges. Comparisons
+ * and simple operations stay encoded. So no value is copied, and etcd gets even the fields that this release does not
+ * know. `encode` accepts these half-decoded forms.
  */
 import { decodeViews, type Field, type MessageType } from '../../../../core/protobuf/index.js';
 import * as etcd from '../../../../proto/generated/messages.js';
@@ -35,8 +35,8 @@ export interface OperationResult {
 }
 
 /**
- * The *outline* of each message type that is decoded: a copy in which fields of all other message types are
- * plain bytes. The loop below fills it in.
+ * The *outline* of each message type that is decoded: a copy in which fields of all other message types are plain
+ * bytes. The loop below fills it in.
  */
 const OUTLINES = new Map<MessageType, MessageType>(
   [etcd.TxnRequest, etcd.RequestOp, etcd.TxnResponse, etcd.ResponseOp, etcd.ResponseHeader].map(
@@ -69,7 +69,7 @@ export const decodeTxnResult = (response: Uint8Array): TxnResult =>
   decodeViews(findOutline(etcd.TxnResponse), response) as TxnResult;
 
 /**
- * Reads or writes only the header of any response, because a CompactionResponse has no other field. A header
- * that is appended to a response replaces the one in it.
+ * Reads or writes only the header of any response, because a CompactionResponse has no other field. A header that is
+ * appended to a response replaces the one in it.
  */
 export const AnyResponse = etcd.CompactionResponse;

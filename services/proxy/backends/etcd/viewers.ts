@@ -1,6 +1,6 @@
 /**
- * Decides who may see the state of an etcd cluster on the dashboard. The proxy reads that state with its own rights. So it repeats
- * its calls with the rights of the viewer, and etcd decides.
+ * Decides who may see the state of an etcd cluster on the dashboard. The proxy reads that state with its own rights. So
+ * it repeats its calls with the rights of the viewer, and etcd decides.
  */
 import type { Viewers } from '../backend.js';
 import { wasRefused } from './failures.js';
@@ -16,8 +16,8 @@ const NO_ANSWER =
 export class EtcdViewers implements Viewers {
   readonly #members: ReadonlyMap<number, EtcdMember>;
   /**
-   * Whether etcd last admitted a viewer without a login. This applies while no member answers, so that the
-   * dashboard can show an outage.
+   * Whether etcd last admitted a viewer without a login. This applies while no member answers, so that the dashboard
+   * can show an outage.
    */
   #admitsAnonymous: boolean | null = null;
 

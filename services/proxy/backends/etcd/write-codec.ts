@@ -2,9 +2,9 @@
  * Builds and reads etcd's messages for the protocol that deduplicates writes (core/exactly-once/README.md).
  * `WriteCodec` describes each method.
  *
- * A client's write is wrapped in a transaction. Its condition, the *guard*, is that a key of the proxy, the
- * *record*, has not changed. If the guard holds, the transaction executes the write, and puts a *tag* into
- * the record. If not, it reads the record, which shows whether an earlier attempt was applied.
+ * A client's write is wrapped in a transaction. Its condition, the *guard*, is that a key of the proxy, the *record*,
+ * has not changed. If the guard holds, the transaction executes the write, and puts a *tag* into the record. If not, it
+ * reads the record, which shows whether an earlier attempt was applied.
  */
 import type { MethodName } from '../../../../core/api/methods.js';
 import { decode, decodeViews, encode, type Int64 } from '../../../../core/protobuf/index.js';

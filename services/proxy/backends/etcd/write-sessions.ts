@@ -1,9 +1,9 @@
 /**
- * Gives the router sessions in front of etcd, which has none, so that it can retry writes safely. This file
- * does the I/O for the protocol in core/exactly-once.
+ * Gives the router sessions in front of etcd, which has none, so that it can retry writes safely. This file does the
+ * I/O for the protocol in core/exactly-once.
  *
- * A session is a lease in etcd. Attached to it are *records*: keys that show whether a write was applied, one
- * for each write in flight. Records are reused, and disappear with the lease when the proxy is gone.
+ * A session is a lease in etcd. Attached to it are *records*: keys that show whether a write was applied, one for each
+ * write in flight. Records are reused, and disappear with the lease when the proxy is gone.
  */
 import { createHmac, createSecretKey, randomBytes, randomInt } from 'node:crypto';
 import type { Request } from '../../../../core/session/frames.js';
@@ -36,8 +36,8 @@ const TAG_LENGTH = 22;
 export class SessionExpired extends Error {}
 
 /**
- * A member of etcd as the protocol sees it. The protocol compares members by identity, so each has only one
- * such object.
+ * A member of etcd as the protocol sees it. The protocol compares members by identity, so each has only one such
+ * object.
  */
 export class WriteTarget implements Member {
   readonly #invokeAs: InvokeAs;
@@ -62,8 +62,7 @@ export class WriteTarget implements Member {
 interface Session {
   readonly writes: OnceSession;
   /**
-   * This is false if etcd has refused the first record, for example for lack of rights. Writes are then never
-   * retried.
+   * This is false if etcd has refused the first record, for example for lack of rights. Writes are then never retried.
    */
   readonly hasRecords: boolean;
   /** When the lease was last renewed, in the time of `performance.now()`. */
@@ -119,7 +118,9 @@ export class WriteSessions {
     await invoke('LeaseRevoke', encode(LeaseRevokeRequest, { ID: id }));
   }
 
-  /** Resolves with the response of etcd. Rejects with its error, with an unknown outcome, or with a `SessionExpired`. */
+  /**
+   * Resolves with the response of etcd. Rejects with its error, with an unknown outcome, or with a `SessionExpired`.
+   */
   write(request: Request, call: EtcdCall, target: WriteTarget): Promise<Uint8Array> {
     const { session: id, sequence, lowestAwaited } = request;
     return new Promise((resolve, reject) => {

@@ -1,7 +1,6 @@
 /**
- * The gRPC service relevo.v1.Admin of a proxy in front of Relevo's nodes. The `relevo` command calls it to
- * show and change the cluster. These calls are rare and unary, so they bypass the router, and go directly to
- * a node.
+ * The gRPC service relevo.v1.Admin of a proxy in front of Relevo's nodes. The `relevo` command calls it to show and
+ * change the cluster. These calls are rare and unary, so they bypass the router, and go directly to a node.
  */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import {
@@ -16,8 +15,8 @@ import { openCall, toGrpcError } from '../../api/grpc/server.js';
 import type { CallLeader } from './leader-calls.js';
 
 /**
- * `cluster` returns the proxy's view. `identity` is the certificate that the proxy presents to nodes, or null
- * without TLS.
+ * `cluster` returns the proxy's view. `identity` is the certificate that the proxy presents to nodes, or null without
+ * TLS.
  */
 export function createAdminService(
   cluster: () => ClusterView,

@@ -1,7 +1,6 @@
 /**
- * Opens sessions for API clients that number their own writes (OpenSession in extensions.proto). Each client
- * address gets its own connection to the router, so that the router's limit on sessions applies to each
- * address.
+ * Opens sessions for API clients that number their own writes (OpenSession in extensions.proto). Each client address
+ * gets its own connection to the router, so that the router's limit on sessions applies to each address.
  */
 import {
   emptyRequest,
@@ -37,8 +36,8 @@ export class ClientSessions {
   }
 
   /**
-   * Opens a session for the user of `caller`, and returns its id. A `timeoutMs` of 0 means the default.
-   * Rejects with a RelevoError.
+   * Opens a session for the user of `caller`, and returns its id. A `timeoutMs` of 0 means the default. Rejects with a
+   * RelevoError.
    */
   open(caller: KnownCaller, timeoutMs: number): Promise<number> {
     const { address } = caller;

@@ -1,6 +1,6 @@
 /**
- * Derives the cluster's id, term, leader and revision from the states that the nodes report. etcd's clients
- * expect these in the header of every response, but a node sends only the revision.
+ * Derives the cluster's id, term, leader and revision from the states that the nodes report. etcd's clients expect
+ * these in the header of every response, but a node sends only the revision.
  */
 import { createHash } from 'node:crypto';
 import { NodeRole, type NodeState } from '../../../../core/session/frames.js';
@@ -8,9 +8,7 @@ import type { ResponseHeader } from '../../../../proto/generated/messages.js';
 import { KnownRevisions } from '../../api/core/known-revisions.js';
 import type { RouterView } from '../../core/types.js';
 
-/**
- * The size of the numeric cluster id. With 48 bits it fits a number, which is faster to encode than a bigint.
- */
+/** The size of the numeric cluster id. With 48 bits it fits a number, which is faster to encode than a bigint. */
 const ID_BYTES = 6;
 
 /** Makes a numeric id, as etcd has it. All proxies of a cluster compute the same one. */
@@ -43,8 +41,8 @@ export class ClusterFacts {
   }
 
   /**
-   * The highest term that a node of this cluster has reported. It does not fall when that node is lost, because
-   * clients such as Patroni take a lower term for a sign of stale data.
+   * The highest term that a node of this cluster has reported. It does not fall when that node is lost, because clients
+   * such as Patroni take a lower term for a sign of stale data.
    */
   get term(): number {
     const id = this.#clusterId();
@@ -76,10 +74,7 @@ export class ClusterFacts {
     );
   }
 
-  /**
-   * The node whose state stands for the cluster: the leader, or else the node that has applied the most
-   * entries.
-   */
+  /** The node whose state stands for the cluster: the leader, or else the node that has applied the most entries. */
   get representative(): NodeState | null {
     const [first, ...others] = this.states;
     if (first === undefined) return null;

@@ -1,7 +1,6 @@
 /**
- * Sends the requests of the API to Relevo's nodes, through the router. The nodes check and answer them. This
- * class completes the header of each response, and joins the parts of a large one, without decoding the
- * key-value pairs.
+ * Sends the requests of the API to Relevo's nodes, through the router. The nodes check and answer them. This class
+ * completes the header of each response, and joins the parts of a large one, without decoding the key-value pairs.
  */
 import { METHODS, type Method, type Route } from '../../../../core/api/methods.js';
 import { mayOmitPairs } from '../../../../core/api/omitted-pairs.js';
@@ -99,9 +98,8 @@ export class NodeCluster implements Cluster {
   }
 
   /**
-   * Reads a range of any size. `onPart` gets RangeResponses that have only pairs. Resolves with the last part,
-   * which is a complete response. If the range has restarted with that part, `onPart` first gets an empty first
-   * part.
+   * Reads a range of any size. `onPart` gets RangeResponses that have only pairs. Resolves with the last part, which is
+   * a complete response. If the range has restarted with that part, `onPart` first gets an empty first part.
    */
   async readInParts(request: Uint8Array, call: ApiCall, onPart: PartReader): Promise<Uint8Array> {
     const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
@@ -115,8 +113,8 @@ export class NodeCluster implements Cluster {
   }
 
   /**
-   * Rejects unless the caller has the right for this purpose. Any node may answer if the cluster has no users or no leader, so that
-   * its status can be read in an outage.
+   * Rejects unless the caller has the right for this purpose. Any node may answer if the cluster has no users or no
+   * leader, so that its status can be read in an outage.
    */
   async checkRights(purpose: Purpose, call: ApiCall): Promise<void> {
     const { leader } = this.facts;
@@ -174,8 +172,8 @@ export class NodeCluster implements Cluster {
   }
 
   /**
-   * A range at a revision that the proxy has not seen is always linearizable. In a stale read, the node would
-   * wait for that revision. Only a linearizable read finds out that it does not exist.
+   * A range at a revision that the proxy has not seen is always linearizable. In a stale read, the node would wait for
+   * that revision. Only a linearizable read finds out that it does not exist.
    */
   #rangeEnvelope(method: Method, range: RangeRequest, request: Uint8Array): EncodedRequest {
     const isKnown = range.revision <= 0 || range.revision <= this.revision;
@@ -185,8 +183,8 @@ export class NodeCluster implements Cluster {
   readonly #toResponse = (done: Done): Uint8Array => joined(this.#assembleResponse(done));
 
   /**
-   * Puts a complete header before the parts of a response. In protobuf, messages in a row are one message,
-   * with the pairs of all and the last `count`.
+   * Puts a complete header before the parts of a response. In protobuf, messages in a row are one message, with the
+   * pairs of all and the last `count`.
    */
   readonly #assembleResponse = (
     last: Done,
@@ -216,8 +214,8 @@ function findHeaderEnd(response: Uint8Array): number {
 }
 
 /**
- * Rewrites the errors about an expired login or session, for a write with a request id. They would otherwise
- * reach the client as timeouts, and it would retry forever.
+ * Rewrites the errors about an expired login or session, for a write with a request id. They would otherwise reach the
+ * client as timeouts, and it would retry forever.
  */
 function explainExpiry(error: unknown): never {
   const code = error instanceof RelevoError ? error.code : '';

@@ -1,7 +1,6 @@
 /**
- * Collects the handlers for the methods that the proxy answers itself in front of Relevo's nodes, mostly by
- * combining other requests. The compiler demands one for each method with the route `proxy`
- * (core/api/methods.ts).
+ * Collects the handlers for the methods that the proxy answers itself in front of Relevo's nodes, mostly by combining
+ * other requests. The compiler demands one for each method with the route `proxy` (core/api/methods.ts).
  */
 import { METHODS, type ProxyMethodName } from '../../../../core/api/methods.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
@@ -52,10 +51,7 @@ export function createNodeHandlers(
   };
 }
 
-/**
- * Streams the parts of a range as they arrive. As in etcd, only the last message has a header, `more` and
- * `count`.
- */
+/** Streams the parts of a range as they arrive. As in etcd, only the last message has a header, `more` and `count`. */
 function createRangeStreamHandler(cluster: NodeCluster): ServerStreamHandler {
   return async (request, call, responses) => {
     checkRangeStream(request);

@@ -1,10 +1,9 @@
 /**
- * Completes the responses that are too large for one reply of a node. `NodeCluster` uses it for puts,
- * deletes, transactions and the keys of a lease.
+ * Completes the responses that are too large for one reply of a node. `NodeCluster` uses it for puts, deletes,
+ * transactions and the keys of a lease.
  *
- * A node may leave the key-value pairs out of a response, and then sets `readGone`. etcd's clients expect the
- * pairs. So the proxy reads them from the history, within its memory for large responses
- * (docs/decisions/large-responses.md).
+ * A node may leave the key-value pairs out of a response, and then sets `readGone`. etcd's clients expect the pairs. So
+ * the proxy reads them from the history, within its memory for large responses (docs/decisions/large-responses.md).
  */
 import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
@@ -46,8 +45,7 @@ export class LargeResponses {
   }
 
   /**
-   * Sends a put, a delete, or a transaction that writes. Only the reads of its pairs may be repeated, never
-   * the write.
+   * Sends a put, a delete, or a transaction that writes. Only the reads of its pairs may be repeated, never the write.
    */
   write(name: PairsMethod, request: EncodedRequest, call: ApiCall): Promise<Uint8Array> {
     const read = (done: Done): Uint8Array | Promise<Uint8Array> =>
@@ -100,8 +98,8 @@ export class LargeResponses {
   }
 
   /**
-   * A transaction that compares very many keys is sent again as a write, because a node evaluates only writes
-   * in several steps.
+   * A transaction that compares very many keys is sent again as a write, because a node evaluates only writes in
+   * several steps.
    */
   #sendRead(request: EncodedRequest, call: ApiCall): Promise<Done> {
     return this.#upstream.send(request, call, keepReply).catch((error: unknown) => {
@@ -111,10 +109,7 @@ export class LargeResponses {
     });
   }
 
-  /**
-   * Completes the response of a write. If it must wait for memory, it drops its pairs, and reads them again
-   * later.
-   */
+  /** Completes the response of a write. If it must wait for memory, it drops its pairs, and reads them again later. */
   #completeWrite(
     name: PairsMethod,
     request: EncodedRequest,
@@ -150,10 +145,7 @@ export class LargeResponses {
     return payload && this.#respond({ ...done, payload });
   }
 
-  /**
-   * Returns the function that makes the reads for one response. It reserves memory for the sum of their
-   * sizes.
-   */
+  /** Returns the function that makes the reads for one response. It reserves memory for the sum of their sizes. */
   #createReader(call: ApiCall, reserve: ReserveMemory): Read {
     let earlierBytes = 0;
     return async (request) => {

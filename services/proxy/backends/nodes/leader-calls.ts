@@ -1,6 +1,6 @@
 /**
- * Sends the administrative calls to the leader, such as a change of the members. They bypass the router and
- * its election queue. So this module retries them while an election runs.
+ * Sends the administrative calls to the leader, such as a change of the members. They bypass the router and its
+ * election queue. So this module retries them while an election runs.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
@@ -15,8 +15,8 @@ import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { ApiCall } from '../../api/handler.js';
 
 /**
- * Makes a call at the leader. It waits for at most ten seconds, and less than the client's deadline. A
- * `change` is retried only if it was certainly not done. Rejects with an `AdminFailed`.
+ * Makes a call at the leader. It waits for at most ten seconds, and less than the client's deadline. A `change` is
+ * retried only if it was certainly not done. Rejects with an `AdminFailed`.
  */
 export type CallLeader = <Response>(
   kind: 'read' | 'change',
@@ -68,7 +68,9 @@ export function createLeaderCaller({ address, isStopping, identity }: LeaderAcce
   };
 }
 
-/** Rejects as soon as another node leads. A leader that is frozen or cut off neither answers nor breaks its connection. */
+/**
+ * Rejects as soon as another node leads. A leader that is frozen or cut off neither answers nor breaks its connection.
+ */
 function rejectOnNewLeader<Response>(
   answer: Promise<Response>,
   address: () => string,

@@ -1,7 +1,7 @@
 /**
- * The handlers of etcd's service Maintenance in front of Relevo's nodes. `etcdctl endpoint status`, `alarm`,
- * `defrag` and `move-leader` call it. Methods that have no meaning in Relevo answer in a way that keeps
- * etcd's tools working. Snapshot is in snapshot.ts.
+ * The handlers of etcd's service Maintenance in front of Relevo's nodes. `etcdctl endpoint status`, `alarm`, `defrag`
+ * and `move-leader` call it. Methods that have no meaning in Relevo answer in a way that keeps etcd's tools working.
+ * Snapshot is in snapshot.ts.
  */
 import { createHash } from 'node:crypto';
 import { Status } from '../../../../core/api/errors.js';
@@ -100,8 +100,8 @@ async function answerAlarm(
 }
 
 /**
- * Hashes all pairs at a revision, or at the newest one for 0. The hash shows whether data has changed, but
- * etcd would compute another value.
+ * Hashes all pairs at a revision, or at the newest one for 0. The hash shows whether data has changed, but etcd would
+ * compute another value.
  */
 async function hashKeys(
   cluster: NodeCluster,
@@ -153,8 +153,8 @@ function buildStatus(facts: ClusterFacts, description: DescribeClusterResponse):
 }
 
 /**
- * Lists the replicated alarms, and adds CORRUPT for each node whose data differs. Such a node stops by
- * itself, so writes continue.
+ * Lists the replicated alarms, and adds CORRUPT for each node whose data differs. Such a node stops by itself, so
+ * writes continue.
  */
 function listAlarms(facts: ClusterFacts, { alarms }: DescribeClusterResponse): AlarmMember[] {
   const differing = facts.states

@@ -1,7 +1,6 @@
 /**
- * The handlers of etcd's service Cluster in front of Relevo's nodes, which `etcdctl member` calls. Changes go
- * to the leader. Each member is listed with the addresses of the proxies, because clients take their
- * endpoints from that list.
+ * The handlers of etcd's service Cluster in front of Relevo's nodes, which `etcdctl member` calls. Changes go to the
+ * leader. Each member is listed with the addresses of the proxies, because clients take their endpoints from that list.
  */
 import { errorRule, type ErrorCode } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
@@ -101,8 +100,8 @@ function toEtcdMember(member: MemberDescription, { endpoints, isSecure }: Addres
 }
 
 /**
- * Applies a change. If it removes the leader, the leadership is first transferred to a follower, so that
- * writes continue.
+ * Applies a change. If it removes the leader, the leadership is first transferred to a follower, so that writes
+ * continue.
  */
 async function changeAtLeader(
   callLeader: CallLeader,

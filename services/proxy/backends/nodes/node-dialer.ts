@@ -1,7 +1,6 @@
 /**
- * Keeps a session stream open to one node. `Nodes` has one dialer for each. It verifies that the expected
- * node answers at the address. When the stream breaks, it reconnects: first at once, and then with
- * exponential backoff.
+ * Keeps a session stream open to one node. `Nodes` has one dialer for each. It verifies that the expected node answers
+ * at the address. When the stream breaks, it reconnects: first at once, and then with exponential backoff.
  */
 import {
   dialSession,
@@ -20,9 +19,7 @@ import type { Log } from '../../../../runtime/telemetry/index.js';
 
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 250;
-/**
- * The delay after a rejection is long, because its cause, such as a wrong setting, does not go away quickly.
- */
+/** The delay after a rejection is long, because its cause, such as a wrong setting, does not go away quickly. */
 const REJECTED_DELAY_MS = 2_000;
 
 /** What the dialer reports about its node. */
@@ -63,8 +60,7 @@ export class NodeDialer {
   #failures = 0;
   #rejection = '';
   /**
-   * The id of an unexpected node that has answered. The error waits for its first state, which has its list
-   * of nodes.
+   * The id of an unexpected node that has answered. The error waits for its first state, which has its list of nodes.
    */
   #unexpectedNode: number | null = null;
   #failure: DialFailure | null = null;

@@ -1,7 +1,6 @@
 /**
- * The back end for Relevo's own nodes. It keeps a connection to each node, and turns their messages into
- * events of the router. It starts with the setting NODES, and then follows the list of members that the nodes
- * report.
+ * The back end for Relevo's own nodes. It keeps a connection to each node, and turns their messages into events of the
+ * router. It starts with the setting NODES, and then follows the list of members that the nodes report.
  */
 import {
   endpointText,
@@ -189,8 +188,7 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   /**
-   * Returns where a node may answer, as `host:port`. The address that the cluster reports comes before that
-   * in NODES.
+   * Returns where a node may answer, as `host:port`. The address that the cluster reports comes before that in NODES.
    */
   #listAddresses(node: number): string[] {
     return this.#findEntries(node).map(({ host, port }) => endpointText(host, port));

@@ -1,6 +1,6 @@
 /**
- * The handler of Maintenance.Snapshot, which `etcdctl snapshot save` calls. One node sends its state in the
- * format of etcd's database. The proxy streams it to the client, and appends its SHA-256, as etcd does.
+ * The handler of Maintenance.Snapshot, which `etcdctl snapshot save` calls. One node sends its state in the format of
+ * etcd's database. The proxy streams it to the client, and appends its SHA-256, as etcd does.
  */
 import { createHash } from 'node:crypto';
 import { Status } from '../../../../core/api/errors.js';
@@ -18,8 +18,7 @@ import { hasRestarted, createEnvelope, type Upstream } from '../../api/upstream.
 const STREAM_BYTES = 8 * 1024 * 1024;
 
 /**
- * Without a leader, any node sends its state, as in etcd. An operator needs a snapshot most when the majority
- * is lost.
+ * Without a leader, any node sends its state, as in etcd. An operator needs a snapshot most when the majority is lost.
  */
 export function createSnapshotHandler(upstream: Upstream): ServerStreamHandler {
   return async (request, clientCall, responses) => {
@@ -54,8 +53,8 @@ class Download {
   }
 
   /**
-   * Writes a part, and resolves when the client can take more. `isFirst` means that a node starts from the
-   * beginning. That is an error if the client already has a part from another node.
+   * Writes a part, and resolves when the client can take more. `isFirst` means that a node starts from the beginning.
+   * That is an error if the client already has a part from another node.
    */
   add(part: Uint8Array, isFirst: boolean): Promise<void> {
     if (isFirst && this.#hasBegun) {

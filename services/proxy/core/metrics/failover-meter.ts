@@ -1,10 +1,10 @@
 /**
- * Measures each failover as this proxy sees it, for the metrics, `relevo cluster` and the dashboard. The
- * router feeds it with the states that the nodes report. It has no effect on routing.
+ * Measures each failover as this proxy sees it, for the metrics, `relevo cluster` and the dashboard. The router feeds
+ * it with the states that the nodes report. It has no effect on routing.
  *
- * A failover has three phases: *detection* until the first node drops the old leader, *election* until a node
- * names a leader in a newer term, and *resumption* until the first write is answered. Times are milliseconds
- * on the router's clock.
+ * A failover has three phases: *detection* until the first node drops the old leader, *election* until a node names a
+ * leader in a newer term, and *resumption* until the first write is answered. Times are milliseconds on the router's
+ * clock.
  */
 import { NodeRole, type NodeState } from '../../../../core/session/frames.js';
 import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
@@ -14,8 +14,8 @@ const GAP_MS_MAX = 500;
 /** After a pause of the proxy, old reports arrive together. They say nothing about times. */
 const BACKLOG_MS = 100;
 /**
- * If a follower is healthy this long after the proxy last saw the leader work, only the proxy has lost the
- * leader. The time must exceed etcd's election timeout of 1 to 2 s.
+ * If a follower is healthy this long after the proxy last saw the leader work, only the proxy has lost the leader. The
+ * time must exceed etcd's election timeout of 1 to 2 s.
  */
 const CONTACT_LOST_MS = 3_000;
 
@@ -126,10 +126,7 @@ export class FailoverMeter {
     this.#isResuming = this.#hasOpenWrites();
   }
 
-  /**
-   * Whether some node has reported without a gap since `from`. Otherwise the proxy itself may have been cut
-   * off.
-   */
+  /** Whether some node has reported without a gap since `from`. Otherwise the proxy itself may have been cut off. */
   #hadContact(from: number, now: number): boolean {
     return [...this.#contacts.values()].some(
       ({ since, until }) => since <= from - BACKLOG_MS && now - until <= GAP_MS_MAX,
@@ -145,10 +142,7 @@ export function failoverStatus(
   return { ...failover, agoMs: Math.round(now - electedAt) };
 }
 
-/**
- * Whether an election may be running. Signs of life from the old leader then do not move the start of the
- * failover.
- */
+/** Whether an election may be running. Signs of life from the old leader then do not move the start of the failover. */
 function isContested({ departures }: Leadership, now: number): boolean {
   for (const { at } of departures.values()) if (now - at <= GAP_MS_MAX) return true;
   return false;

@@ -1,6 +1,6 @@
 /**
- * The router's side toward its clients. It enforces the limits of each connection, gives each call exactly
- * one result, and counts and logs the results. The replies of one event go to each client in one batch.
+ * The router's side toward its clients. It enforces the limits of each connection, gives each call exactly one result,
+ * and counts and logs the results. The replies of one event go to each client in one batch.
  */
 import {
   countedBytesOfWatch,
@@ -72,9 +72,7 @@ export class ClientCalls {
     this.links.set(connection, new ClientLink(connection, address));
   }
 
-  /**
-   * Removes a connection. Its calls get no replies from now on. Returns undefined if there is no such connection.
-   */
+  /** Removes a connection. Its calls get no replies from now on. Returns undefined if there is no such connection. */
   close(connection: number): ClientLink | undefined {
     const client = this.links.get(connection);
     if (client === undefined) return undefined;
@@ -142,9 +140,8 @@ export class ClientCalls {
   }
 
   /**
-   * Counts the memory of the position at which a watch would resume. A position may contain a long key, and
-   * stays in the proxy while the client gives no credit. Returns false if there is no room. The watch must
-   * then end.
+   * Counts the memory of the position at which a watch would resume. A position may contain a long key, and stays in
+   * the proxy while the client gives no credit. Returns false if there is no room. The watch must then end.
    */
   reservePosition(watch: PendingRequest): boolean {
     const bytes = hasCredit(watch) ? 0 : countedBytesOfWatch(watch.position?.length ?? 0);

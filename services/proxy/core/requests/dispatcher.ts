@@ -1,9 +1,9 @@
 /**
  * Carries each request through the router, from its arrival to its one result.
  *
- * A request goes to the node that write routing or read balancing picks. If they pick none, it waits in the
- * election queue. It returns to the queue if its node fails, or rejects it as "not the leader". It ends with
- * the reply of a node, or with a timeout. Times are milliseconds on the router's clock.
+ * A request goes to the node that write routing or read balancing picks. If they pick none, it waits in the election
+ * queue. It returns to the queue if its node fails, or rejects it as "not the leader". It ends with the reply of a
+ * node, or with a timeout. Times are milliseconds on the router's clock.
  */
 import {
   hidesEarlierAttempt,
@@ -109,9 +109,7 @@ export class Dispatcher {
     else this.#receiveResult(node, pending, reply, now);
   }
 
-  /**
-   * Drops the client's waiting requests, and cancels its streams. Replies to its other requests are ignored.
-   */
+  /** Drops the client's waiting requests, and cancels its streams. Replies to its other requests are ignored. */
   closeClient(connection: number): void {
     const client = this.#clients.close(connection);
     if (client === undefined) return;
@@ -123,8 +121,8 @@ export class Dispatcher {
   }
 
   /**
-   * Takes the selected requests back from a node, and returns their number. Each goes into the queue if a
-   * retry is safe, and fails otherwise.
+   * Takes the selected requests back from a node, and returns their number. Each goes into the queue if a retry is
+   * safe, and fails otherwise.
    */
   takeBack(
     node: TrackedNode,
@@ -147,8 +145,8 @@ export class Dispatcher {
   }
 
   /**
-   * Ends the requests that can wait no longer, and sends those that a node takes now. The router calls this
-   * after every event. Returns true if the limit for one event has left work undone.
+   * Ends the requests that can wait no longer, and sends those that a node takes now. The router calls this after every
+   * event. Returns true if the limit for one event has left work undone.
    */
   processWaiting(now: number): boolean {
     const hasMoreToReject = this.#clients.isStopping && this.#rejectUnsent(now);
@@ -298,9 +296,7 @@ export class Dispatcher {
     return expired && this.#rules.expiryLeavesResentUnknown(mayHaveHappened);
   }
 
-  /**
-   * Fails the requests that were never sent, because the proxy is stopping. Returns true if more may be left.
-   */
+  /** Fails the requests that were never sent, because the proxy is stopping. Returns true if more may be left. */
   #rejectUnsent(now: number): boolean {
     const limit = this.#config.queueRequestsAtOnce;
     let count = 0;
@@ -346,8 +342,8 @@ export class Dispatcher {
 }
 
 /**
- * A payload is a view into the buffer that it arrived in, and keeps all of that buffer in memory. This
- * matters for a watch, which has no end, and for a read, which a slow client can keep open for minutes.
+ * A payload is a view into the buffer that it arrived in, and keeps all of that buffer in memory. This matters for a
+ * watch, which has no end, and for a read, which a slow client can keep open for minutes.
  */
 function wouldPinBuffer({ payload }: Request, type: RequestType): boolean {
   return type === 'watch' || (type !== 'write' && payload.buffer.byteLength > PINNED_BYTES_MAX);

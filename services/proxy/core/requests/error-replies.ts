@@ -1,7 +1,6 @@
 /**
- * The error replies of the router: which errors of a node it retries, and which errors it gives itself when a
- * limit is reached or no node answers. Each reply has an outcome, which tells the client whether a retry is
- * safe.
+ * The error replies of the router: which errors of a node it retries, and which errors it gives itself when a limit is
+ * reached or no node answers. Each reply has an outcome, which tells the client whether a retry is safe.
  */
 import { TOO_MANY_LONG_WATCHES } from '../../../../core/api/sizes.js';
 import {
@@ -17,8 +16,8 @@ import { isSafeToRetry } from './request-type.js';
 import type { RouterConfig } from '../types.js';
 
 /**
- * Whether another node may succeed where this one has failed. `hasSuccessor` tells whether another node could
- * take over the leadership.
+ * Whether another node may succeed where this one has failed. `hasSuccessor` tells whether another node could take over
+ * the leadership.
  */
 export function isRetriable(reply: Reply, hasSuccessor: boolean): boolean {
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
@@ -37,10 +36,7 @@ export function isRetriable(reply: Reply, hasSuccessor: boolean): boolean {
   }
 }
 
-/**
- * A request without a reply is "not done" if it was never sent or is safe to retry. Otherwise it is
- * "unknown".
- */
+/** A request without a reply is "not done" if it was never sent or is safe to retry. Otherwise it is "unknown". */
 function outcomeWithoutReply(pending: PendingRequest): number {
   const sent = pending.node !== null || pending.mayHaveHappened;
   return sent && !isSafeToRetry(pending.request.kind) ? Outcome.unknown : Outcome.notDone;
@@ -92,8 +88,8 @@ export function connectionLost(pending: PendingRequest, node: number): Reply {
 }
 
 /**
- * The reply to a request that may be crashing its nodes (lost-attempts.ts). A read gets the outcome
- * "refused", because the client library would retry a watch after "not done".
+ * The reply to a request that may be crashing its nodes (lost-attempts.ts). A read gets the outcome "refused", because
+ * the client library would retry a watch after "not done".
  */
 export function nodesFailed({ request, losses }: PendingRequest): Reply {
   const isHarmless = isSafeToRetry(request.kind);

@@ -2,16 +2,15 @@
  * Keeps a busy client from delaying the writes of others. The dispatcher asks it before it sends a write.
  *
  * The leader handles writes in the order of their arrival, so everybody would wait behind a client that sends
- * thousands. While a *light* client is active, which has only a few writes, a busy client may have only its
- * share at the leader. The rest waits in the proxy. Reads need no such limit: nodes answer them faster than a
- * client sends them.
+ * thousands. While a *light* client is active, which has only a few writes, a busy client may have only its share at
+ * the leader. The rest waits in the proxy. Reads need no such limit: nodes answer them faster than a client sends them.
  */
 
 /** A client with more unanswered writes than this is busy. */
 export const FEW_WRITES = 256;
 /**
- * The share: how many writes a busy client may have at the leader, and how many bytes any client may have
- * there. A smaller share would delay the others less, but the leader handles small batches less efficiently.
+ * The share: how many writes a busy client may have at the leader, and how many bytes any client may have there. A
+ * smaller share would delay the others less, but the leader handles small batches less efficiently.
  */
 export const SHARE_WRITES = 32;
 export const SHARE_BYTES = 256 * 1024;
@@ -32,9 +31,7 @@ interface Client {
 }
 
 export class FairShare {
-  /**
-   * The light clients, each with the time of its last reply. The time is Infinity while it has open writes.
-   */
+  /** The light clients, each with the time of its last reply. The time is Infinity while it has open writes. */
   readonly #lightClients = new Map<Client, number>();
 
   addWrite(client: Client): void {

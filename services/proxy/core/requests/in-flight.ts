@@ -1,7 +1,6 @@
 /**
- * The requests that one node has got and not answered. The dispatcher adds and removes them. The router uses
- * their waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the
- * router's clock.
+ * The requests that one node has got and not answered. The dispatcher adds and removes them. The router uses their
+ * waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the router's clock.
  */
 import { OutgoingCalls, type NextId } from '../../../../core/session/outgoing-calls.js';
 import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';

@@ -1,19 +1,15 @@
 /**
- * Keeps a poison request, which crashes every node that gets it, from crashing the whole cluster through its
- * retries.
+ * Keeps a poison request, which crashes every node that gets it, from crashing the whole cluster through its retries.
  *
- * The router can't tell such a request from one that was only in flight when its nodes were killed. So the
- * request first waits until a majority is back, and fails only if its nodes keep crashing. See
+ * The router can't tell such a request from one that was only in flight when its nodes were killed. So the request
+ * first waits until a majority is back, and fails only if its nodes keep crashing. See
  * docs/decisions/requests-that-end-nodes.md.
  */
 import { NodeRole } from '../../../../core/session/frames.js';
 import type { TrackedNode } from '../health.js';
 import type { LostConnection, PendingRequest } from './pending-request.js';
 
-/**
- * After this many crashes of its nodes, a request waits for a majority. One more fails it, unless it is a
- * watch.
- */
+/** After this many crashes of its nodes, a request waits for a majority. One more fails it, unless it is a watch. */
 const CRASHES_MAX = 2;
 /** Any request fails after this many broken connections, even if their nodes have survived. */
 const LOSSES_MAX = 8;
@@ -27,17 +23,15 @@ export function recordLostAttempts(node: TrackedNode, connection: LostConnection
 
 /**
  * Whether a request must fail instead of being retried. Call this only when `mustWaitForMajority` is false, because a
- * node that was only cut off counts as crashed until it is back. A watch has no deadline, so a harmless one
- * may see more crashes than other requests.
+ * node that was only cut off counts as crashed until it is back. A watch has no deadline, so a harmless one may see
+ * more crashes than other requests.
  */
 export function hasLostTooOften({ losses, isWatch }: PendingRequest): boolean {
   if (losses === null) return false;
   return losses.length >= LOSSES_MAX || (!isWatch && countCrashes(losses) > CRASHES_MAX);
 }
 
-/**
- * Whether a request must not go to the minority that is left, because it may have crashed the other nodes.
- */
+/** Whether a request must not go to the minority that is left, because it may have crashed the other nodes. */
 export function mustWaitForMajority(
   losses: readonly LostConnection[],
   nodes: readonly TrackedNode[],

@@ -1,10 +1,9 @@
 /**
- * What the router remembers about a request until it has a result. A pending request either waits in the
- * election queue, or is in flight at one node. Each sending to a node is an *attempt*.
+ * What the router remembers about a request until it has a result. A pending request either waits in the election
+ * queue, or is in flight at one node. Each sending to a node is an *attempt*.
  *
- * A watch or a long range is a stream: its node sends several messages before the result. The client controls
- * the flow with *credit*, the number of messages that it will take. Times are milliseconds on the router's
- * clock.
+ * A watch or a long range is a stream: its node sends several messages before the result. The client controls the flow
+ * with *credit*, the number of messages that it will take. Times are milliseconds on the router's clock.
  */
 import {
   RequestKind,
@@ -34,9 +33,7 @@ export class ClientLink {
   bytes = 0;
   readonly writes = new ClientWrites();
   readonly sessions: SessionOwner;
-  /**
-   * Its reads and watches by the id that the client chose, so that it can give them credit or cancel them.
-   */
+  /** Its reads and watches by the id that the client chose, so that it can give them credit or cancel them. */
   readonly reads = new IdMap<PendingRequest>();
   watches = 0;
   /** The memory of its watches with long keys. */
@@ -44,10 +41,7 @@ export class ClientLink {
 
   constructor(
     readonly connection: number,
-    /**
-     * Connections from one IP address share a limit for sessions. By default, a connection shares it with
-     * none.
-     */
+    /** Connections from one IP address share a limit for sessions. By default, a connection shares it with none. */
     address = `connection ${connection}`,
   ) {
     this.sessions = new SessionOwner(address);
@@ -66,8 +60,8 @@ export class PendingRequest implements OutgoingCall {
   readonly bytes: number;
   readonly isWatch: boolean;
   /**
-   * Whether this is a write other than a login. A login may wait long for its password check. So it counts
-   * neither toward the fair share of its client, nor as a sign of a stalled leader.
+   * Whether this is a write other than a login. A login may wait long for its password check. So it counts neither
+   * toward the fair share of its client, nor as a sign of a stalled leader.
    */
   readonly isPromptWrite: boolean;
   /** When the request times out: at its deadline, or at the end of its time in the queue. */
@@ -81,10 +75,7 @@ export class PendingRequest implements OutgoingCall {
   /** The id of the current attempt. Each attempt has its own, so that replies to earlier ones are ignored. */
   id = 0;
   attempts = 0;
-  /**
-   * The connections that broke during its attempts since its last message (lost-attempts.ts), or null if none
-   * did.
-   */
+  /** The connections that broke during its attempts since its last message (lost-attempts.ts), or null if none did. */
   losses: LostConnection[] | null = null;
   /** An earlier attempt may have been applied: its reply was lost or was "unknown". */
   mayHaveHappened = false;
@@ -108,8 +99,8 @@ export class PendingRequest implements OutgoingCall {
   longBytes = 0;
 
   /**
-   * `request` is what the client has sent, with the client's own id. `order` numbers the requests by their
-   * arrival, and stays the same in a retry. `deadline` is the end of the client's timeout.
+   * `request` is what the client has sent, with the client's own id. `order` numbers the requests by their arrival, and
+   * stays the same in a retry. `deadline` is the end of the client's timeout.
    */
   constructor(
     readonly client: ClientLink,
@@ -133,10 +124,7 @@ export class PendingRequest implements OutgoingCall {
   }
 }
 
-/**
- * Builds the request for the next attempt, with the time that is left. A stream resumes after its last
- * message.
- */
+/** Builds the request for the next attempt, with the time that is left. A stream resumes after its last message. */
 export function createFrame(pending: PendingRequest, now: number): Request {
   const { request, position, credit } = pending;
   return {

@@ -1,19 +1,19 @@
 /**
- * Sorts the many kinds of requests of the session protocol into four types, by the nodes that may answer
- * them. The router routes, queues and counts requests by these types.
+ * Sorts the many kinds of requests of the session protocol into four types, by the nodes that may answer them. The
+ * router routes, queues and counts requests by these types.
  */
 import { RequestKind } from '../../../../core/session/frames.js';
 
 /**
- * A `write` goes to the leader. A linearizable `read` and a `watch` go to a follower. A `stale` read goes to
- * any node. The election queue serves the types in this order.
+ * A `write` goes to the leader. A linearizable `read` and a `watch` go to a follower. A `stale` read goes to any node.
+ * The election queue serves the types in this order.
  */
 export const REQUEST_TYPES = ['write', 'read', 'stale', 'watch'] as const;
 export type RequestType = (typeof REQUEST_TYPES)[number];
 
 /**
- * Returns the type for a `RequestKind`. Everything that needs the leader counts as a write. Returns null for
- * kinds that are not routed, such as a ping, and for unknown kinds.
+ * Returns the type for a `RequestKind`. Everything that needs the leader counts as a write. Returns null for kinds that
+ * are not routed, such as a ping, and for unknown kinds.
  */
 export function classifyRequest(kind: number): RequestType | null {
   switch (kind) {

@@ -1,7 +1,6 @@
 /**
- * Decides which requests are taken back from a node that is still connected, but will probably not answer
- * them. The router checks each node after every update of the routes. The dispatcher then retries the
- * requests at other nodes.
+ * Decides which requests are taken back from a node that is still connected, but will probably not answer them. The
+ * router checks each node after every update of the routes. The dispatcher then retries the requests at other nodes.
  */
 import { METHODS } from '../../../../core/api/methods.js';
 import type { TrackedNode } from '../health.js';
@@ -62,8 +61,8 @@ export class Retries {
   }
 
   /**
-   * If a read is overdue, the node's reads count as stalled. The node loses its overdue reads, and those in
-   * their first attempt that have no message yet.
+   * If a read is overdue, the node's reads count as stalled. The node loses its overdue reads, and those in their first
+   * attempt that have no message yet.
    */
   #moveStalledReads(node: TrackedNode, now: number): void {
     const isLate = (pending: PendingRequest): boolean =>
@@ -105,8 +104,8 @@ function canResumeElsewhere({ request, isServed }: PendingRequest): boolean {
 }
 
 /**
- * A read that was moved must stay for a while, and longer each time (exponential backoff). Otherwise reads
- * would circle among overloaded nodes, and add to their load.
+ * A read that was moved must stay for a while, and longer each time (exponential backoff). Otherwise reads would circle
+ * among overloaded nodes, and add to their load.
  */
 function hasStayedLongEnough(
   { attempts, sentAt }: PendingRequest,
@@ -119,8 +118,8 @@ function hasStayedLongEnough(
 }
 
 /**
- * Whether a read has waited too long for its node. The timeout doubles with each attempt, so that a read that
- * is slow on every node can finish. A node is not late while it waits for a slow client.
+ * Whether a read has waited too long for its node. The timeout doubles with each attempt, so that a read that is slow
+ * on every node can finish. A node is not late while it waits for a slow client.
  */
 function isOverdue(pending: PendingRequest, now: number, timeoutMs: number): boolean {
   const { type, waitingSince, attempts, deadline } = pending;

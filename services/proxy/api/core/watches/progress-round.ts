@@ -1,10 +1,10 @@
 /**
- * Finds one revision that all watches of a stream have reached, and that none has passed. `WatchProgress`
- * starts such a *round* when a client asks for the progress of its stream. The client will resume every watch
- * after that revision, so a lower one would repeat events, and a higher one would lose some.
+ * Finds one revision that all watches of a stream have reached, and that none has passed. `WatchProgress` starts such a
+ * *round* when a client asks for the progress of its stream. The client will resume every watch after that revision, so
+ * a lower one would repeat events, and a higher one would lose some.
  *
- * The watches may be at different nodes. First each must catch up with the cluster. Then the stream holds
- * newer events back until the slowest watch is as far as the fastest. Times are in milliseconds.
+ * The watches may be at different nodes. First each must catch up with the cluster. Then the stream holds newer events
+ * back until the slowest watch is as far as the fastest. Times are in milliseconds.
  */
 import type { ServedWatch } from './served-watch.js';
 
@@ -56,10 +56,7 @@ export class ProgressRound {
     }
   }
 
-  /**
-   * Adds a watch that was created during the round. It may be ahead of the limit, so that must be chosen
-   * again.
-   */
+  /** Adds a watch that was created during the round. It may be ahead of the limit, so that must be chosen again. */
   add(watch: ServedWatch): void {
     this.limit = Infinity;
     if (watch.revision >= this.#goal) return;

@@ -1,8 +1,7 @@
 /**
- * One watch of a `WatchStream`. It buffers events until they may be sent, and groups them as etcd does,
- * because clients depend on that. Each new revision is one response. *Past* revisions, from before the
- * creation of the watch, are gathered into responses of up to 1,000. Source: etcd's
- * server/storage/mvcc/watchable_store.go.
+ * One watch of a `WatchStream`. It buffers events until they may be sent, and groups them as etcd does, because clients
+ * depend on that. Each new revision is one response. *Past* revisions, from before the creation of the watch, are
+ * gathered into responses of up to 1,000. Source: etcd's server/storage/mvcc/watchable_store.go.
  */
 import type { Int64 } from '../../../../../core/protobuf/index.js';
 import type { WatchCreateRequest } from '../../../../../proto/generated/messages.js';
@@ -19,8 +18,8 @@ const PAST_REVISIONS_MAX = 1_000;
 const GATHERED_BYTES_MAX = 16 * 1024 * 1024;
 const ALL_GATHERED_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * This limits how many extra responses one update causes. Beyond it, a response has several revisions, as
- * when a watch of etcd falls behind.
+ * This limits how many extra responses one update causes. Beyond it, a response has several revisions, as when a watch
+ * of etcd falls behind.
  */
 const SPLITS_MAX = 256;
 
@@ -64,8 +63,7 @@ export class ServedWatch {
   }
 
   /**
-   * Whether the watch has caught up: it has reached its start and its creation, and has sent all complete
-   * revisions.
+   * Whether the watch has caught up: it has reached its start and its creation, and has sent all complete revisions.
    */
   get isSynced(): boolean {
     const { revision, createdAt, request } = this;
@@ -82,10 +80,7 @@ export class ServedWatch {
     return this.#gatheredBytes > 0;
   }
 
-  /**
-   * Handles a message of the back end. Returns the responses that are due, none of them after revision
-   * `limit`.
-   */
+  /** Handles a message of the back end. Returns the responses that are due, none of them after revision `limit`. */
   receive(update: WatchUpdate, limit: number): EventGroup[] {
     this.revision = Math.max(
       this.revision,
@@ -106,10 +101,7 @@ export class ServedWatch {
     return this.release(limit, maySplit ? 1 : PAST_REVISIONS_MAX);
   }
 
-  /**
-   * Returns the complete revisions up to `limit` as responses, each with at most `newRevisionsMax` new
-   * revisions.
-   */
+  /** Returns the complete revisions up to `limit` as responses, each with at most `newRevisionsMax` new revisions. */
   release(limit: number, newRevisionsMax = 1): EventGroup[] {
     this.#stopGathering();
     const end = Math.min(limit, this.revision);
@@ -153,8 +145,7 @@ export class ServedWatch {
 }
 
 /**
- * Merges groups, so that each has complete revisions, and at most `revisionsMax`. A merged group has its last
- * revision.
+ * Merges groups, so that each has complete revisions, and at most `revisionsMax`. A merged group has its last revision.
  */
 function mergeGroups(groups: EventGroup[], revisionsMax: number): EventGroup[] {
   if (groups.length <= 1) return groups;

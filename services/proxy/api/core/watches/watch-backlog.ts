@@ -1,6 +1,6 @@
 /**
- * Buffers the updates of one `WatchStream` while its client reads too slowly. They count toward the proxy's
- * limit on unread events until the client has read them, or the stream ends.
+ * Buffers the updates of one `WatchStream` while its client reads too slowly. They count toward the proxy's limit on
+ * unread events until the client has read them, or the stream ends.
  */
 import type { WatchUpdate } from './watch-updates.js';
 

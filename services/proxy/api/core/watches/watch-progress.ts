@@ -1,10 +1,9 @@
 /**
- * Decides when a `WatchStream` reports *progress*: a response without events, which says that the client has
- * all events up to a revision. A client resumes from there, so an idle watch does not fall behind a
- * compaction.
+ * Decides when a `WatchStream` reports *progress*: a response without events, which says that the client has all events
+ * up to a revision. A client resumes from there, so an idle watch does not fall behind a compaction.
  *
- * Progress is reported at an interval, on request, and before the stream ends. The conditions are etcd's.
- * Times are in milliseconds.
+ * Progress is reported at an interval, on request, and before the stream ends. The conditions are etcd's. Times are in
+ * milliseconds.
  */
 import type { CallPorts, Headers } from '../machine.js';
 import { ProgressRound } from './progress-round.js';
@@ -79,9 +78,7 @@ export class WatchProgress {
       this.#requestsWaiting = Math.min(REQUESTS_MAX, this.#requestsWaiting + 1);
   }
 
-  /**
-   * Call this after the watch has handled a message of the back end. It sends a notification if one is due.
-   */
+  /** Call this after the watch has handled a message of the back end. It sends a notification if one is due. */
   recordUpdate(watch: ServedWatch, { events, isResponse }: WatchUpdate, now: number): void {
     this.#round?.recordUpdate(watch, now);
     // A member of etcd has an interval of its own. Its notification takes the place of our next one.

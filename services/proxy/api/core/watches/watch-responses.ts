@@ -1,7 +1,6 @@
 /**
- * Encodes and writes the responses of one `WatchStream`, and records which revisions its client has seen.
- * Clients match on the fields and texts, so these are exactly etcd's. Source:
- * server/etcdserver/api/v3rpc/watch.go.
+ * Encodes and writes the responses of one `WatchStream`, and records which revisions its client has seen. Clients match
+ * on the fields and texts, so these are exactly etcd's. Source: server/etcdserver/api/v3rpc/watch.go.
  */
 import { encode, type Int64 } from '../../../../../core/protobuf/index.js';
 import { WatchResponse } from '../../../../../proto/generated/messages.js';
@@ -68,10 +67,7 @@ export class WatchResponses {
     this.#write({ watchId, canceled: true, compactRevision, cancelReason }, 0);
   }
 
-  /**
-   * Writes all fragments in a row, because etcd's Go client drops the responses of other watches between
-   * them.
-   */
+  /** Writes all fragments in a row, because etcd's Go client drops the responses of other watches between them. */
   writeEvents(watch: ServedWatch, { revision, events }: EventGroup): void {
     const watchId = watch.id;
     this.#recordReported(watch, revision);

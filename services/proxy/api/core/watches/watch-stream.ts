@@ -1,9 +1,9 @@
 /**
- * The state machine for one stream of etcd's service Watch, on which a client creates and cancels any number
- * of watches. Each watch is a call at the back end, which the router resumes at another node after a failure.
+ * The state machine for one stream of etcd's service Watch, on which a client creates and cancels any number of
+ * watches. Each watch is a call at the back end, which the router resumes at another node after a failure.
  *
- * The stream answers the requests in order, assigns the watch ids, and slows the back end down for a slow
- * client. Source: etcd's API guarantees, and server/etcdserver/api/v3rpc/watch.go.
+ * The stream answers the requests in order, assigns the watch ids, and slows the back end down for a slow client.
+ * Source: etcd's API guarantees, and server/etcdserver/api/v3rpc/watch.go.
  */
 import { NO_BYTES } from '../../../../../core/session/frames.js';
 import { decode, encode, type Int64 } from '../../../../../core/protobuf/index.js';
@@ -61,8 +61,8 @@ const PAUSE_MS = 250;
 type BackendEvent = Extract<CallEvent, { readonly id: number }>;
 
 /**
- * A request to create a watch. The back end begins at once, and its messages wait here until all earlier
- * requests are answered.
+ * A request to create a watch. The back end begins at once, and its messages wait here until all earlier requests are
+ * answered.
  */
 interface Creation {
   readonly kind: 'create';
@@ -97,14 +97,11 @@ export class WatchStream implements CallMachine {
   readonly #byId = new Map<Int64, ServedWatch>();
   readonly #byCallId = new Map<number, ServedWatch>();
   /**
-   * As in etcd, a compacted watch keeps its id until the client cancels it. Until then, progress requests get
-   * no response.
+   * As in etcd, a compacted watch keeps its id until the client cancels it. Until then, progress requests get no
+   * response.
    */
   readonly #compactedIds = new Set<Int64>();
-  /**
-   * The paused watches, each with its position. They get a new call at `#resumeAt`, if the client has read by
-   * then.
-   */
+  /** The paused watches, each with its position. They get a new call at `#resumeAt`, if the client has read by then. */
   readonly #paused = new Map<ServedWatch, Uint8Array | undefined>();
   #resumeAt = Infinity;
   #nextId = 0;
@@ -344,8 +341,8 @@ export class WatchStream implements CallMachine {
   }
 
   /**
-   * Cancels the call of a watch for which there is no memory. Its events stay in the history of the back end,
-   * and the client notices only a delay, as in etcd.
+   * Cancels the call of a watch for which there is no memory. Its events stay in the history of the back end, and the
+   * client notices only a delay, as in etcd.
    */
   #pause(watch: ServedWatch, position: Uint8Array, now: number): void {
     this.#endCall(watch);
@@ -370,9 +367,7 @@ export class WatchStream implements CallMachine {
     this.#paused.clear();
   }
 
-  /**
-   * Ends a watch that the back end has ended. `compactRevision` is 0 unless its next events are compacted.
-   */
+  /** Ends a watch that the back end has ended. `compactRevision` is 0 unless its next events are compacted. */
   #endWatch(watch: ServedWatch, cancelReason: string, compactRevision: number): void {
     this.#send(watch, watch.release(Infinity));
     this.#remove(watch);
@@ -385,7 +380,10 @@ export class WatchStream implements CallMachine {
     this.#responses.writeCompacted(id, compactRevision, cancelReason);
   }
 
-  /** A replaced cluster is reported as a compaction, because etcd's clients then read their keys again. They ignore other reasons. */
+  /**
+   * A replaced cluster is reported as a compaction, because etcd's clients then read their keys again. They ignore
+   * other reasons.
+   */
   #compactRevisionFor(result: Result): number {
     return isReplaced(result) ? Math.max(1, this.#headers.revision) : 0;
   }
@@ -404,8 +402,8 @@ export class WatchStream implements CallMachine {
   }
 
   /**
-   * Fails the whole stream. etcd's clients then reconnect, log in, and resume their watches. They would not
-   * resume a cancelled one.
+   * Fails the whole stream. etcd's clients then reconnect, log in, and resume their watches. They would not resume a
+   * cancelled one.
    */
   #interrupt(message: string): void {
     if (this.#isClosed) return;
@@ -433,8 +431,7 @@ function readCancelReason(result: Result): string {
 }
 
 /**
- * Whether the token is no longer valid. A member of etcd reports that in a normal response when a paused
- * watch resumes.
+ * Whether the token is no longer valid. A member of etcd reports that in a normal response when a paused watch resumes.
  */
 function hasLostLogin(result: Result): boolean {
   if (result.outcome === 'ok') return readCancelReason(result).includes('invalid auth token');

@@ -1,6 +1,6 @@
 /**
- * Parses *updates*: the messages that the back end sends for a watch. Watch streams and locks use it. The
- * events stay encoded, and are only split and regrouped, because one event may go to thousands of watches.
+ * Parses *updates*: the messages that the back end sends for a watch. Watch streams and locks use it. The events stay
+ * encoded, and are only split and regrouped, because one event may go to thousands of watches.
  */
 import { decode, decodeViews, splitFields } from '../../../../../core/protobuf/index.js';
 import { Event, WatchDetails, WatchResponse } from '../../../../../proto/generated/messages.js';
@@ -21,9 +21,7 @@ export interface WatchUpdate extends Omit<WatchResponse, 'events'>, WatchDetails
   readonly events: readonly EncodedEvent[];
   /** The cached result of `groupByRevision`, for the other watches that get this update. */
   groups: readonly EventGroup[] | null;
-  /**
-   * How many extra responses all watches together have sent, to give each revision of this update its own.
-   */
+  /** How many extra responses all watches together have sent, to give each revision of this update its own. */
   splits: number;
 }
 
@@ -73,22 +71,20 @@ export function readEventRevision(event: EncodedEvent): number {
 }
 
 /**
- * A cache of parsed updates, for all streams of a proxy. Watches of the same keys get equal messages, one
- * after the other.
+ * A cache of parsed updates, for all streams of a proxy. Watches of the same keys get equal messages, one after the
+ * other.
  */
 export class WatchUpdates {
   /** The size of the past events that all watches have gathered (served-watch.ts). */
   gatheredBytes = 0;
   readonly #areEqual: (a: Uint8Array, b: Uint8Array) => boolean;
   /**
-   * The newest entry is first. `payload` is the last copy that arrived, because the next watch often gets the
-   * same object.
+   * The newest entry is first. `payload` is the last copy that arrived, because the next watch often gets the same
+   * object.
    */
   readonly #recent: { payload: Uint8Array; readonly update: WatchUpdate }[] = [];
 
-  /**
-   * `areEqual` compares bytes. It is passed in, because pure code can't use Node's much faster comparison.
-   */
+  /** `areEqual` compares bytes. It is passed in, because pure code can't use Node's much faster comparison. */
   constructor(areEqual: (a: Uint8Array, b: Uint8Array) => boolean) {
     this.#areEqual = areEqual;
   }
@@ -117,7 +113,10 @@ export class WatchUpdates {
   }
 }
 
-/** Splits the events of one response into at least one fragment. Each has fewer bytes than `bytesMax`, or only one event. */
+/**
+ * Splits the events of one response into at least one fragment. Each has fewer bytes than `bytesMax`, or only one
+ * event.
+ */
 export function splitIntoFragments(
   events: readonly EncodedEvent[],
   bytesMax: number,

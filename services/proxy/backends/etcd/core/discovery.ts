@@ -28,8 +28,8 @@ export interface Changes {
 }
 
 /**
- * An address in BACKEND may be another name for a member, and only its answer shows which. So a listed address is dialled only
- * for a member that no connection reaches, and the connections that turn out to be needless are closed.
+ * An address in BACKEND may be another name for a member, and only its answer shows which. So a listed address is
+ * dialled only for a member that no connection reaches, and the connections that turn out to be needless are closed.
  */
 export function planConnections(
   connections: readonly Connection[],

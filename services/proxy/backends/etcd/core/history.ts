@@ -1,10 +1,10 @@
 /**
- * Notices that the etcd cluster behind the proxy was wiped or restored. The proxy then ends the old watches,
- * which would otherwise miss events silently.
+ * Notices that the etcd cluster behind the proxy was wiped or restored. The proxy then ends the old watches, which
+ * would otherwise miss events silently.
  *
- * A replaced cluster often keeps its id. But within one history, a linearizable read never has a lower
- * revision than an earlier response, whichever member answers it. The proxy numbers the histories that it has
- * seen, and calls them *epochs*. These numbers mean nothing to another process.
+ * A replaced cluster often keeps its id. But within one history, a linearizable read never has a lower revision than an
+ * earlier response, whichever member answers it. The proxy numbers the histories that it has seen, and calls them
+ * *epochs*. These numbers mean nothing to another process.
  */
 import type { SeenRevision } from '../../../../../core/kv/index.js';
 import { KnownRevisions } from '../../../api/core/known-revisions.js';
@@ -31,8 +31,8 @@ export class EtcdHistory {
   }
 
   /**
-   * Whether a member's revision is lower than what the proxy had seen `before` it dialled that member. The
-   * member may only be lagging, so the caller must make a linearizable read, and call `verify`.
+   * Whether a member's revision is lower than what the proxy had seen `before` it dialled that member. The member may
+   * only be lagging, so the caller must make a linearizable read, and call `verify`.
    */
   isBehind(before: SeenRevision, revision: number): boolean {
     return before.seenEpoch === this.#epoch && revision < before.seenRevision;
@@ -44,9 +44,8 @@ export class EtcdHistory {
   }
 
   /**
-   * Whether the current history contains what a watch has seen. Epoch 0 means that a client has named the
-   * revision. Returns null if only a linearizable read can tell whether the cluster has reached that
-   * revision.
+   * Whether the current history contains what a watch has seen. Epoch 0 means that a client has named the revision.
+   * Returns null if only a linearizable read can tell whether the cluster has reached that revision.
    */
   contains({ seenRevision, seenEpoch }: SeenRevision): boolean | null {
     if (seenEpoch !== 0) return seenEpoch === this.#epoch;

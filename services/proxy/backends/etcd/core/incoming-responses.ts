@@ -1,9 +1,8 @@
 /**
  * Limits the memory for responses to reads while they arrive from etcd. All members share one instance.
  *
- * etcd sends each response as one message of any size. The oldest large response has no limit, so that one
- * read always makes progress. The others share a limit. A read that exceeds it is cancelled, and retried
- * later.
+ * etcd sends each response as one message of any size. The oldest large response has no limit, so that one read always
+ * makes progress. The others share a limit. A read that exceeds it is cancelled, and retried later.
  */
 import { SMALL_BYTES_MAX } from '../../../api/core/index.js';
 
@@ -15,9 +14,8 @@ export class IncomingResponses {
   #bytes = 0;
 
   /**
-   * Records how many bytes a response holds now, which is 0 at its end. `response` is any object that
-   * identifies it. Returns false if there is no room. The response then no longer counts, and must be
-   * cancelled.
+   * Records how many bytes a response holds now, which is 0 at its end. `response` is any object that identifies it.
+   * Returns false if there is no room. The response then no longer counts, and must be cancelled.
    */
   set(response: object, bytes: number): boolean {
     this.#bytes -= this.#sizes.get(response) ?? 0;

@@ -1,7 +1,7 @@
 /**
- * Slows down the guessing of passwords in front of etcd, which has no such limit, and sees only the address
- * of the proxy. Each call of Authenticate waits in a `PasswordQueue`, which delays the next login of a client
- * after a wrong password.
+ * Slows down the guessing of passwords in front of etcd, which has no such limit, and sees only the address of the
+ * proxy. Each call of Authenticate waits in a `PasswordQueue`, which delays the next login of a client after a wrong
+ * password.
  */
 import { METHODS } from '../../../../../core/api/methods.js';
 import { PasswordQueue, type Attempt } from '../../../../../core/session/password-queue.js';

@@ -1,8 +1,7 @@
 /**
- * Translates one watch at a member of etcd into the messages that the router expects from a node. Each
- * message gets a *position*, from which another member can resume the watch. So a watch survives the loss of
- * its member without missing or repeating an event. ../member-watches.ts connects this class to a gRPC
- * stream.
+ * Translates one watch at a member of etcd into the messages that the router expects from a node. Each message gets a
+ * *position*, from which another member can resume the watch. So a watch survives the loss of its member without
+ * missing or repeating an event. ../member-watches.ts connects this class to a gRPC stream.
  */
 import {
   emptyReply,
@@ -62,9 +61,7 @@ export class MemberWatch {
   #skipsOldEvents = false;
   #hasEnded = false;
 
-  /**
-   * Sends the request at once. Throws a `MalformedMessage` if its payload or its position can't be decoded.
-   */
+  /** Sends the request at once. Throws a `MalformedMessage` if its payload or its position can't be decoded. */
   constructor(
     { id, payload, position, credit }: Request,
     ports: MemberWatchPorts,
@@ -175,8 +172,8 @@ export class MemberWatch {
   }
 
   /**
-   * Converts a cancellation by the member. A member that has restarted has forgotten all tokens, so the
-   * client must log in again.
+   * Converts a cancellation by the member. A member that has restarted has forgotten all tokens, so the client must log
+   * in again.
    */
   #toResult({ cancelReason, payload }: WatchUpdate): Reply {
     if (this.#hasBegun && cancelReason.includes('invalid auth token')) {

@@ -1,6 +1,6 @@
 /**
- * Keeps the proxy logged in to etcd as BACKEND_USER, for its own calls, such as status polls. It holds the
- * token, and decides when to get a new one. It is pure code: `OwnLogin` and the simulator make the calls.
+ * Keeps the proxy logged in to etcd as BACKEND_USER, for its own calls, such as status polls. It holds the token, and
+ * decides when to get a new one. It is pure code: `OwnLogin` and the simulator make the calls.
  */
 import { decode, encode } from '../../../../../core/protobuf/index.js';
 import {
@@ -9,8 +9,7 @@ import {
 } from '../../../../../proto/generated/messages.js';
 
 /**
- * The next call to make: the caller's request with this token, which may be empty, or an encoded
- * AuthenticateRequest.
+ * The next call to make: the caller's request with this token, which may be empty, or an encoded AuthenticateRequest.
  */
 export type LoginStep =
   | { readonly type: 'request'; readonly token: string }
@@ -33,9 +32,9 @@ export class OwnUser {
   }
 
   /**
-   * Yields the steps of one request. The caller passes in the response to each step, or throws its error into
-   * the generator. It logs in whenever etcd demands it, because a token expires after some minutes, and a
-   * restarted member has forgotten it.
+   * Yields the steps of one request. The caller passes in the response to each step, or throws its error into the
+   * generator. It logs in whenever etcd demands it, because a token expires after some minutes, and a restarted member
+   * has forgotten it.
    */
   *steps(): Generator<LoginStep, Uint8Array, Uint8Array> {
     const token = this.#token;

@@ -1,9 +1,9 @@
 /**
- * Asks a member of etcd for the progress of its idle watches, a few after each status poll. One pass over all
- * watches is a *round*.
+ * Asks a member of etcd for the progress of its idle watches, a few after each status poll. One pass over all watches
+ * is a *round*.
  *
- * Without this, an idle watch would resume at another member from an old revision, which may be compacted. By
- * default, etcd reports the progress only every 10 minutes.
+ * Without this, an idle watch would resume at another member from an old revision, which may be compacted. By default,
+ * etcd reports the progress only every 10 minutes.
  */
 import type { MemberWatch } from './member-watch.js';
 

@@ -1,6 +1,6 @@
 /**
- * Knows which releases of etcd have fixed the bugs that the proxy must otherwise work around. Each function
- * takes the version that a member reports, such as `3.5.7`.
+ * Knows which releases of etcd have fixed the bugs that the proxy must otherwise work around. Each function takes the
+ * version that a member reports, such as `3.5.7`.
  */
 
 /** No release before 3.4 has any of these fixes. */
@@ -12,17 +12,14 @@ export function checksRightsWithinTransactions(version: string): boolean {
 }
 
 /**
- * Whether etcd answers a request for the progress of all watches only after it has sent their events. The
- * fixes in 3.4.25 and 3.5.8 were incomplete.
+ * Whether etcd answers a request for the progress of all watches only after it has sent their events. The fixes in
+ * 3.4.25 and 3.5.8 were incomplete.
  */
 export function hasOrderedProgress(version: string): boolean {
   return hasFix(version, { '3.4': 31, '3.5': 13 });
 }
 
-/**
- * `firstPatches` has the first fixed patch release of each series. Later series have the fix from their
- * start.
- */
+/** `firstPatches` has the first fixed patch release of each series. Later series have the fix from their start. */
 function hasFix(version: string, firstPatches: Readonly<Record<string, number>>): boolean {
   const [major = 0, minor = 0, patch = 0] = version.split('.').map(Number);
   return major > 3 || (minor >= OLDEST_FIXED_MINOR && patch >= (firstPatches[`3.${minor}`] ?? 0));

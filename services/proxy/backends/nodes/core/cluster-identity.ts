@@ -1,10 +1,10 @@
 /**
- * Decides which cluster a proxy belongs to, and rejects the nodes of any other. `Nodes` asks it before the
- * router sees a connection or a state, so that clients never get a mix of two clusters' data.
+ * Decides which cluster a proxy belongs to, and rejects the nodes of any other. `Nodes` asks it before the router sees
+ * a connection or a state, so that clients never get a mix of two clusters' data.
  *
- * Two values identify a cluster. Its *id* follows from the settings, so a node with a wrong list of nodes has
- * another id. Its *origin* changes when the cluster is wiped or restored. The proxy chooses the first cluster
- * in which a node knows a leader, and chooses again when it has lost all nodes of that cluster.
+ * Two values identify a cluster. Its *id* follows from the settings, so a node with a wrong list of nodes has another
+ * id. Its *origin* changes when the cluster is wiped or restored. The proxy chooses the first cluster in which a node
+ * knows a leader, and chooses again when it has lost all nodes of that cluster.
  */
 import type { NodeState } from '../../../../../core/session/frames.js';
 import { KnownRevisions } from '../../../api/core/known-revisions.js';
@@ -77,8 +77,8 @@ export class ClusterIdentity {
   }
 
   /**
-   * Checks whether a state comes from this cluster. It is `undecided` if it comes from another one while none
-   * is chosen. The router must not see an `ignored` state.
+   * Checks whether a state comes from this cluster. It is `undecided` if it comes from another one while none is
+   * chosen. The router must not see an `ignored` state.
    */
   checkState(node: number, { leader, origin }: NodeState): 'ours' | 'undecided' | 'ignored' {
     // A new cluster gets its origin just after its first leader. Responses before that would have another cluster id.

@@ -1,10 +1,9 @@
 /**
- * Runs the protocol of one write: a generator that yields calls to etcd, and gets their results
- * (protocols.ts). The session has one exchange for each write, and calls `send` whenever the router sends or
- * retries it.
+ * Runs the protocol of one write: a generator that yields calls to etcd, and gets their results (protocols.ts). The
+ * session has one exchange for each write, and calls `send` whenever the router sends or retries it.
  *
- * Only one call counts at a time. If the write moves to another member, the call at the old one counts as
- * lost, whatever its result. So the protocols need not handle concurrency.
+ * Only one call counts at a time. If the write moves to another member, the call at the old one counts as lost,
+ * whatever its result. So the protocols need not handle concurrency.
  */
 import {
   UNKNOWN,
@@ -13,34 +12,34 @@ import {
   type Protocol,
   type Reply,
   type Step,
-  type Unknown,
+  type WriteResult,
 } from './types.js';
 
 const MOVED = { type: 'lost', error: null } as const;
 
 /** The member that has the write, and the callbacks of the router's attempts that wait for it. */
-interface Assignment<Result> {
+interface Assignment {
   readonly member: Member;
-  readonly replies: Reply<Result | Unknown>[];
+  readonly replies: Reply<WriteResult>[];
 }
 
-export class Exchange<Result> {
-  readonly #protocol: Protocol<Result | Unknown>;
+export class Exchange {
+  readonly #protocol: Protocol<WriteResult>;
   /** The next call, or the result. */
-  #next: IteratorResult<Step, Result | Unknown>;
+  #next: IteratorResult<Step, WriteResult>;
   /** This is null while no call that counts is in flight. */
-  #assignment: Assignment<Result> | null = null;
+  #assignment: Assignment | null = null;
 
-  constructor(protocol: Protocol<Result | Unknown>) {
+  constructor(protocol: Protocol<WriteResult>) {
     this.#protocol = protocol;
     this.#next = this.#resume();
   }
 
   /**
-   * Continues the protocol at this member, and calls `reply` once. It joins the call in flight if that is at
-   * the same member, or must not be repeated.
+   * Continues the protocol at this member, and calls `reply` once. It joins the call in flight if that is at the same
+   * member, or must not be repeated.
    */
-  send(member: Member, reply: Reply<Result | Unknown>): void {
+  send(member: Member, reply: Reply<WriteResult>): void {
     if (this.#assignment !== null && this.#next.done !== true) {
       if (this.#assignment.member === member || this.#next.value.isUnguarded === true) {
         this.#assignment.replies.push(reply);
@@ -57,14 +56,14 @@ export class Exchange<Result> {
     if (this.#next.done !== true) this.#next = this.#protocol.return(UNKNOWN);
   }
 
-  #continue(assignment: Assignment<Result>): void {
+  #continue(assignment: Assignment): void {
     const next = this.#next;
     this.#assignment = next.done === true ? null : assignment;
     if (next.done === true) for (const reply of assignment.replies) reply(next.value);
     else assignment.member.call(next.value, (result) => this.#receiveResult(assignment, result));
   }
 
-  #receiveResult(assignment: Assignment<Result>, result: CallResult): void {
+  #receiveResult(assignment: Assignment, result: CallResult): void {
     if (this.#assignment !== assignment) {
       // The write has moved. These replies had to wait until now, because the router takes any reply as a
       // sign that the member works.
@@ -78,7 +77,7 @@ export class Exchange<Result> {
   }
 
   /** Runs the protocol to its next call. An error, such as a malformed message, ends only this write. */
-  #resume(...result: [] | [CallResult]): IteratorResult<Step, Result | Unknown> {
+  #resume(...result: [] | [CallResult]): IteratorResult<Step, WriteResult> {
     try {
       return this.#protocol.next(...result);
     } catch (error) {
@@ -88,8 +87,8 @@ export class Exchange<Result> {
 }
 
 /**
- * Repeats a call until etcd answers it. `wasLost` tells whether an earlier attempt may have been applied, or
- * may still be.
+ * Repeats a call until etcd answers it. `wasLost` tells whether an earlier attempt may have been applied, or may still
+ * be.
  */
 export function* repeat(step: Step): Protocol<{
   readonly result: Exclude<CallResult, { type: 'lost' }>;

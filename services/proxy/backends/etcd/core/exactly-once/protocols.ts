@@ -1,9 +1,9 @@
 /**
- * Chooses how each kind of write is sent to etcd, so that it takes effect at most once. Each protocol is a
- * generator that yields calls and gets their results. `Exchange` runs it.
+ * Chooses how each kind of write is sent to etcd, so that it takes effect at most once. Each protocol is a generator
+ * that yields calls and gets their results. `Exchange` runs it.
  *
- * Writes to keys are deduplicated with records (records.ts). Compactions and most lease operations have
- * simpler ways. Everything else is sent once, and has an unknown outcome if its response is lost.
+ * Writes to keys are deduplicated with records (records.ts). Compactions and most lease operations have simpler ways.
+ * Everything else is sent once, and has an unknown outcome if its response is lost.
  */
 import type { Int64 } from '../../../../../../core/protobuf/index.js';
 import { repeat } from './exchange.js';
@@ -50,8 +50,8 @@ export function chooseProtocol(
 }
 
 /**
- * If etcd refuses the guarded transaction, it gets the write as the client wrote it. So clients get etcd's errors about their own
- * requests, users need no right to change records, and deletions make room in a full cluster.
+ * If etcd refuses the guarded transaction, it gets the write as the client wrote it. So clients get etcd's errors about
+ * their own requests, users need no right to change records, and deletions make room in a full cluster.
  */
 function* sendGuarded(call: EtcdCall, records: Records, ports: OncePorts): Protocol<WriteResult> {
   const transaction = ports.codec.transaction(call.method, call.message);
@@ -90,9 +90,9 @@ function* sendUntilDone(
 }
 
 /**
- * Grants a lease. The proxy chooses the id, so that it can look for the lease after a lost attempt. It never
- * sends an id twice, because a late attempt could bring the lease back after its end. A late attempt can only
- * leave an empty lease that no client knows.
+ * Grants a lease. The proxy chooses the id, so that it can look for the lease after a lost attempt. It never sends an
+ * id twice, because a late attempt could bring the lease back after its end. A late attempt can only leave an empty
+ * lease that no client knows.
  */
 function* grantLease(call: EtcdCall, ports: OncePorts): Protocol<WriteResult> {
   const { method, token } = call;

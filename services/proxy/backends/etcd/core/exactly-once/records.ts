@@ -1,11 +1,11 @@
 /**
- * Applies a transaction in etcd at most once, however often it is retried. protocols.ts uses this for puts,
- * deletes and transactions. README.md explains why it is safe.
+ * Applies a transaction in etcd at most once, however often it is retried. protocols.ts uses this for puts, deletes and
+ * transactions. README.md explains why it is safe.
  *
- * Each attempt has a *guard*: a *record*, which is a key of this proxy, must still have a known revision. An
- * attempt that changes anything also puts a *tag* into the record, which identifies the write. etcd never
- * reuses a revision, so at most one attempt with the same guard changes anything. A write gets a new guard
- * only if it is certain that no attempt with the old guard was applied, or can be.
+ * Each attempt has a *guard*: a *record*, which is a key of this proxy, must still have a known revision. An attempt
+ * that changes anything also puts a *tag* into the record, which identifies the write. etcd never reuses a revision, so
+ * at most one attempt with the same guard changes anything. A write gets a new guard only if it is certain that no
+ * attempt with the old guard was applied, or can be.
  */
 import { repeat } from './exchange.js';
 import {
@@ -129,9 +129,9 @@ export class Records {
   }
 
   /**
-   * A refusal says nothing about earlier attempts. The fence finds out whether one was applied, and changes
-   * the record, so that those still on their way fail. It uses the proxy's rights, because etcd may have
-   * refused the client's token.
+   * A refusal says nothing about earlier attempts. The fence finds out whether one was applied, and changes the record,
+   * so that those still on their way fail. It uses the proxy's rights, because etcd may have refused the client's
+   * token.
    */
   *#fence(write: GuardedWrite, state: RecordState, wasLost: boolean): Protocol<Verdict> {
     const { codec } = this.#ports;
@@ -149,8 +149,8 @@ export class Records {
   }
 
   /**
-   * Finds out who has changed the record since `state`. If this write did, it rebuilds the lost response.
-   * Returns null if it is certain that this write did not.
+   * Finds out who has changed the record since `state`. If this write did, it rebuilds the lost response. Returns null
+   * if it is certain that this write did not.
    */
   *#resolveOutcome(
     { transaction, token, computeTag }: GuardedWrite,

@@ -1,7 +1,7 @@
 /**
- * Deduplicates the writes of one session in front of etcd. When the router retries a write under the same
- * sequence number, the write's `Exchange` continues where it was, or returns its stored result. This is pure
- * code, which write-sessions.ts and the simulator run. README.md has its contract.
+ * Deduplicates the writes of one session in front of etcd. When the router retries a write under the same sequence
+ * number, the write's `Exchange` continues where it was, or returns its stored result. This is pure code, which
+ * write-sessions.ts and the simulator run. README.md has its contract.
  */
 import { Exchange } from './exchange.js';
 import { chooseProtocol } from './protocols.js';
@@ -14,8 +14,6 @@ import {
   type Reply,
   type WriteResult,
 } from './types.js';
-
-type Write = Exchange<WriteResult>;
 
 export interface NumberedCall {
   readonly sequence: number;
@@ -33,12 +31,12 @@ export class OnceSession {
   readonly #ports: OncePorts;
   readonly #records: Records | null;
   /** The writes by sequence number, until the client has acknowledged their results. */
-  readonly #writes = new Map<number, { readonly call: EtcdCall; readonly write: Write }>();
+  readonly #writes = new Map<number, { readonly call: EtcdCall; readonly write: Exchange }>();
   #lowestAwaited = 0;
 
   /**
-   * `created` is the revision at which record 1 was created. It is 0 if etcd refuses the records. Writes to
-   * keys are then never retried.
+   * `created` is the revision at which record 1 was created. It is 0 if etcd refuses the records. Writes to keys are
+   * then never retried.
    */
   constructor(created: number, ports: OncePorts) {
     this.#ports = ports;
@@ -57,8 +55,8 @@ export class OnceSession {
     else reply(NUMBER_TAKEN);
   }
 
-  #begin(sequence: number, call: EtcdCall): Write {
-    const write = new Exchange<WriteResult>(chooseProtocol(call, this.#records, this.#ports));
+  #begin(sequence: number, call: EtcdCall): Exchange {
+    const write = new Exchange(chooseProtocol(call, this.#records, this.#ports));
     this.#writes.set(sequence, { call, write });
     return write;
   }

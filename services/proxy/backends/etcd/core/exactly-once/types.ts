@@ -1,10 +1,9 @@
 /**
- * The types that connect the deduplication protocol to the outside: `Member` makes calls to etcd, and
- * `WriteCodec` builds and reads etcd's messages. They keep the protocol pure, so that the simulator can run
- * it.
+ * The types that connect the deduplication protocol to the outside: `Member` makes calls to etcd, and `WriteCodec`
+ * builds and reads etcd's messages. They keep the protocol pure, so that the simulator can run it.
  *
- * A *record* is a key of the proxy in etcd. A *guard* is the condition that a record has not changed. A *tag*
- * is the value with which a write marks its record. README.md explains how they work together.
+ * A *record* is a key of the proxy in etcd. A *guard* is the condition that a record has not changed. A *tag* is the
+ * value with which a write marks its record. README.md explains how they work together.
  */
 import type { MethodName } from '../../../../../../core/api/methods.js';
 import type { Int64 } from '../../../../../../core/protobuf/index.js';
@@ -41,10 +40,7 @@ export interface Member {
   call(step: Step, done: (result: CallResult) => void): void;
 }
 
-/**
- * The write may have been applied, or may still be, but at most once. `error` is the cause for the client, or
- * null.
- */
+/** The write may have been applied, or may still be, but at most once. `error` is the cause for the client, or null. */
 export interface Unknown {
   readonly type: 'unknown';
   readonly error: unknown;
@@ -63,8 +59,8 @@ export type WriteResult =
 export type Reply<Result> = (result: Result | Extract<CallResult, { type: 'lost' }>) => void;
 
 /**
- * Yields one call at a time, and gets its result. After a lost call, the next one waits until the router
- * retries the write.
+ * Yields one call at a time, and gets its result. After a lost call, the next one waits until the router retries the
+ * write.
  */
 export type Protocol<Result> = Generator<Step, Result, CallResult>;
 
@@ -93,8 +89,8 @@ export type GuardResult =
 /** One write of a client, in the form of a transaction. */
 export interface Transaction {
   /**
-   * The transaction with a guard. It also puts the tag of the branch that it takes into the record. Unless `alwaysTags`, it
-   * does so only if the branch changes something, so that it uses a revision only if etcd would.
+   * The transaction with a guard. It also puts the tag of the branch that it takes into the record. Unless
+   * `alwaysTags`, it does so only if the branch changes something, so that it uses a revision only if etcd would.
    */
   attempt(guard: Guard, computeTag: (branch: Branch) => string, alwaysTags: boolean): Uint8Array;
   /** Reads the response to an attempt. */
@@ -116,9 +112,7 @@ export type AttemptResult =
 export interface RebuildPlan {
   /** A transaction that reads the history. It is null if nothing has to be read, or nothing can be. */
   readonly reads: Uint8Array | null;
-  /**
-   * Builds the client's response from the response to `reads`, if any. Returns null if that is impossible.
-   */
+  /** Builds the client's response from the response to `reads`, if any. Returns null if that is impossible. */
   response(read: Uint8Array | null): Uint8Array | null;
 }
 
@@ -129,8 +123,8 @@ export interface WriteCodec {
   /** Builds a transaction that creates the record, unless it exists. */
   create(record: number): Uint8Array;
   /**
-   * Builds a transaction with only this guard. With `changesRecord`, no attempt with this guard can be
-   * applied after it.
+   * Builds a transaction with only this guard. With `changesRecord`, no attempt with this guard can be applied after
+   * it.
    */
   fence(guard: Guard, changesRecord: boolean): Uint8Array;
   /** Reads the response to `create` or `fence`. */
@@ -141,8 +135,7 @@ export interface WriteCodec {
   withLeaseId(grant: Uint8Array, lease: Int64): Uint8Array;
   encodeTimeToLive(lease: Int64): Uint8Array;
   /**
-   * Builds the response to a grant from the response to `encodeTimeToLive`. Returns null if the lease does not
-   * exist.
+   * Builds the response to a grant from the response to `encodeTimeToLive`. Returns null if the lease does not exist.
    */
   toGrantResponse(timeToLive: Uint8Array): Uint8Array | null;
   /** Returns a response that has only the header of this one. */

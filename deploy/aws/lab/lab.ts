@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Templates } from '../lib/resources.js';
-import { Account } from './amazon/account.js';
+import { Account } from './amazon/fleet.js';
 import { serveNames } from './amazon/name-server.js';
 import { AmazonServer } from './amazon/server.js';
 import { run } from './machine/commands.js';

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { Complaint } from './world.js';
-import type { World } from './world.js';
+import { Complaint } from './io.js';
+import type { World } from './io.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 

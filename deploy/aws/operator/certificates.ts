@@ -5,8 +5,8 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { parameterPath } from '../lib/plan.js';
 import type { Plan } from '../lib/plan.js';
-import { Complaint } from './world.js';
-import type { World } from './world.js';
+import { Complaint } from './io.js';
+import type { World } from './io.js';
 
 const RELEVO = fileURLToPath(new URL('../../../services/client/bin/relevo.js', import.meta.url));
 

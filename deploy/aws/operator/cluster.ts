@@ -1,8 +1,8 @@
 /** Gets the status of the cluster from one of its hosts. */
 import { consoleOf, runOn } from './hosts.js';
 import type { RunningHost } from './hosts.js';
-import { Complaint } from './world.js';
-import type { World } from './world.js';
+import { Complaint } from './io.js';
+import type { World } from './io.js';
 
 export interface NodeView {
   readonly name: string;

@@ -3,8 +3,8 @@ import { generateKeyPairSync, privateDecrypt } from 'node:crypto';
 import { PORTS } from '../lib/plan.js';
 import { hostsOf, runOn } from './hosts.js';
 import type { RunningHost } from './hosts.js';
-import { commandFor, Complaint } from './world.js';
-import type { World } from './world.js';
+import { commandFor, Complaint } from './io.js';
+import type { World } from './io.js';
 
 export const PROXY_SETTINGS = '/etc/relevo/relevo-proxy/.env';
 

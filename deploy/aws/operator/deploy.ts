@@ -6,12 +6,12 @@ import type { Templates } from '../lib/resources.js';
 import { templatesOf } from '../lib/synthesis.js';
 import { artefact, upload } from './artefact.js';
 import { giveCertificates, makeCertificates } from './certificates.js';
-import { listed, remainsOf } from './remains.js';
-import { removeDataStack, removeHosts } from './removal.js';
+import { listed, remainsOf } from './retained-data.js';
+import { removeDataStack, removeHosts } from './stack-removal.js';
 import { bucketOf, deployStack, isDefunct, outputOf, parameterOf, settled } from './stack.js';
 import type { Stack } from './stack.js';
-import { ask, commandFor, Complaint } from './world.js';
-import type { World } from './world.js';
+import { ask, commandFor, Complaint } from './io.js';
+import type { World } from './io.js';
 
 export interface DeployOptions {
   readonly certificates: string;

@@ -1,10 +1,10 @@
 /** Deletes the hosts, or the whole cluster, and says what remains and what that costs. */
 import { clusterStackName, dataStackName } from '../lib/plan.js';
-import { listed, remainsOf } from './remains.js';
-import { removeDataStack, removeHosts } from './removal.js';
+import { listed, remainsOf } from './retained-data.js';
+import { removeDataStack, removeHosts } from './stack-removal.js';
 import { isDefunct, settled } from './stack.js';
-import { commandFor, Complaint } from './world.js';
-import type { World } from './world.js';
+import { commandFor, Complaint } from './io.js';
+import type { World } from './io.js';
 
 /** Keeps the data. Rejects with a Complaint if a stack cannot be deleted. */
 export async function destroyHosts(world: World, cluster: string, yes: boolean): Promise<void> {

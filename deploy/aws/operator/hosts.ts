@@ -1,6 +1,6 @@
 /** Finds the hosts of a cluster in AWS, and runs commands on them. */
-import { Complaint } from './world.js';
-import type { World } from './world.js';
+import { Complaint } from './io.js';
+import type { World } from './io.js';
 
 export interface RunningHost {
   readonly name: string;

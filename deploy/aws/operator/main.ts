@@ -1,8 +1,8 @@
 /** `relevo-aws COMMAND`: see USAGE. */
 import { join } from 'node:path';
 import process from 'node:process';
-import { runOperator } from './run.js';
-import { Complaint, realWorld } from './world.js';
+import { runOperator } from './commands.js';
+import { Complaint, realWorld } from './io.js';
 
 const directory = join(process.cwd(), 'relevo-certificates');
 try {

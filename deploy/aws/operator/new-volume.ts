@@ -2,8 +2,8 @@
 import { volumePath } from '../lib/plan.js';
 import type { Plan } from '../lib/plan.js';
 import { changeHosts, zonesOf } from './stack.js';
-import { Complaint } from './world.js';
-import type { World } from './world.js';
+import { Complaint } from './io.js';
+import type { World } from './io.js';
 
 /** Creates a blank volume in the node's zone, and updates the hosts' stack. The next instance attaches it. */
 export async function newVolume(

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterStackName, dataStackName, exportName } from '../lib/plan.js';
-import { ask, Complaint } from './world.js';
-import type { World } from './world.js';
+import { ask, Complaint } from './io.js';
+import type { World } from './io.js';
 
 const POLL_MS = 5_000;
 const OPERATION_MS_MAX = 3_600_000;

@@ -1,8 +1,8 @@
 /** The lesson: the leader's instance is terminated while `relevo probe` writes. */
 import { leaderOf, RELEVO, untilWhole } from './cluster.js';
 import { begin, consoleOf, finish, hostNamed, hostsOf, isNode } from './hosts.js';
-import { Complaint } from './world.js';
-import type { World } from './world.js';
+import { Complaint } from './io.js';
+import type { World } from './io.js';
 
 const WRITES_BEFORE_MS = 15_000;
 const PROBE_MS_MAX = 180_000;

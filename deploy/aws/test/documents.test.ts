@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { test } from 'node:test';
-import { USAGE } from '../operator/run.js';
+import { USAGE } from '../operator/commands.js';
 import { files } from './checkers.js';
-import { failingCommands } from './commands.js';
+import { failingCommands } from './documented-commands.js';
 import { INSTANCE, PACKAGE } from './host.js';
 
 const ROOT = join(PACKAGE, '../..');

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { after, beforeEach, describe, test } from 'node:test';
 import { committedTemplates } from '../lab/template/deployment.js';
 import type { Template } from '../lib/resources.js';
-import { runOperator } from '../operator/run.js';
-import { Complaint } from '../operator/world.js';
-import { CloudFormation } from './cloudformation.js';
+import { runOperator } from '../operator/commands.js';
+import { Complaint } from '../operator/io.js';
+import { CloudFormation } from '../fake-aws/account.js';
 
 const TEMPLATES = committedTemplates();
 const STATES = [

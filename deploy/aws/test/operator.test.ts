@@ -7,9 +7,9 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { PROXY_SETTINGS } from '../operator/dashboard.js';
-import { runOperator } from '../operator/run.js';
-import { Complaint, realWorld } from '../operator/world.js';
-import { Amazon, ROWS, STACK } from './amazon.js';
+import { runOperator } from '../operator/commands.js';
+import { Complaint, realWorld } from '../operator/io.js';
+import { Amazon, ROWS, STACK } from './fake-io.js';
 
 const SUM = 'ab'.repeat(32);
 let amazon: Amazon;

@@ -1,9 +1,9 @@
 /** The calls that an operator makes, with relevo-aws or by hand; no instance may make them. */
 import { ACCOUNT, REGION } from '../template/deployment.js';
 import type { StackParameters } from '../template/deployment.js';
-import { CallError } from './arguments.js';
-import { onlyQuery } from './calls.js';
-import type { AwsCall } from './calls.js';
+import { CallError } from '../../fake-aws/arguments.js';
+import { onlyQuery } from '../../fake-aws/commands.js';
+import type { AwsCall } from '../../fake-aws/commands.js';
 
 interface Invocation {
   readonly Status: string;

@@ -4,9 +4,9 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import type { Instance } from '../machine/instance.js';
 import { REGION } from '../template/deployment.js';
-import type { Account } from './account.js';
-import { Arguments, CallError } from './arguments.js';
-import { CALLS } from './calls.js';
+import type { Account } from './fleet.js';
+import { Arguments, CallError } from '../../fake-aws/arguments.js';
+import { CALLS } from '../../fake-aws/commands.js';
 import { OperatorCalls } from './operator-calls.js';
 
 const TOKEN = 'the-lab-gave-this-token';

@@ -4,15 +4,15 @@ import { placeOf, planOf } from '../lib/plan.js';
 import type { Plan } from '../lib/plan.js';
 import { profileOf } from '../lib/profile.js';
 import { giveCertificates, makeCertificates } from './certificates.js';
-import { backup, restore, upgrade } from './change.js';
+import { backup, restore, upgrade } from './upgrade.js';
 import { dashboard } from './dashboard.js';
 import { deploy } from './deploy.js';
 import { destroyAll, destroyHosts } from './destroy.js';
 import { newVolume } from './new-volume.js';
 import { terminateLeader } from './terminate.js';
-import { inspect, leader, logs, shell, status } from './watch.js';
-import { Complaint } from './world.js';
-import type { World } from './world.js';
+import { inspect, leader, logs, shell, status } from './observe.js';
+import { Complaint } from './io.js';
+import type { World } from './io.js';
 
 export const USAGE = `relevo-aws COMMAND [--cluster NAME] [--yes]
 

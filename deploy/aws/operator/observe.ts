@@ -1,7 +1,7 @@
 /** The commands that only observe: status, the leader, files, logs and a shell. */
 import { CLUSTER_ANSWERS, leaderOf, RELEVO } from './cluster.js';
 import { consoleOf, hostNamed, hostsOf, runOn } from './hosts.js';
-import type { World } from './world.js';
+import type { World } from './io.js';
 
 export async function status(world: World, cluster: string): Promise<void> {
   for (const { name, instanceId, state, zone, address, type } of await hostsOf(world, cluster)) {

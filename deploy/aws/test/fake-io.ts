@@ -1,6 +1,6 @@
 /** A fake AWS for relevo-aws. It gives prepared answers, and records the calls. */
-import { Complaint } from '../operator/world.js';
-import type { World } from '../operator/world.js';
+import { Complaint } from '../operator/io.js';
+import type { World } from '../operator/io.js';
 
 export const ROWS = [
   ['ada', 'i-ada', 'running', 'eu-south-1a', '10.40.0.11', 't4g.small'],

@@ -1,10 +1,10 @@
 /** Answers the calls of instances as AWS does. Each call is checked against the policies of the caller's role. */
-import type { Instance } from '../machine/instance.js';
-import { ACCOUNT, REGION } from '../template/deployment.js';
-import type { Account } from './account.js';
+import type { Instance } from '../lab/machine/instance.js';
+import { ACCOUNT, REGION } from '../lab/template/deployment.js';
+import type { Account } from '../lab/amazon/fleet.js';
 import { CallError } from './arguments.js';
 import type { Arguments } from './arguments.js';
-import type { Request } from './policies.js';
+import type { Request } from '../lab/amazon/policies.js';
 
 /** Null: the operator, who may do everything. */
 export type Caller = Instance | null;

@@ -5,8 +5,8 @@ import { leaderOf, RELEVO, untilWhole } from './cluster.js';
 import { consoleOf, hostsOf, isNode, runOn } from './hosts.js';
 import type { RunningHost } from './hosts.js';
 import { bucketOf, changeHosts } from './stack.js';
-import { Complaint } from './world.js';
-import type { World } from './world.js';
+import { Complaint } from './io.js';
+import type { World } from './io.js';
 
 const UPGRADE_MS_MAX = 600_000;
 const WHOLE_MS_MAX = 600_000;

@@ -1,9 +1,9 @@
 /** Deletes a stack, whatever state it is in. */
 import { clusterStackName, dataStackName, logGroupName } from '../lib/plan.js';
-import { logGroupsOf } from './remains.js';
+import { logGroupsOf } from './retained-data.js';
 import { failuresOf, settled, stackNamed } from './stack.js';
-import { ask, Complaint } from './world.js';
-import type { World } from './world.js';
+import { ask, Complaint } from './io.js';
+import type { World } from './io.js';
 
 const ATTEMPTS_MAX = 3;
 

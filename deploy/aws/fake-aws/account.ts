@@ -1,10 +1,10 @@
 /** A fake CloudFormation with stack states. It creates, retains and deletes resources as the templates say. */
 import { readFileSync } from 'node:fs';
-import { Arguments } from '../lab/amazon/arguments.js';
+import { Arguments } from './arguments.js';
 import { decided } from '../lib/resources.js';
 import type { Resource, Template } from '../lib/resources.js';
-import { Complaint } from '../operator/world.js';
-import { Amazon } from './amazon.js';
+import { Complaint } from '../operator/io.js';
+import { Amazon } from '../test/fake-io.js';
 
 /** A resource that was created. */
 export interface Thing {

@@ -2,8 +2,8 @@
 import { PRICES } from '../lib/cost.js';
 import { logGroupName } from '../lib/plan.js';
 import { knownBucketOf } from './stack.js';
-import { ask, Complaint } from './world.js';
-import type { World } from './world.js';
+import { ask, Complaint } from './io.js';
+import type { World } from './io.js';
 
 const GIB = 2 ** 30;
 const PARAMETERS_PER_CALL_MAX = 10;

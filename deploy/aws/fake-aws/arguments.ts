@@ -1,4 +1,4 @@
-/** Parses the arguments of an aws command. */
+/** Parses the arguments of an `aws` command for the fake AWS, and defines how a call fails. */
 
 export class CallError extends Error {
   /** The exit statuses of the real command: 252 for unknown arguments, 254 for a request that AWS refuses. */
@@ -8,6 +8,11 @@ export class CallError extends Error {
     super(message);
     this.status = status;
   }
+}
+
+/** Fails a call as one that AWS refuses. */
+export function refuse(message: string): never {
+  throw new CallError(254, message);
 }
 
 export class Arguments {
@@ -55,6 +60,21 @@ export class Arguments {
       throw new CallError(252, `${this.service} ${this.verb}: --${name} takes one value`);
     }
     return value;
+  }
+
+  /** Parses the values of an option that match `pattern`, whose two groups are a key and its value. */
+  pairs(name: string, pattern: RegExp): Record<string, string> {
+    const matches = this.list(name)
+      .map((word) => pattern.exec(word))
+      .filter((match) => match !== null);
+    return Object.fromEntries(matches.map(([, key = '', value = '']) => [key, value]));
+  }
+
+  /** Returns whether there is a --query. JMESPath is not implemented, so any other query than `known` is an error. */
+  hasQuery(known: string): boolean {
+    if (this.has('query') && this.one('query') !== known)
+      throw new CallError(252, `the fake AWS knows only the query ${known} here`);
+    return this.has('query');
   }
 
   has(name: string): boolean {

@@ -1,169 +1,353 @@
-/** Answers the calls of instances as AWS does. Each call is checked against the policies of the caller's role. */
-import type { Instance } from '../lab/machine/instance.js';
-import { ACCOUNT, REGION } from '../lab/template/deployment.js';
-import type { Account } from '../lab/amazon/fleet.js';
-import { CallError } from './arguments.js';
+/**
+ * Answers the `aws` commands that relevo-aws, the runbooks and the scripts of the hosts use. The tests call it directly, and the lab
+ * calls it over HTTP, so both see the same AWS. An unknown command is an error.
+ */
+import { readFileSync } from 'node:fs';
+import type { Template } from '../lib/resources.js';
+import { ACCOUNT, BUCKET, LOG_GROUP, normalizeName, PARAMETER, REGION, VOLUME } from './account.js';
+import type { Account, LiveResource } from './account.js';
+import { CallError, refuse } from './arguments.js';
 import type { Arguments } from './arguments.js';
-import type { Request } from '../lab/amazon/policies.js';
 
-/** Null: the operator, who may do everything. */
-export type Caller = Instance | null;
+export interface InstanceFacts {
+  readonly id: string;
+  readonly host: string;
+  readonly cluster: string;
+  readonly zone: string;
+  readonly address: string;
+  readonly type: string;
+}
+
+/** The machines behind EC2. They are containers in the lab, and scripted in the tests. */
+export interface Fleet {
+  running(): readonly InstanceFacts[];
+  run(
+    id: string,
+    script: string,
+  ): Promise<{ status: number | null; output: string; error: string }>;
+  terminate(id: string): Promise<void>;
+  /** Only the lab has block devices. */
+  readonly disks?: {
+    /** Returns the id of the instance to which the volume is attached, or null. */
+    holder(volumeId: string): string | null;
+    attach(volumeId: string, instanceId: string): Promise<void>;
+    grow(volumeId: string, sizeGiB: number): Promise<void>;
+  };
+}
+
+/** What a call needs from the IAM policies of its caller. */
+export interface Permission {
+  readonly action: string;
+  readonly resource: string;
+  /** The values that conditions test, by condition key. */
+  readonly context?: Readonly<Record<string, readonly string[]>>;
+}
 
 export interface AwsCall {
   readonly account: Account;
-  readonly caller: Caller;
+  readonly fleet: Fleet;
   readonly args: Arguments;
-  readonly body: Buffer;
+  /** The file that `s3 cp` uploads. */
+  readonly body?: Buffer;
+  /** Evaluates the role of the calling instance. Without it, the caller is the operator, who may do everything. */
+  readonly allows?: (permission: Permission) => boolean;
 }
 
-type Answer = string | Buffer | Promise<string | Buffer>;
+type Commands = Readonly<Record<string, (call: AwsCall) => unknown>>;
 
-/** Refuses a call that the caller's role does not allow, as AWS does. */
-export function authorize({ account, caller }: AwsCall, request: Request): void {
-  if (caller === null || account.policies.allows(caller.settings.host, request)) return;
-  throw new CallError(
-    254,
-    `An error occurred (AccessDenied): ${caller.settings.host} is not authorized to perform: ` +
-      `${request.action} on resource: ${request.resource}`,
-  );
+/** These are limits of AWS. */
+const OUTPUT_CHARACTERS_MAX = 24_000;
+const DELETED_PARAMETERS_MAX = 10;
+
+/** Returns what the command prints. Rejects with a CallError, which has its exit status. */
+export async function callAws(call: AwsCall): Promise<string | Buffer> {
+  const name = `${call.args.service} ${call.args.verb}`;
+  const command = HOST_COMMANDS[name] ?? (call.allows ? undefined : OPERATOR_COMMANDS[name]);
+  if (command === undefined) throw new CallError(252, `the fake AWS does not know: aws ${name}`);
+  const result = (await command(call)) ?? '';
+  return typeof result === 'string' || Buffer.isBuffer(result) ? result : JSON.stringify(result);
 }
 
-const parameterArn = (name: string): string => `arn:aws:ssm:${REGION}:${ACCOUNT}:parameter${name}`;
-
-export const CALLS: Readonly<Record<string, (call: AwsCall) => Answer>> = {
-  's3 cp': (call) => {
-    const [from = '', to = ''] = call.args.others;
-    return from.startsWith('s3://') ? download(call, from) : upload(call, to);
-  },
+/** The commands that instances use too. Each checks its permissions. */
+const HOST_COMMANDS: Commands = {
+  's3 cp': copyObject,
   'ssm get-parameter': (call) => {
-    const name = call.args.one('name');
-    authorize(call, { action: 'ssm:GetParameter', resource: parameterArn(name) });
-    onlyQuery(call, 'Parameter.Value');
-    const value = call.account.parameters.get(name);
-    if (value === undefined) throw new CallError(254, `(ParameterNotFound): ${name}`);
-    return `${value}\n`;
+    const Value = call.account.parameter(authorizeParameter(call, 'GetParameter', 'name'));
+    return call.args.hasQuery('Parameter.Value') ? `${Value}\n` : { Parameter: { Value } };
   },
   'ssm get-parameters-by-path': (call) => {
-    const path = call.args.one('path');
-    authorize(call, { action: 'ssm:GetParametersByPath', resource: parameterArn(path) });
-    const found = [...call.account.parameters].filter(([name]) => name.startsWith(`${path}/`));
-    return JSON.stringify({ Parameters: found.map(([Name, Value]) => ({ Name, Value })) });
+    const path = authorizeParameter(call, 'GetParametersByPath', 'path');
+    const found = call.account.list(PARAMETER).filter(({ id }) => id.startsWith(`${path}/`));
+    return { Parameters: found.map(({ id, properties }) => ({ ...properties, Name: id })) };
   },
   'ssm put-parameter': (call) => {
-    const name = call.args.one('name');
-    authorize(call, { action: 'ssm:PutParameter', resource: parameterArn(name) });
-    if (call.account.parameters.has(name) && !call.args.has('overwrite')) {
-      throw new CallError(254, `(ParameterAlreadyExists): ${name}`);
-    }
-    call.account.parameters.set(name, call.args.one('value'));
-    return '';
+    const { account, args } = call;
+    const name = authorizeParameter(call, 'PutParameter', 'name');
+    if (account.resources.has(name) && !args.has('overwrite')) refuse('(ParameterAlreadyExists)');
+    account.add(name, PARAMETER, { Value: args.one('value') });
   },
   'ec2 attach-volume': attachVolume,
-  'route53 change-resource-record-sets': changeNames,
-  'cloudwatch put-metric-data': (call) => {
-    authorize(call, {
-      action: 'cloudwatch:PutMetricData',
-      resource: '*',
-      context: { 'cloudwatch:namespace': [call.args.one('namespace')] },
-    });
-    call.account.metrics.push(call.args.one('metric-name'));
-    return '';
-  },
+  'route53 change-resource-record-sets': changeRecords,
+  'cloudwatch put-metric-data': (call) =>
+    authorize(call, 'cloudwatch:PutMetricData', '*', {
+      'cloudwatch:namespace': [call.args.one('namespace')],
+    }),
 };
 
-/** The lab does not implement JMESPath. It knows the queries that the scripts use, and refuses all others. */
-export function onlyQuery({ args }: AwsCall, ...known: readonly string[]): string {
-  const query = args.one('query');
-  if (!known.includes(query)) throw new CallError(252, `the stand-in has no answer to ${query}`);
-  return query;
+const OPERATOR_COMMANDS: Commands = {
+  'cloudformation deploy': ({ account, args }) => {
+    const template = JSON.parse(readFileSync(args.one('template-file'), 'utf8')) as Template;
+    account.deploy(
+      args.one('stack-name'),
+      template,
+      args.pairs('parameter-overrides', /^(\w+)=(.*)$/),
+    );
+  },
+  'cloudformation update-stack': ({ account, args }) => {
+    const parameters = args.pairs('parameters', /^ParameterKey=(\w+),ParameterValue=(.*)$/);
+    account.update(args.one('stack-name'), parameters);
+  },
+  'cloudformation wait': ({ account }) => account.finishOperations(),
+  'cloudformation describe-stacks': ({ account, args }) => {
+    const { status, isProtected, parameters } = account.stack(args.one('stack-name'));
+    const stack = {
+      StackStatus: status,
+      EnableTerminationProtection: isProtected,
+      Parameters: Object.entries(parameters).map(([ParameterKey, ParameterValue]) => ({
+        ParameterKey,
+        ParameterValue,
+      })),
+      Outputs: account.outputs(args.one('stack-name')),
+    };
+    return args.hasQuery('Stacks[0]') ? stack : { Stacks: [stack] };
+  },
+  'cloudformation describe-stack-events': ({ account, args }) => ({
+    StackEvents: account
+      .stack(args.one('stack-name'))
+      .events.toReversed()
+      .map(([id, status, reason]) => ({
+        LogicalResourceId: id,
+        ResourceStatus: status,
+        ResourceStatusReason: reason,
+      })),
+  }),
+  'cloudformation list-stack-resources': ({ account, args }) => ({
+    StackResourceSummaries: [...account.stack(args.one('stack-name')).members].map(
+      ([logicalId, { id, resource, status }]) => ({
+        LogicalResourceId: logicalId,
+        PhysicalResourceId: id,
+        ResourceType: resource.Type,
+        ResourceStatus: status,
+      }),
+    ),
+  }),
+  'cloudformation update-termination-protection': ({ account, args }) => {
+    account.stack(args.one('stack-name')).isProtected = args.has('enable-termination-protection');
+  },
+  'cloudformation delete-stack': ({ account, args }) => {
+    const skipped = args.has('retain-resources') ? args.list('retain-resources') : [];
+    account.startDeletion(args.one('stack-name'), skipped);
+  },
+
+  // The only query for instances, that of operator/hosts.ts, has these columns.
+  'ec2 describe-instances': ({ fleet }) =>
+    fleet
+      .running()
+      .map(({ host, id, zone, address, type }) => [host, id, 'running', zone, address, type]),
+  'ec2 describe-instance-type-offerings': ({ account }) => account.offeredZones,
+  'ec2 terminate-instances': (call) => call.fleet.terminate(findInstance(call, 'instance-ids').id),
+  'ec2 describe-volumes': describeVolumes,
+  'ec2 create-volume': ({ account, args }) => {
+    const id = account.newId('vol');
+    account.add(id, VOLUME, {
+      Size: Number(args.one('size')),
+      AvailabilityZone: args.one('availability-zone'),
+    });
+    return `${id}\n`;
+  },
+  'ec2 modify-volume': async ({ account, fleet, args }) => {
+    const { id, properties } = account.get(args.one('volume-id'));
+    await fleet.disks?.grow(id, Number(args.one('size')));
+    properties['Size'] = Number(args.one('size'));
+  },
+  'ec2 describe-volumes-modifications': ({ args }) => ({
+    VolumesModifications: [{ VolumeId: args.one('volume-ids'), ModificationState: 'completed' }],
+  }),
+  'ec2 delete-volume': ({ account, args }) => {
+    if (account.stacks.has('relevo-hosts')) refuse('(VolumeInUse)');
+    account.resources.delete(args.one('volume-id'));
+  },
+
+  'ssm send-command': sendCommand,
+  'ssm get-command-invocation': ({ account, args }) =>
+    account.invocations.get(args.one('command-id')) ?? refuse('(InvocationDoesNotExist)'),
+  'ssm delete-parameters': ({ account, args }) => {
+    if (args.list('names').length > DELETED_PARAMETERS_MAX) refuse('(ValidationException)');
+    for (const name of args.list('names')) account.resources.delete(name);
+  },
+
+  's3api list-object-versions': ({ account, args }) => {
+    account.get(args.one('bucket'), 'NoSuchBucket');
+    if (account.versions.size === 0) return undefined;
+    const all = [...account.versions].map(([VersionId, { key, size }]) => ({
+      Key: key,
+      VersionId,
+      Size: size,
+    }));
+    return {
+      Versions: all.filter(({ Size }) => Size !== undefined),
+      DeleteMarkers: all.filter(({ Size }) => Size === undefined),
+    };
+  },
+  's3api delete-objects': ({ account, args }) => {
+    const { Objects } = JSON.parse(args.one('delete')) as { Objects: { VersionId: string }[] };
+    for (const { VersionId } of Objects) account.versions.delete(VersionId);
+  },
+  's3api delete-bucket': ({ account, args }) => {
+    if (account.versions.size > 0) refuse('(BucketNotEmpty)');
+    account.resources.delete(args.one('bucket'));
+  },
+  'resourcegroupstaggingapi get-resources': ({ account, args }) => {
+    const buckets = account.list(BUCKET).filter((each) => hasTag(each, args.one('tag-filters')));
+    return {
+      ResourceTagMappingList: buckets.map(({ id }) => ({ ResourceARN: `arn:aws:s3:::${id}` })),
+    };
+  },
+
+  'route53 list-resource-record-sets': ({ account, args }) => {
+    const { properties } = account.get(args.one('hosted-zone-id'), 'NoSuchHostedZone');
+    const names = [...account.records.keys()].map((name) => `${name.replace('*', '\\052')}.`);
+    const records = names.map((Name) => ({ Name, Type: 'A' }));
+    return { ResourceRecordSets: [{ Name: properties['Name'], Type: 'SOA' }, ...records] };
+  },
+  'logs describe-log-groups': ({ account, args }) => ({
+    logGroups: account
+      .list(LOG_GROUP)
+      .filter(({ id }) => id.startsWith(args.one('log-group-name-prefix')))
+      .map(({ id }) => ({ logGroupName: id })),
+  }),
+  'logs delete-log-group': ({ account, args }) => {
+    account.resources.delete(args.one('log-group-name'));
+  },
+  'iam list-instance-profiles-for-role': ({ args }) => ({
+    InstanceProfiles:
+      args.one('role-name') === 'LabRole' ? [{ InstanceProfileName: 'LabInstanceProfile' }] : [],
+  }),
+  'sts get-caller-identity': () => ({ Account: ACCOUNT }),
+};
+
+function authorize(call: AwsCall, action: string, resource: string, context = {}): void {
+  if (call.allows?.({ action, resource, context }) === false)
+    refuse(`(AccessDenied): not authorized to perform: ${action} on resource: ${resource}`);
 }
 
-function objectOf(
-  { account }: AwsCall,
-  url: string,
-): { readonly key: string; readonly arn: string } {
-  const [, bucket, key = ''] = /^s3:\/\/([^/]+)\/(.+)$/.exec(url) ?? [];
-  if (bucket !== account.deployment.bucket) throw new CallError(1, `(NoSuchBucket): ${url}`);
-  return { key, arn: `arn:aws:s3:::${bucket}/${key}` };
+/** Authorizes access to the parameter or path in `option`, and returns it. */
+function authorizeParameter(call: AwsCall, action: string, option: string): string {
+  const name = call.args.one(option);
+  authorize(call, `ssm:${action}`, `arn:aws:ssm:${REGION}:${ACCOUNT}:parameter${name}`);
+  return name;
 }
 
-function download(call: AwsCall, url: string): Buffer {
-  const { key, arn } = objectOf(call, url);
-  authorize(call, { action: 's3:GetObject', resource: arn });
-  const found = call.account.objects.get(key);
-  if (found === undefined) throw new CallError(1, `(404) when calling HeadObject: ${key}`);
-  return found;
+function findInstance({ fleet, args }: AwsCall, option: string): InstanceFacts {
+  const found = fleet.running().find(({ id }) => id === args.one(option));
+  return found ?? refuse(`(InvalidInstanceID.NotFound): ${args.one(option)}`);
 }
 
-function upload(call: AwsCall, url: string): string {
-  const { key, arn } = objectOf(call, url);
-  authorize(call, { action: 's3:PutObject', resource: arn });
-  call.account.objects.set(key, call.body);
-  return '';
+function hasTag({ properties }: LiveResource, filter = ''): boolean {
+  const tags = (properties['Tags'] ?? []) as { Key: string; Value: string }[];
+  return tags.some(({ Key, Value }) => filter.endsWith(`${Key},Values=${Value}`));
 }
 
-async function attachVolume(call: AwsCall): Promise<string> {
+function copyObject(call: AwsCall): Buffer | undefined {
+  const { account, args, body = Buffer.alloc(0) } = call;
+  const [from = '', to = ''] = args.others;
+  const isDownload = from.startsWith('s3://');
+  const [, bucket = '', key = ''] = /^s3:\/\/([^/]+)\/(.+)$/.exec(isDownload ? from : to) ?? [];
+  if (!account.resources.has(bucket)) throw new CallError(1, `(NoSuchBucket): ${bucket}`);
+  authorize(call, isDownload ? 's3:GetObject' : 's3:PutObject', `arn:aws:s3:::${bucket}/${key}`);
+  if (!isDownload) {
+    account.putObject(key, body);
+    return undefined;
+  }
+  const newest = [...account.versions.values()].findLast((version) => version.key === key);
+  if (newest?.body === undefined) throw new CallError(1, `(404) when calling HeadObject: ${key}`);
+  return newest.body;
+}
+
+function describeVolumes({ account, fleet, args }: AwsCall): object {
+  const found = args.has('volume-ids')
+    ? args.list('volume-ids').map((id) => account.get(id))
+    : account.list(VOLUME).filter((volume) => hasTag(volume, args.list('filters')[0]));
+  const Volumes = found.map(({ id, properties }) => ({
+    ...properties,
+    VolumeId: id,
+    State: fleet.disks?.holder(id) ? 'in-use' : 'available',
+  }));
+  return { Volumes };
+}
+
+async function attachVolume(call: AwsCall): Promise<object> {
+  const { id, properties } = call.account.get(call.args.one('volume-id'));
+  const instance = findInstance(call, 'instance-id');
+  const arn = `arn:aws:ec2:${REGION}:${ACCOUNT}`;
+  authorize(call, 'ec2:AttachVolume', `${arn}:volume/${id}`);
+  authorize(call, 'ec2:AttachVolume', `${arn}:instance/${instance.id}`, {
+    'ec2:ResourceTag/relevo:host': [instance.host],
+    'ec2:ResourceTag/relevo:cluster': [instance.cluster],
+  });
+  if (properties['AvailabilityZone'] !== instance.zone) refuse('(InvalidVolume.ZoneMismatch)');
+  const holder = call.fleet.disks?.holder(id) ?? null;
+  if (holder !== null) refuse(`(VolumeInUse): ${id} is already attached to ${holder}`);
+  await call.fleet.disks?.attach(id, instance.id);
+  return { State: 'attaching' };
+}
+
+function sendCommand(call: AwsCall): string {
+  const { account, fleet, args } = call;
+  const instance = findInstance(call, 'instance-ids');
+  if (args.one('document-name') !== 'AWS-RunShellScript') refuse('(InvalidDocument)');
+  const { commands } = JSON.parse(args.one('parameters')) as { commands: string[] };
+  const id = account.newId('command');
+  account.invocations.set(id, { Status: 'InProgress' });
+  void fleet.run(instance.id, commands.join('\n')).then(({ status, output, error }) => {
+    account.invocations.set(id, {
+      Status: status === 0 ? 'Success' : 'Failed',
+      StandardOutputContent: output.slice(0, OUTPUT_CHARACTERS_MAX),
+      StandardErrorContent: error.slice(0, OUTPUT_CHARACTERS_MAX),
+    });
+  });
+  return `${id}\n`;
+}
+
+interface RecordSet {
+  readonly Name: string;
+  readonly Type: string;
+  readonly TTL: number;
+  readonly ResourceRecords: readonly [{ readonly Value: string }];
+}
+
+function changeRecords(call: AwsCall): object {
   const { account, args } = call;
-  const volume = account.volumes.get(args.one('volume-id'));
-  const instance = account.instance(args.one('instance-id'));
-  if (instance?.state !== 'running') throw new CallError(254, '(InvalidInstanceID.NotFound)');
-  const action = 'ec2:AttachVolume';
-  const arn = (kind: string, id: string) => `arn:aws:ec2:${REGION}:${ACCOUNT}:${kind}/${id}`;
-  authorize(call, { action, resource: arn('volume', volume.id) });
-  authorize(call, {
-    action,
-    resource: arn('instance', instance.settings.id),
-    context: {
-      'ec2:ResourceTag/relevo:host': [instance.settings.host],
-      'ec2:ResourceTag/relevo:cluster': [account.deployment.cluster],
-    },
-  });
-  const zone = account.deployment.volumes.find(({ id }) => id === volume.id)?.zone;
-  if (zone !== account.deployment.host(instance.settings.host).zone) {
-    throw new CallError(254, `(InvalidVolume.ZoneMismatch): ${volume.id}`);
-  }
-  if (volume.holder !== null) {
-    throw new CallError(254, `(VolumeInUse): ${volume.id} is already attached to ${volume.holder}`);
-  }
-  volume.holder = instance.settings.id;
-  await instance.attach(volume);
-  return '{ "State": "attaching" }\n';
-}
-
-interface Change {
-  readonly Action: string;
-  readonly ResourceRecordSet: {
-    readonly Name: string;
-    readonly Type: string;
-    readonly TTL: number;
-    readonly ResourceRecords: readonly { readonly Value: string }[];
+  const zone = account.get(args.one('hosted-zone-id'), 'NoSuchHostedZone');
+  const { Changes } = JSON.parse(args.one('change-batch')) as {
+    Changes: { Action: string; ResourceRecordSet: RecordSet }[];
   };
-}
-
-function changeNames(call: AwsCall): string {
-  const zone = call.args.one('hosted-zone-id');
-  const { Changes: changes } = JSON.parse(call.args.one('change-batch')) as {
-    readonly Changes: readonly Change[];
-  };
-  const normal = ({ ResourceRecordSet: { Name: name } }: Change): string =>
-    name.toLowerCase().replace(/\.$/, '');
-  const prefix = 'route53:ChangeResourceRecordSets';
-  authorize(call, {
-    action: prefix,
-    resource: `arn:aws:route53:::hostedzone/${zone}`,
-    context: {
-      [`${prefix}NormalizedRecordNames`]: changes.map(normal),
-      [`${prefix}RecordTypes`]: changes.map((each) => each.ResourceRecordSet.Type),
-      [`${prefix}Actions`]: changes.map((each) => each.Action),
-    },
-  });
-  const { zoneId, domain } = call.account.deployment;
-  if (zone !== zoneId) throw new CallError(254, `(NoSuchHostedZone): ${zone}`);
-  for (const change of changes) {
-    const { TTL: ttlSeconds, ResourceRecords: records } = change.ResourceRecordSet;
-    if (!normal(change).endsWith(`.${domain}`)) throw new CallError(254, '(InvalidChangeBatch)');
-    if (change.Action === 'DELETE') call.account.names.delete(normal(change));
-    else call.account.names.set(normal(change), { address: records[0]?.Value ?? '', ttlSeconds });
+  const action = 'route53:ChangeResourceRecordSets';
+  for (const { Action, ResourceRecordSet: record } of Changes) {
+    const name = normalizeName(record.Name);
+    authorize(call, action, `arn:aws:route53:::hostedzone/${zone.id}`, {
+      [`${action}NormalizedRecordNames`]: [name],
+      [`${action}RecordTypes`]: [record.Type],
+      [`${action}Actions`]: [Action],
+    });
+    if (!name.endsWith(`.${normalizeName(zone.properties['Name'])}`))
+      refuse('(InvalidChangeBatch)');
+    if (Action !== 'DELETE')
+      account.records.set(name, {
+        address: record.ResourceRecords[0].Value,
+        ttlSeconds: record.TTL,
+      });
+    else if (!account.records.delete(name)) refuse(`${name} is not the name of a host`);
   }
-  return '{ "ChangeInfo": { "Status": "PENDING" } }\n';
+  return { ChangeInfo: { Status: 'PENDING' } };
 }

@@ -39,7 +39,7 @@ export async function runInside(order: Order): Promise<number> {
     STEPS.filter(({ name }) => order.steps.includes(name)),
     say,
   );
-  if (order.keeps) await keep(lab.account.instances);
+  if (order.keeps) await keep(lab.fleet.instances);
   if (mutation !== undefined) return caught(mutation, done);
   return done.every(({ isGood }) => isGood) ? 0 : 1;
 }

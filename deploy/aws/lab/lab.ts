@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Templates } from '../lib/resources.js';
-import { Account } from './amazon/fleet.js';
+import { LabFleet } from './amazon/fleet.js';
 import { serveNames } from './amazon/name-server.js';
-import { AmazonServer } from './amazon/server.js';
+import { Policies } from './amazon/policies.js';
+import { serveAws } from './amazon/server.js';
 import { run } from './machine/commands.js';
 import type { Outcome } from './machine/commands.js';
 import type { Instance } from './machine/instance.js';
@@ -40,10 +41,9 @@ interface NodeState {
 
 export class Lab {
   readonly deployment: Deployment;
-  readonly account: Account;
+  readonly fleet: LabFleet;
   readonly network: Network;
   readonly volumes: Volumes;
-  readonly server: AmazonServer;
   readonly artefact: Artefact;
   readonly folder: string;
   readonly runbooks = new Runbooks();
@@ -60,7 +60,7 @@ export class Lab {
     });
     this.network = new Network(names.group, this.deployment.addresses, this.deployment.ingress);
     this.volumes = new Volumes(join(names.folder, 'volumes'));
-    this.account = new Account({
+    this.fleet = new LabFleet({
       deployment: this.deployment,
       network: this.network,
       volumes: this.volumes,
@@ -68,18 +68,19 @@ export class Lab {
       folder: names.folder,
       group: names.group,
     });
-    this.server = new AmazonServer(this.account);
   }
 
   /** Creates the network, the simulated AWS, blank volumes and certificates. Starts no instance. */
   static async open(settings: LabSettings): Promise<Lab> {
     const lab = new Lab(settings);
-    const { account, deployment, network, volumes } = lab;
+    const { fleet, deployment, network, volumes } = lab;
+    const { account } = deployment;
+    const policies = new Policies(settings.templates.hosts, (text) => deployment.fill(text));
     await network.open();
-    await lab.server.listen(METADATA_ADDRESS);
-    await serveNames(NAMES_ADDRESS, (name) => account.names.get(name));
+    await serveAws(METADATA_ADDRESS, account, fleet, policies);
+    await serveNames(NAMES_ADDRESS, (name) => account.records.get(name));
     for (const { id, node, sizeGiB } of deployment.volumes) await volumes.make(id, node, sizeGiB);
-    account.objects.set(settings.artefact.key, settings.artefact.bytes);
+    account.putObject(settings.artefact.key, settings.artefact.bytes);
     const commands = join(lab.folder, 'commands');
     mkdirSync(commands, { recursive: true });
     copyFileSync(new URL('amazon/aws.mjs', import.meta.url), join(commands, 'aws'));
@@ -94,7 +95,7 @@ export class Lab {
   }
 
   host(name: string): Instance {
-    return this.account.host(name);
+    return this.fleet.host(name);
   }
 
   get client(): Instance {

@@ -1,26 +1,14 @@
-/** A fake AWS for relevo-aws. It gives prepared answers, and records the calls. */
+/** Connects relevo-aws to the fake AWS, in simulated time, and records what it does. The hosts print prepared outputs. */
+import { Account, ZONE_NAMES } from '../fake-aws/account.js';
+import { Arguments, CallError } from '../fake-aws/arguments.js';
+import { callAws } from '../fake-aws/commands.js';
+import type { Fleet } from '../fake-aws/commands.js';
+import type { Template } from '../lib/resources.js';
 import { Complaint } from '../operator/io.js';
 import type { World } from '../operator/io.js';
 
-export const ROWS = [
-  ['ada', 'i-ada', 'running', 'eu-south-1a', '10.40.0.11', 't4g.small'],
-  ['bob', 'i-bob', 'running', 'eu-south-1b', '10.40.16.11', 't4g.small'],
-  ['client', 'i-client', 'running', 'eu-south-1a', '10.40.0.9', 't4g.micro'],
-  ['cy', 'i-cy', 'running', 'eu-south-1c', '10.40.32.11', 't4g.small'],
-  ['proxy-1', 'i-proxy', 'running', 'eu-south-1a', '10.40.0.10', 't4g.micro'],
-];
-export const STACK = {
-  StackStatus: 'CREATE_COMPLETE',
-  Parameters: [
-    { ParameterKey: 'ArtefactKey', ParameterValue: 'artefacts/old.tgz' },
-    { ParameterKey: 'ArtefactSha256', ParameterValue: 'cd'.repeat(32) },
-    { ParameterKey: 'ClusterName', ParameterValue: 'relevo' },
-  ],
-  Outputs: [{ ExportName: 'relevo-data:bucket', OutputValue: 'the-bucket' }],
-};
-
-/** A fake AWS with a cluster whose leader changes when its instance is terminated. */
-export class Amazon implements World {
+export class FakeIo implements World, Fleet {
+  readonly account = new Account();
   readonly calls: (readonly string[])[] = [];
   readonly programs: (readonly string[])[] = [];
   readonly lines: string[] = [];
@@ -28,28 +16,55 @@ export class Amazon implements World {
   /** The shell commands, each with the host that ran it. */
   readonly ran: string[] = [];
   answer = false;
-  hasStacks = true;
-  leader = 'bob';
-  rows = ROWS.map((row) => [...row]);
-  offered = ['eu-south-1c', 'eu-south-1a', 'eu-south-1b'];
-  /** Runs a command instead of a host, and returns its output. Null: use the prepared answers. */
+  /** If it is set, it runs the shell commands of the hosts, and returns their output. */
   shell: ((line: string) => string) | null = null;
+  readonly #instances = ['ada', 'bob', 'client', 'cy', 'proxy-1'].map((host, index) => ({
+    id: `i-${host}`,
+    host,
+    cluster: 'relevo',
+    zone: 'eu-south-1a',
+    address: `10.40.0.${index + 1}`,
+    type: 't4g.small',
+  }));
+  #leader = 'bob';
   #now = 0;
-  #outputs = new Map<string, string>();
 
-  aws(words: readonly string[]): Promise<string> {
+  /** Adds a stack in any state, with the resources that it has in that state. */
+  seed(name: string, template: Template, status = 'CREATE_COMPLETE'): void {
+    const { account } = this;
+    const isData = name.endsWith('-data');
+    if (status === 'REVIEW_IN_PROGRESS') account.deploy(name, { Resources: {} }, {});
+    else if (isData) account.deploy(name, template, { Zones: ZONE_NAMES.join() });
+    else
+      account.deploy(name, template, {
+        ArtefactKey: 'old',
+        ArtefactSha256: 'old',
+        ClusterName: 'relevo',
+      });
+    const stack = Object.assign(account.stack(name), { status, isProtected: isData });
+    if (status === 'ROLLBACK_COMPLETE') account.rollBack(stack);
+    else if (!isData && status !== 'REVIEW_IN_PROGRESS') this.publishName('ada');
+  }
+
+  /** Adds the DNS record that a host sets when it boots. */
+  publishName(host: string): void {
+    this.account.records.set(`${host}.relevo.internal`, { address: '10.40.0.1', ttlSeconds: 10 });
+  }
+
+  /** Returns the calls of one command, such as `deploy`. */
+  of(command: string): readonly (readonly string[])[] {
+    return this.calls.filter((words) => words[1] === command);
+  }
+
+  async aws(words: readonly string[]): Promise<string> {
     this.calls.push(words);
-    const [service = '', verb = ''] = words;
-    if (verb === 'describe-instances') return Promise.resolve(JSON.stringify(this.rows));
-    if (verb === 'terminate-instances') this.#replace(words.at(-1) ?? '');
-    if (verb === 'send-command') return Promise.resolve(this.#run(words));
-    if (verb === 'get-command-invocation') return this.#result(words[3] ?? '');
-    if (verb === 'describe-stacks') return this.#stack(words[3] ?? '');
-    if (verb === 'get-caller-identity') return Promise.resolve('{"Account":"123456789012"}');
-    if (verb === 'describe-instance-type-offerings') {
-      return Promise.resolve(JSON.stringify(this.offered));
+    try {
+      return String(
+        await callAws({ account: this.account, fleet: this, args: new Arguments(words) }),
+      );
+    } catch (error) {
+      throw error instanceof CallError ? new Complaint(error.message) : error;
     }
-    return Promise.resolve(service === '' ? 'none' : '');
   }
 
   program(command: string, words: readonly string[]): Promise<string> {
@@ -72,6 +87,7 @@ export class Amazon implements World {
 
   sleep(milliseconds: number): Promise<void> {
     this.#now += milliseconds;
+    this.account.finishOperations();
     return Promise.resolve();
   }
 
@@ -79,47 +95,31 @@ export class Amazon implements World {
     return this.#now;
   }
 
-  /** Calls of one verb. */
-  of(verb: string): readonly (readonly string[])[] {
-    return this.calls.filter((words) => words[1] === verb);
+  running(): ReturnType<Fleet['running']> {
+    return this.#instances;
   }
 
-  #replace(instanceId: string): void {
-    this.leader = 'ada';
-    for (const row of this.rows) if (row[1] === instanceId) row[1] = `${instanceId}-again`;
+  /** A new instance replaces the old one at once, and ada becomes the leader. */
+  terminate(id: string): Promise<void> {
+    this.#leader = 'ada';
+    for (const instance of this.#instances) if (instance.id === id) instance.id += '-again';
+    return Promise.resolve();
   }
 
-  #run(words: readonly string[]): string {
-    const host = this.rows.find((row) => row[1] === words[5])?.[0] ?? '?';
-    const { commands } = JSON.parse(words[7] ?? '') as { commands: string[] };
-    const line = commands[0] ?? '';
+  run(id: string, line: string): ReturnType<Fleet['run']> {
+    const host = this.#instances.find((instance) => instance.id === id)?.host ?? '?';
     this.ran.push(`${host}: ${line}`);
-    const id = `command-${this.#outputs.size}`;
-    this.#outputs.set(id, this.shell?.(line) ?? this.#printed(host, line));
-    return `${id}\n`;
+    const output = this.shell?.(line) ?? this.#preparedOutput(host, line);
+    return Promise.resolve({ status: 0, output, error: '' });
   }
 
-  #printed(host: string, line: string): string {
+  #preparedOutput(host: string, line: string): string {
     if (line.includes('relevo probe')) return 'longest pause  310 ms\nfailed         0\n';
     if (!line.includes('--output json cluster')) return `${host} did it\n`;
     const nodes = ['ada', 'bob', 'cy'].map((name) => ({
       problem: '',
-      state: { name, role: name === this.leader ? 'leader' : 'follower', appliedIndex: 7 },
+      state: { name, role: name === this.#leader ? 'leader' : 'follower', appliedIndex: 7 },
     }));
     return JSON.stringify({ nodes });
-  }
-
-  #result(id: string): Promise<string> {
-    const out = this.#outputs.get(id) ?? '';
-    return Promise.resolve(
-      JSON.stringify({ Status: 'Success', StandardOutputContent: out, StandardErrorContent: '' }),
-    );
-  }
-
-  #stack(name: string): Promise<string> {
-    if (this.hasStacks) return Promise.resolve(JSON.stringify(STACK));
-    // The data stack exists after it was deployed.
-    if (this.of('deploy').length > 0) return Promise.resolve(JSON.stringify(STACK));
-    return Promise.reject(new Complaint(`Stack with id ${name} does not exist`));
   }
 }

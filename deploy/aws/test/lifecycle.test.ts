@@ -8,7 +8,7 @@ import { committedTemplates } from '../lab/template/deployment.js';
 import type { Template } from '../lib/resources.js';
 import { runOperator } from '../operator/commands.js';
 import { Complaint } from '../operator/io.js';
-import { CloudFormation } from '../fake-aws/account.js';
+import { FakeIo } from './fake-io.js';
 
 const TEMPLATES = committedTemplates();
 const STATES = [
@@ -38,9 +38,18 @@ after(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-let amazon: CloudFormation;
+/** The bucket has a delete marker, and more versions than one call deletes. */
+function createIo(): FakeIo {
+  const io = new FakeIo();
+  io.account.versions.set('marker', { key: 'key' });
+  for (let at = 1; at < 150; at += 1)
+    io.account.versions.set(`old-${at}`, { key: 'key', size: 2 ** 26 });
+  return io;
+}
+
+let amazon: FakeIo;
 beforeEach(() => {
-  amazon = new CloudFormation();
+  amazon = createIo();
 });
 
 const run = (...words: string[]) => runOperator([...words, '--yes'], amazon, folder);
@@ -48,13 +57,14 @@ const deploy = (...words: string[]) =>
   run('deploy', '--plain', '--artefact', join(folder, 'relevo.tgz'), ...words);
 const said = (): string => amazon.lines.join('\n');
 const idsOf = (type: RegExp): string[] =>
-  [...amazon.things.values()]
-    .filter(({ resource }) => type.test(resource.Type))
+  [...amazon.account.resources.values()]
+    .filter((resource) => type.test(resource.type))
     .map(({ id }) => id);
-const hostsParameter = (name: string) => amazon.stacks.get('relevo-hosts')?.parameters[name];
+const hostsParameter = (name: string) =>
+  amazon.account.stacks.get('relevo-hosts')?.parameters[name];
 
 function seed(data: string, hosts: string, template: Template = TEMPLATES.hosts): void {
-  amazon = new CloudFormation();
+  amazon = createIo();
   if (data !== 'missing') amazon.seed('relevo-data', TEMPLATES.data, data);
   if (hosts !== 'missing') amazon.seed('relevo-hosts', template, hosts);
 }
@@ -71,12 +81,12 @@ const unlisted = (): string[] =>
 test('a stack of another project with the same name is neither deleted nor changed', async () => {
   for (const name of ['relevo-data', 'relevo-hosts']) {
     for (const parameters of [{}, { Zones: 'a', Database: 'shop' }]) {
-      amazon = new CloudFormation();
+      amazon = createIo();
       amazon.seed(name, { Resources: {} }, 'CREATE_COMPLETE');
-      Object.assign(amazon.stacks.get(name) ?? {}, { parameters });
+      Object.assign(amazon.account.stacks.get(name) ?? {}, { parameters });
       await assert.rejects(run('destroy', '--data'), /does not belong to Relevo/);
       await assert.rejects(deploy(), /does not belong to Relevo/);
-      assert.ok(amazon.stacks.has(name));
+      assert.ok(amazon.account.stacks.has(name));
       assert.deepEqual(amazon.of('deploy'), []);
     }
   }
@@ -90,9 +100,9 @@ describe('destroy', () => {
         const volumes = data === 'ROLLBACK_IN_PROGRESS' ? [] : idsOf(/Volume$/);
         const states = `data ${data}, hosts ${hosts}`;
         assert.equal(await run('destroy'), 0, states);
-        assert.ok(!amazon.stacks.has('relevo-hosts'), states);
+        assert.ok(!amazon.account.stacks.has('relevo-hosts'), states);
         assert.match(
-          amazon.stacks.get('relevo-data')?.status ?? 'UPDATE_',
+          amazon.account.stacks.get('relevo-data')?.status ?? 'UPDATE_',
           /^(?:CREATE_COMPLETE|UPDATE_)/,
           states,
         );
@@ -100,7 +110,7 @@ describe('destroy', () => {
         assert.deepEqual(unlisted(), [], states);
         assert.equal(
           said().includes('No data of relevo remains'),
-          amazon.things.size === 0,
+          amazon.account.resources.size === 0,
           states,
         );
       }
@@ -121,7 +131,11 @@ describe('destroy', () => {
         seed(data, hosts);
         const states = `data ${data}, hosts ${hosts}`;
         assert.equal(await run('destroy', '--data'), 0, states);
-        assert.deepEqual([...amazon.stacks.keys(), ...amazon.things.keys()], [], states);
+        assert.deepEqual(
+          [...amazon.account.stacks.keys(), ...amazon.account.resources.keys()],
+          [],
+          states,
+        );
         assert.equal(amazon.lines.at(-1), 'No data of relevo remains in this region.', states);
       }
     }
@@ -146,40 +160,40 @@ describe('destroy', () => {
     );
     amazon.answer = true;
     assert.equal(await runOperator(['destroy', '--data'], amazon, folder), 0);
-    assert.equal(amazon.things.size, 0);
+    assert.equal(amazon.account.resources.size, 0);
   });
 
   test('--data touches no other cluster, even if its name begins alike or is given as a pattern', async () => {
     seed('CREATE_COMPLETE', 'CREATE_COMPLETE');
-    const before = [...amazon.things.keys()];
+    const before = [...amazon.account.resources.keys()];
     assert.equal(await run('destroy', '--data', '--cluster', 'rel'), 0);
     await assert.rejects(run('destroy', '--data', '--cluster', 'rel*'), Complaint);
-    assert.deepEqual([...amazon.things.keys()], before);
+    assert.deepEqual([...amazon.account.resources.keys()], before);
   });
 
   test('--data deletes more parameters than one call takes', async () => {
     for (let at = 0; at < 25; at += 1)
-      amazon.add(`/relevo/relevo/ada/tls/${at}`, 'AWS::SSM::Parameter');
+      amazon.account.add(`/relevo/relevo/ada/tls/${at}`, 'AWS::SSM::Parameter');
     await run('destroy', '--data');
-    assert.equal(amazon.things.size, 0);
+    assert.equal(amazon.account.resources.size, 0);
   });
 
   test('copes with a host that sets its name meanwhile', async () => {
     seed('CREATE_COMPLETE', 'CREATE_IN_PROGRESS');
-    amazon.whileDeleting = () => amazon.names.add('bob.relevo.internal.');
+    amazon.account.whileDeleting = () => amazon.publishName('bob');
     assert.equal(await run('destroy'), 0);
     assert.deepEqual(idsOf(/HostedZone/), []);
   });
 
   test('deletes a log group that came back after its stack was gone', async () => {
-    amazon.add('/relevo/relevo', 'AWS::Logs::LogGroup');
+    amazon.account.add('/relevo/relevo', 'AWS::Logs::LogGroup');
     await run('destroy');
-    assert.equal(amazon.things.size, 0);
+    assert.equal(amazon.account.resources.size, 0);
   });
 
   test('fails if a part cannot be deleted, and names the part, the reason and the data', async () => {
     seed('CREATE_COMPLETE', 'CREATE_COMPLETE');
-    amazon.undeletable = /::VPC$/;
+    amazon.account.undeletable = /::VPC$/;
     await assert.rejects(
       run('destroy'),
       /NetworkVpc\w+: it is in use\n.*may cost money:\n {2}AWS::EC2::VPC /,
@@ -190,14 +204,14 @@ describe('destroy', () => {
 
 describe('deploy after a failure', () => {
   test('an account that may not create or delete roles learns why, and succeeds with its own role', async () => {
-    amazon.uncreatable = amazon.undeletable = /^AWS::IAM::/;
+    amazon.account.uncreatable = amazon.account.undeletable = /^AWS::IAM::/;
     await assert.rejects(deploy(), (error: Error) => {
       assert.match(error.message, /not authorized to perform: iam:CreateRole\n/);
       assert.match(error.message, /--role LabRole[^]*destroy --data/);
       assert.doesNotMatch(error.message, /cancelled/);
       return true;
     });
-    assert.equal(amazon.stacks.get('relevo-hosts')?.status, 'ROLLBACK_FAILED');
+    assert.equal(amazon.account.stacks.get('relevo-hosts')?.status, 'ROLLBACK_FAILED');
     const volumes = idsOf(/Volume$/);
     assert.equal(await deploy('--role', 'LabRole', '--instance-type', 't3.small'), 0);
     assert.equal(idsOf(/AutoScalingGroup/).length, 5);
@@ -212,10 +226,10 @@ describe('deploy after a failure', () => {
   });
 
   test('a data stack that fails leaves no volumes, and the next attempt succeeds', async () => {
-    amazon.uncreatable = /::Bucket$/;
+    amazon.account.uncreatable = /::Bucket$/;
     await assert.rejects(deploy(), /relevo-data failed:\n {2}Bucket\w+: not authorized/);
-    assert.equal(amazon.things.size, 0);
-    amazon.uncreatable = /^$/;
+    assert.equal(amazon.account.resources.size, 0);
+    amazon.account.uncreatable = /^$/;
     assert.equal(await deploy(), 0);
   });
 
@@ -258,11 +272,11 @@ describe('deploy', () => {
 
   test('refuses a role without an instance profile, and a type that the region lacks, before it creates anything', async () => {
     await assert.rejects(deploy('--role', 'Other'), /is in no instance profile/);
-    amazon.offered = ['eu-south-1a'];
+    amazon.account.offeredZones = ['eu-south-1a'];
     await assert.rejects(
       deploy('--instance-type', 't3.small'),
       /offers t3.small in eu-south-1a, but/,
     );
-    assert.equal(amazon.stacks.size, 0);
+    assert.equal(amazon.account.stacks.size, 0);
   });
 });

@@ -6,16 +6,21 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, test } from 'node:test';
+import { BUCKET, VOLUME } from '../fake-aws/account.js';
+import { committedTemplates } from '../lab/template/deployment.js';
 import { PROXY_SETTINGS } from '../operator/dashboard.js';
 import { runOperator } from '../operator/commands.js';
 import { Complaint, realWorld } from '../operator/io.js';
-import { Amazon, ROWS, STACK } from './fake-io.js';
+import { FakeIo } from './fake-io.js';
 
 const SUM = 'ab'.repeat(32);
-let amazon: Amazon;
+const TEMPLATES = committedTemplates();
+let amazon: FakeIo;
 let folder: string;
 beforeEach(() => {
-  amazon = new Amazon();
+  amazon = new FakeIo();
+  amazon.seed('relevo-data', TEMPLATES.data);
+  amazon.seed('relevo-hosts', TEMPLATES.hosts);
   folder = mkdtempSync(join(tmpdir(), 'relevo-operator-'));
   writeFileSync(join(folder, 'relevo.tgz.sha256'), `${SUM}  relevo.tgz\n`);
 });
@@ -25,6 +30,7 @@ afterEach(() => {
 
 const sh = (line: string): string =>
   execFileSync('sh', ['-c', line], { encoding: 'utf8', stdio: 'pipe' });
+const newestId = (type: string): string => amazon.account.list(type).at(-1)?.id ?? 'none';
 const ARTEFACT = () => join(folder, 'relevo.tgz');
 const KEY = `artefacts/relevo-${SUM.slice(0, 12)}.tgz`;
 const run = (...words: string[]) => runOperator(words, amazon, join(folder, 'certificates'));
@@ -54,7 +60,8 @@ describe('commands that observe', () => {
   test('status names every instance', async () => {
     assert.equal(await run('status'), 0);
     const shown = amazon.lines.join('\n');
-    for (const [name = '', id = ''] of ROWS) assert.ok(shown.includes(`${name}\t${id}\trunning`));
+    for (const { host: name, id } of amazon.running())
+      assert.ok(shown.includes(`${name}\t${id}\trunning`));
     const [words = []] = amazon.of('describe-instances');
     assert.ok(words.includes('Name=tag:relevo:cluster,Values=relevo'));
   });
@@ -87,7 +94,7 @@ describe('commands that observe', () => {
         'ssm',
         'start-session',
         '--target',
-        'i-proxy',
+        'i-proxy-1',
         '--document-name',
         'AWS-StartPortForwardingSession',
         '--parameters',
@@ -202,7 +209,7 @@ describe('commands that change the cluster', () => {
   test('upgrade goes through followers, the leader after a transfer, then the rest', async () => {
     assert.equal(await run('upgrade', '--artefact', ARTEFACT()), 0);
     assert.deepEqual(amazon.of('cp'), [
-      ['s3', 'cp', '--only-show-errors', ARTEFACT(), `s3://the-bucket/${KEY}`],
+      ['s3', 'cp', '--only-show-errors', ARTEFACT(), `s3://${newestId(BUCKET)}/${KEY}`],
     ]);
     const steps = amazon.ran
       .filter((line) => /upgrade|transfer/.test(line))
@@ -217,7 +224,7 @@ describe('commands that change the cluster', () => {
     ]);
     assert.ok(
       amazon.ran.includes(
-        `ada: /opt/relevo/current/instance/install.sh upgrade --artefact s3://the-bucket/${KEY} --sha256 ${SUM}`,
+        `ada: /opt/relevo/current/instance/install.sh upgrade --artefact s3://${newestId(BUCKET)}/${KEY} --sha256 ${SUM}`,
       ),
     );
     const [update = []] = amazon.of('update-stack');
@@ -249,7 +256,7 @@ describe('deploy', () => {
   };
 
   test('the first deployment: data, artefact, certificates, hosts, in this order', async () => {
-    amazon.hasStacks = false;
+    amazon = new FakeIo();
     certificates();
     assert.equal(await run('deploy', '--artefact', ARTEFACT(), '--yes'), 0);
     const order = amazon.calls
@@ -333,16 +340,9 @@ describe('deploy', () => {
   });
 
   test('a cluster keeps its zones, whatever the region offers', async () => {
-    STACK.Parameters.push({
-      ParameterKey: 'Zones',
-      ParameterValue: 'eu-south-1b,eu-south-1c,eu-south-1a',
-    });
-    try {
-      assert.equal(await run('deploy', '--plain', '--artefact', ARTEFACT(), '--yes'), 0);
-      assert.ok(amazon.of('deploy')[0]?.includes('Zones=eu-south-1b,eu-south-1c,eu-south-1a'));
-    } finally {
-      STACK.Parameters.pop();
-    }
+    amazon.account.update('relevo-data', { Zones: 'eu-south-1b,eu-south-1c,eu-south-1a' });
+    assert.equal(await run('deploy', '--plain', '--artefact', ARTEFACT(), '--yes'), 0);
+    assert.ok(amazon.of('deploy')[0]?.includes('Zones=eu-south-1b,eu-south-1c,eu-south-1a'));
   });
 });
 
@@ -391,21 +391,17 @@ describe('the real command', () => {
 
 test('new-volume creates a volume in the node’s zone, and updates the hosts’ stack', async () => {
   amazon.answer = true;
-  const aws = amazon.aws.bind(amazon);
-  amazon.aws = (words) => {
-    if (words.includes('create-volume')) {
-      amazon.calls.push(words);
-      return Promise.resolve('vol-0new\n');
-    }
-    const isData = words.includes('describe-stacks') && words.includes('relevo-data');
-    const zones = [{ ParameterKey: 'Zones', ParameterValue: 'z-a,z-b,z-c' }];
-    return isData ? Promise.resolve(JSON.stringify({ Parameters: zones })) : aws(words);
-  };
+  amazon.account.update('relevo-data', { Zones: 'z-a,z-b,z-c' });
   assert.equal(await run('new-volume', 'bob'), 0);
   const [made = []] = amazon.of('create-volume');
   assert.equal(made[made.indexOf('--availability-zone') + 1], 'z-b');
   const [noted = []] = amazon.of('put-parameter');
-  assert.deepEqual(noted.slice(-4), ['--name', '/relevo/relevo/bob/volume', '--value', 'vol-0new']);
+  assert.deepEqual(noted.slice(-4), [
+    '--name',
+    '/relevo/relevo/bob/volume',
+    '--value',
+    newestId(VOLUME),
+  ]);
   assert.equal(amazon.of('update-stack').length, 1);
   await assert.rejects(run('new-volume', 'zoe'), /zoe is not a node/);
 });

@@ -1,15 +1,15 @@
-/** The simulated AWS account of the lab: instances, volumes, parameters, DNS names and a bucket. */
+/** The machines behind the fake AWS in the lab: instances are containers, and volumes are loop devices. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ofType } from '../../lib/resources.js';
 import process from 'node:process';
+import type { Fleet, InstanceFacts } from '../../fake-aws/commands.js';
 import type { Deployment } from '../template/deployment.js';
 import { Instance } from '../machine/instance.js';
 import type { Image } from '../machine/instance.js';
 import type { Network } from '../machine/network.js';
 import type { Volumes } from '../machine/volumes.js';
-import type { AddressRecord } from './name-server.js';
-import { Policies } from './policies.js';
+
+const COMMAND_MS_MAX = 600_000;
 
 /** Like Amazon Linux after `dnf install`: it has Node.js and the aws command. */
 const AMAZON_IMAGE: Image = {
@@ -17,7 +17,7 @@ const AMAZON_IMAGE: Image = {
   mounts: [`--bind-ro=${process.execPath}:/usr/bin/node`],
 };
 
-export interface AccountSettings {
+export interface FleetSettings {
   readonly deployment: Deployment;
   readonly network: Network;
   readonly volumes: Volumes;
@@ -27,37 +27,35 @@ export interface AccountSettings {
   readonly group: string;
 }
 
-export class Account {
-  readonly deployment: Deployment;
-  readonly volumes: Volumes;
+export class LabFleet implements Fleet {
   readonly instances: Instance[] = [];
-  readonly parameters = new Map<string, string>();
-  readonly names = new Map<string, AddressRecord>();
-  /** By key. */
-  readonly objects = new Map<string, Buffer>();
-  readonly metrics: string[] = [];
-  readonly policies: Policies;
   /** Whether the Auto Scaling group replaces a terminated instance. */
   keepsCount = true;
-  /** Replacements that are being started. */
-  readonly #starting = new Set<Promise<unknown>>();
-  readonly #settings: AccountSettings;
+  readonly disks: Fleet['disks'] = {
+    holder: (id) => this.#settings.volumes.get(id).holder,
+    grow: (id, sizeGiB) => this.#settings.volumes.grow(id, sizeGiB),
+    attach: (id, instanceId) => {
+      const volume = this.#settings.volumes.get(id);
+      volume.holder = instanceId;
+      return this.#instance(instanceId).attach(volume);
+    },
+  };
+  readonly #settings: FleetSettings;
   #launched = 0;
 
-  constructor(settings: AccountSettings) {
+  constructor(settings: FleetSettings) {
     this.#settings = settings;
-    this.deployment = settings.deployment;
-    this.volumes = settings.volumes;
-    this.policies = new Policies(this.deployment.templates.hosts, (text) =>
-      this.deployment.fill(text),
-    );
-    for (const [name, value] of this.deployment.stored()) this.parameters.set(name, value);
-    const records = ofType(this.deployment.templates.hosts, 'AWS::Route53::RecordSet');
-    for (const [, { Properties: record = {} }] of records) {
-      const [address = ''] = record['ResourceRecords'] as readonly string[];
-      const name = String(record['Name']).replace(/\.$/, '');
-      this.names.set(name, { address, ttlSeconds: Number(record['TTL']) });
-    }
+  }
+
+  running(): readonly InstanceFacts[] {
+    const { cluster } = this.#settings.deployment;
+    return this.instances
+      .filter(({ state }) => state === 'running')
+      .map(({ settings }) => ({ ...settings, cluster, address: settings.card.address }));
+  }
+
+  run(id: string, script: string): ReturnType<Fleet['run']> {
+    return this.#instance(id).run(script, COMMAND_MS_MAX);
   }
 
   /** The running instance of a host. Throws if there is none. */
@@ -69,30 +67,26 @@ export class Account {
     return found;
   }
 
-  instance(id: string): Instance | undefined {
-    return this.instances.find(({ settings }) => settings.id === id);
-  }
-
-  byAddress(address: string): Instance | undefined {
-    return this.instances.find(
-      ({ settings, state }) => settings.card.address === address && state === 'running',
-    );
+  #instance(id: string): Instance {
+    const found = this.instances.find(({ settings }) => settings.id === id);
+    if (found === undefined) throw new Error(`there is no instance ${id}`);
+    return found;
   }
 
   /** Starts a new instance from the current launch template, as the host's Auto Scaling group does when it has none. */
   async launch(name: string): Promise<Instance> {
-    const { network, base, folder, group } = this.#settings;
-    const host = this.deployment.host(name);
+    const { deployment, network, base, folder, group } = this.#settings;
+    const host = deployment.host(name);
     this.#launched += 1;
     const id = `i-0${(0x1ab0 + this.#launched).toString(16).padStart(16, '0')}`;
     const card = await network.connect(host.zone, host.group);
     const instance = new Instance({
       id,
       host: name,
-      zone: this.deployment.fill(`<${this.deployment.cluster}-data:zone-${host.zone}>`),
+      zone: deployment.fill(`<${deployment.cluster}-data:zone-${host.zone}>`),
       type: host.instanceType,
       card,
-      userData: this.deployment.userData(name),
+      userData: deployment.userData(name),
       image: AMAZON_IMAGE,
       base,
       folder: join(folder, 'instances', id),
@@ -103,14 +97,13 @@ export class Account {
     return instance;
   }
 
-  async terminate(instance: Instance): Promise<void> {
-    const { id, host, card } = instance.settings;
+  async terminate(id: string): Promise<void> {
+    const instance = this.#instance(id);
+    const { host, card } = instance.settings;
     await instance.terminate();
-    for (const volume of this.volumes.all.values()) if (volume.holder === id) volume.holder = null;
+    for (const volume of this.#settings.volumes.all.values())
+      if (volume.holder === id) volume.holder = null;
     await this.#settings.network.disconnect(card);
-    if (!this.keepsCount) return;
-    const starting = this.launch(host);
-    this.#starting.add(starting);
-    await starting.finally(() => this.#starting.delete(starting));
+    if (this.keepsCount) await this.launch(host);
   }
 }

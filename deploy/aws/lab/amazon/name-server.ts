@@ -4,11 +4,7 @@
  */
 import { createSocket } from 'node:dgram';
 import type { Socket } from 'node:dgram';
-
-export interface AddressRecord {
-  readonly address: string;
-  readonly ttlSeconds: number;
-}
+import type { AddressRecord } from '../../fake-aws/account.js';
 
 const HEADER_BYTES = 12;
 const TYPE_A = 1;

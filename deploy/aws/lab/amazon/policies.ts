@@ -2,16 +2,10 @@
  * Checks each call of an instance against the policies of its role. Supports only what the template uses: Allow,
  * actions, resources with *, and the conditions below.
  */
+import type { Permission } from '../../fake-aws/commands.js';
 import { referred, shown } from '../../lib/facts.js';
 import { decided, ofType } from '../../lib/resources.js';
 import type { Template } from '../../lib/resources.js';
-
-export interface Request {
-  readonly action: string;
-  readonly resource: string;
-  /** The values that conditions test, by condition key. */
-  readonly context?: Readonly<Record<string, readonly string[]>>;
-}
 
 interface Statement {
   readonly Effect: string;
@@ -35,11 +29,11 @@ export class Policies {
   }
 
   /** Whether a statement of the host's role allows the call. The template has no Deny statements for roles. */
-  allows(host: string, request: Request): boolean {
+  allows(host: string, request: Permission): boolean {
     return this.#statements(host).some((statement) => this.#grants(statement, request));
   }
 
-  #grants({ Effect, Action, Resource, Condition = {} }: Statement, request: Request): boolean {
+  #grants({ Effect, Action, Resource, Condition = {} }: Statement, request: Permission): boolean {
     return (
       Effect === 'Allow' &&
       list(Action).includes(request.action) &&
@@ -91,7 +85,7 @@ function matches(pattern: string, text: string): boolean {
 function holds(
   operator: string,
   wanted: Readonly<Record<string, unknown>>,
-  { context = {} }: Request,
+  { context = {} }: Permission,
 ): boolean {
   return Object.entries(wanted).every(([key, value]) => {
     const allowed = list(value);

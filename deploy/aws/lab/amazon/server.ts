@@ -1,84 +1,53 @@
 /** Serves the instance metadata (IMDSv2) and, at the same address, the calls of the aws command. */
+import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import type { Instance } from '../machine/instance.js';
-import { REGION } from '../template/deployment.js';
-import type { Account } from './fleet.js';
+import { REGION } from '../../fake-aws/account.js';
+import type { Account } from '../../fake-aws/account.js';
 import { Arguments, CallError } from '../../fake-aws/arguments.js';
-import { CALLS } from '../../fake-aws/commands.js';
-import { OperatorCalls } from './operator-calls.js';
+import { callAws } from '../../fake-aws/commands.js';
+import type { Fleet, InstanceFacts, Permission } from '../../fake-aws/commands.js';
+import type { Policies } from './policies.js';
 
 const TOKEN = 'the-lab-gave-this-token';
 const TOKEN_HEADER = 'x-aws-ec2-metadata-token';
 
-export class AmazonServer {
-  /** Every call so far: its caller and its arguments. */
-  readonly log: string[] = [];
-  readonly #account: Account;
-  readonly #operator = new OperatorCalls();
-
-  constructor(account: Account) {
-    this.#account = account;
-  }
-
-  async listen(address: string): Promise<Server> {
-    const server = createServer((request, response) => {
-      this.#answer(request, response).catch((error: unknown) => {
-        response.statusCode = 500;
-        response.setHeader('x-exit-status', '255');
-        response.end(String(error));
-      });
-    });
-    // A command may wait for as long as an instance takes to start.
-    server.requestTimeout = 0;
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(80, address, resolve);
-    });
-    return server;
-  }
-
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+/** A request from the address of an instance has the role of that instance. Any other caller is the operator. */
+export async function serveAws(
+  address: string,
+  account: Account,
+  fleet: Fleet,
+  policies: Policies,
+): Promise<void> {
+  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const url = new URL(request.url ?? '/', 'http://metadata');
-    const caller = this.#account.byAddress(request.socket.remoteAddress ?? '') ?? null;
-    if (url.pathname === '/aws') await this.#call(request, response, url, caller);
-    else metadata(request, response, url.pathname, caller);
-  }
-
-  async #call(
-    request: IncomingMessage,
-    response: ServerResponse,
-    url: URL,
-    caller: Instance | null,
-  ): Promise<void> {
-    const body = await buffer(request);
-    const words = JSON.parse(url.searchParams.get('words') ?? '[]') as string[];
-    this.log.push(`${caller?.settings.host ?? 'operator'}: ${words.join(' ').slice(0, 500)}`);
-    try {
-      const answer = await this.#run(words, caller, body);
-      response.setHeader('x-exit-status', '0');
-      response.end(answer);
-    } catch (error) {
-      const status = error instanceof CallError ? error.status : 255;
-      response.setHeader('x-exit-status', String(status));
-      response.end(error instanceof Error ? error.message : String(error));
+    const caller = fleet.running().find((each) => each.address === request.socket.remoteAddress);
+    if (url.pathname !== '/aws') {
+      metadata(request, response, url.pathname, caller);
+      return;
     }
+    const words = JSON.parse(url.searchParams.get('words') ?? '[]') as string[];
+    const body = await buffer(request);
+    const files = words[0] === 's3' ? {} : (JSON.parse(body.toString()) as Record<string, string>);
+    const allows = caller && ((needed: Permission) => policies.allows(caller.host, needed));
+    const output = await callAws({
+      account,
+      fleet,
+      args: new Arguments(words, files),
+      body,
+      allows,
+    });
+    response.setHeader('x-exit-status', 0).end(output);
   }
-
-  #run(
-    words: readonly string[],
-    caller: Instance | null,
-    body: Buffer,
-  ): string | Buffer | Promise<string | Buffer> {
-    const isUpload = words[0] === 's3';
-    const files = isUpload ? {} : (JSON.parse(body.toString()) as Record<string, string>);
-    const args = new Arguments(words, files);
-    const name = `${args.service} ${args.verb}`;
-    const call = CALLS[name] ?? (caller === null ? this.#operator.calls[name] : undefined);
-    if (call === undefined) throw new CallError(252, `the stand-in does not know: aws ${name}`);
-    return call({ account: this.#account, caller, args, body });
-  }
+  // There is no timeout, because a command may wait for as long as an instance takes to start.
+  const server = createServer({ requestTimeout: 0 }, (request, response) => {
+    answer(request, response).catch((error: unknown) => {
+      response.setHeader('x-exit-status', error instanceof CallError ? error.status : 255);
+      response.end(String(error));
+    });
+  });
+  await once(server.listen(80, address), 'listening');
 }
 
 /** Requires a token, as the template does for every instance. */
@@ -86,23 +55,23 @@ function metadata(
   request: IncomingMessage,
   response: ServerResponse,
   path: string,
-  caller: Instance | null,
+  caller: InstanceFacts | undefined,
 ): void {
   const end = (status: number, text: string) => {
     response.statusCode = status;
     response.end(text);
   };
-  if (caller === null) {
+  if (caller === undefined) {
     end(404, '');
   } else if (request.method === 'PUT' && path === '/latest/api/token') {
     end(200, TOKEN);
   } else if (request.headers[TOKEN_HEADER] !== TOKEN) {
     end(401, '');
   } else {
-    const { id, card, zone } = caller.settings;
+    const { id, address, zone } = caller;
     const found = new Map([
       ['instance-id', id],
-      ['local-ipv4', card.address],
+      ['local-ipv4', address],
       ['placement/region', REGION],
       ['placement/availability-zone', zone],
     ]).get(path.replace('/latest/meta-data/', ''));

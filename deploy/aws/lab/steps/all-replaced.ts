@@ -9,10 +9,10 @@ export const allReplaced: Step = {
   async run(lab) {
     await lab.client.must('relevo set before-the-stop kept');
     const names = lab.deployment.hosts.map(({ name }) => name);
-    lab.account.keepsCount = false;
-    for (const name of names) await lab.account.terminate(lab.host(name));
-    lab.account.keepsCount = true;
-    const instances = await Promise.all(names.map((name) => lab.account.launch(name)));
+    lab.fleet.keepsCount = false;
+    for (const name of names) await lab.fleet.terminate(lab.host(name).settings.id);
+    lab.fleet.keepsCount = true;
+    const instances = await Promise.all(names.map((name) => lab.fleet.launch(name)));
     await Promise.all(instances.map((instance) => instance.booted()));
     await lab.whole();
     assert.equal(await lab.client.must('relevo get before-the-stop'), 'kept');

@@ -9,7 +9,7 @@ export const boot: Step = {
   async run(lab) {
     const begun = performance.now();
     const { hosts } = lab.deployment;
-    const instances = await Promise.all(hosts.map(({ name }) => lab.account.launch(name)));
+    const instances = await Promise.all(hosts.map(({ name }) => lab.fleet.launch(name)));
     await Promise.all(instances.map((instance) => instance.booted()));
     const seconds = ((performance.now() - begun) / 1000).toFixed(1);
     await lab.whole();
@@ -29,7 +29,7 @@ export const boot: Step = {
     }
     await until('the state of all nodes is existing', 30_000, () => {
       const states = lab.nodes.map((node) =>
-        lab.account.parameters.get(`/relevo/relevo/${node}/state`),
+        lab.deployment.account.parameter(`/relevo/relevo/${node}/state`),
       );
       return states.every((state) => state === 'existing') ? true : undefined;
     });

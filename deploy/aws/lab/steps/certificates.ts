@@ -20,7 +20,7 @@ function shownAt(lab: Lab): readonly (readonly [from: string, to: string, port: 
 async function serials(lab: Lab): Promise<readonly string[]> {
   return Promise.all(
     shownAt(lab).map(([from, to, port]) => {
-      const dial = `openssl s_client -connect ${to}.${lab.deployment.domain}:${port}`;
+      const dial = `openssl s_client -connect ${to}.${lab.deployment.cluster}.internal:${port}`;
       const line = `${dial} </dev/null 2>/dev/null | openssl x509 -noout -serial`;
       return lab.host(from).must(line);
     }),

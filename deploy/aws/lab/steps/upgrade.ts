@@ -31,7 +31,7 @@ export const upgrade: Step = {
     await lab.operator(lab.runbooks.take('upgrade'), { ARTEFACT: next.file });
     const measurements = checked(await load.end());
     await runs(lab, next.sha256);
-    assert.equal(lab.deployment.parameters.ArtefactSha256, next.sha256);
+    assert.equal(lab.deployment.parameters['ArtefactSha256'], next.sha256);
     const said = await lab.client.must('relevo --version');
     assert.match(said, new RegExp(NEXT_VERSION.replaceAll('.', '\\.')));
     await lab.whole();

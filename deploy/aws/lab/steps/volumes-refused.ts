@@ -8,12 +8,12 @@ const FOREIGN = 4;
 
 /** Boots the node with its current volume, and checks that it refuses the volume and starts no service. */
 async function isRefused(lab: Lab, node: string, status: number, said: RegExp): Promise<void> {
-  const instance = await lab.account.launch(node);
+  const instance = await lab.fleet.launch(node);
   await assert.rejects(instance.booted());
   assert.equal(instance.bootStatus(), status, instance.bootLog());
   assert.match(instance.bootLog(), said);
   assert.notEqual((await instance.run('systemctl is-active relevo-node')).status, 0);
-  await lab.account.terminate(instance);
+  await lab.fleet.terminate(instance.settings.id);
 }
 
 export const volumesRefused: Step = {
@@ -25,8 +25,8 @@ export const volumesRefused: Step = {
     const leader = await lab.leader();
     const node = lab.nodes.find((name) => name !== leader) ?? '';
     const own = lab.volumes.of(node);
-    lab.account.keepsCount = false;
-    await lab.account.terminate(lab.host(node));
+    lab.fleet.keepsCount = false;
+    await lab.fleet.terminate(lab.host(node).settings.id);
     const blank = await lab.volumes.make(own.id, node, own.sizeGiB);
     await isRefused(lab, node, BLANK, new RegExp(`empty, but ${node} already had data. Refused`));
     const { status } = await lab.tryOperator(`blkid -p ${blank.device}`);
@@ -34,8 +34,8 @@ export const volumesRefused: Step = {
     await must('mkfs.ext4', ['-q', '-L', 'relevo-other', blank.device]);
     await isRefused(lab, node, FOREIGN, /relevo-other/);
     lab.volumes.put(own);
-    lab.account.keepsCount = true;
-    await (await lab.account.launch(node)).booted();
+    lab.fleet.keepsCount = true;
+    await (await lab.fleet.launch(node)).booted();
     await lab.whole();
     await lab.equalFiles();
     return `${node} stopped with exit codes 3 and 4, and works again with its own volume`;

@@ -4,20 +4,23 @@
  */
 import { App } from 'aws-cdk-lib';
 import { addChecks, addStacks } from '../lib/app.js';
-import { placeOf, planOf } from '../lib/plan.js';
-import { profileOf } from '../lib/profile.js';
+import { parseNetwork, createPlan } from '../lib/plan.js';
+import { getProfile } from '../lib/profile.js';
 
 const app = new App();
-const given = (name: string, otherwise: string): string => {
+const readContext = (name: string, otherwise: string): string => {
   const value: unknown = app.node.tryGetContext(name);
   return typeof value === 'string' || typeof value === 'number' ? String(value) : otherwise;
 };
-const plan = planOf(
-  given('cluster', 'relevo'),
-  profileOf(given('profile', 'minimal')),
-  Number(given('nodes', '3')),
-  placeOf(given('vpc', ''), given('subnets', '')),
-  { instanceType: given('instanceType', ''), instanceProfile: given('instanceProfile', '') },
+const plan = createPlan(
+  readContext('cluster', 'relevo'),
+  getProfile(readContext('profile', 'minimal')),
+  Number(readContext('nodes', '3')),
+  parseNetwork(readContext('vpc', ''), readContext('subnets', '')),
+  {
+    instanceType: readContext('instanceType', ''),
+    instanceProfile: readContext('instanceProfile', ''),
+  },
 );
 addStacks(app, plan);
 addChecks(app);

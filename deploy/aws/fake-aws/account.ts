@@ -2,7 +2,7 @@
  * The state of the fake AWS account: its stacks, their resources, DNS records and the objects in its bucket. Stacks create, retain
  * and delete resources as their templates say, and pass through CloudFormation's states. commands.ts reads and changes this state.
  */
-import { decided } from '../lib/resources.js';
+import { applyConditions } from '../lib/resources.js';
 import type { Resource, Template } from '../lib/resources.js';
 import { refuse } from './arguments.js';
 
@@ -122,7 +122,9 @@ export class Account {
       events: [[name, 'CREATE_IN_PROGRESS', 'User Initiated']],
     };
     this.stacks.set(name, stack);
-    for (const [logicalId, resource] of Object.entries(decided(template, parameters).Resources)) {
+    for (const [logicalId, resource] of Object.entries(
+      applyConditions(template, parameters).Resources,
+    )) {
       const failure = this.#create(stack, logicalId, resource);
       if (failure === null) continue;
       stack.events.push([logicalId, 'CREATE_FAILED', failure]);

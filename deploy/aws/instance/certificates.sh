@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Copies this host's certificates to /etc/relevo/tls: certificates.sh [FOLDER]
-# Without a folder they come from the parameter store, also daily by a timer. The service loads new files by itself.
+# Copies this host's certificates to /etc/relevo/tls: certificates.sh [DIR]
+# Without a directory they come from the parameter store, also daily by a timer. The service loads new files by itself.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)

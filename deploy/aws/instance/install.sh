@@ -20,7 +20,7 @@ NODES are the private addresses of all nodes, in the same order on every host:
 172.31.0.11,172.31.0.12,172.31.0.13. PROXIES are the private addresses of the proxies.
 
   --plaintext            use no certificates: everyone who can reach the ports can read and write
-  --certificates FOLDER  use TLS, with the folder that "relevo certs" made for this host
+  --certificates DIR     use TLS, with the directory that "relevo certs" made for this host
   --join                 join a cluster that already runs, after "relevo member add"
   --artefact FILE|URL    default: the newest relevo-*.tgz next to this script
   --sha256 SUM           the checksum of the artefact; a URL needs it, and so does a file of another user
@@ -76,7 +76,7 @@ must_be_installed() {
   [[ -e $INSTALLED/current ]] || fail 1 'Relevo is not installed on this host; see bash install.sh --help'
 }
 
-# unpack ARTEFACT SUM: sets RELEASE to a folder that is named after the checksum, and only exists when it is complete.
+# unpack ARTEFACT SUM: sets RELEASE to a directory that is named after the checksum, and only exists when it is complete.
 unpack() {
   local artefact=$1 sum=${2,,} found
   [[ -n $artefact ]] || artefact=$(artefact_next_to_script)
@@ -105,14 +105,14 @@ unpack() {
     fail 1 "cannot unpack ${artefact%%\?*}; it must be the file that npm run artefact makes"
   fi
   chmod -R go=rX "$WORK/release"
-  # Otherwise a power cut can leave the folder with empty files, and an empty script succeeds.
+  # Otherwise a power cut can leave the directory with empty files, and an empty script succeeds.
   sync -f "$WORK/release"
   mv -T "$WORK/release" "$RELEASE"
   rm -rf "$WORK"
 }
 
 # must_be_trusted PATH...: the artefact runs as root. So only root, the user of sudo and the owner of this script may have
-# written it. In a folder like /tmp, everybody can add files.
+# written it. In a directory like /tmp, everybody can add files.
 must_be_trusted() {
   local path trusted=" 0 $EUID ${SUDO_UID:-0} " remedy='name your artefact with --artefact FILE --sha256 SUM'
   if [[ -f $SCRIPT ]]; then trusted+="$(stat -L -c %u -- "$SCRIPT") "; fi
@@ -126,10 +126,10 @@ must_be_trusted() {
 }
 
 artefact_next_to_script() {
-  local folder
-  folder=$(dirname "$0")
-  compgen -G "$folder/relevo-[0-9]*.tgz" | sort -V | tail -n 1 | grep . ||
-    fail 2 "there is no relevo-*.tgz in $(cd "$folder" && pwd); copy it from dist/artefact, or use --artefact"
+  local directory
+  directory=$(dirname "$0")
+  compgen -G "$directory/relevo-[0-9]*.tgz" | sort -V | tail -n 1 | grep . ||
+    fail 2 "there is no relevo-*.tgz in $(cd "$directory" && pwd); copy it from dist/artefact, or use --artefact"
 }
 
 fetch() {

@@ -1,11 +1,11 @@
-// parameters-to-files.mjs FOLDER: reads the output of `aws ssm get-parameters-by-path --output json`, and writes each
+// parameters-to-files.mjs DIR: reads the output of `aws ssm get-parameters-by-path --output json`, and writes each
 // value to a file. The last part of the parameter's name is the file's name.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
 
-const [folder = '.'] = process.argv.slice(2);
+const [directory = '.'] = process.argv.slice(2);
 const { Parameters: parameters } = JSON.parse(await text(process.stdin));
 if (parameters.length === 0) {
   console.error(
@@ -19,5 +19,7 @@ for (const { Name: path, Value: value } of parameters) {
     console.error(`relevo: ${path} is neither a certificate nor a key`);
     process.exit(1);
   }
-  writeFileSync(join(folder, name), value.endsWith('\n') ? value : `${value}\n`, { mode: 0o600 });
+  writeFileSync(join(directory, name), value.endsWith('\n') ? value : `${value}\n`, {
+    mode: 0o600,
+  });
 }

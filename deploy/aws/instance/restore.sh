@@ -34,15 +34,15 @@ main() {
   say "$NAME now belongs to $new_name; start $unit after you have restored all hosts"
 }
 
-# Restore into a folder on the same file system first, so that one rename activates the new data.
+# Restore into a directory on the same file system first, so that one rename activates the new data.
 replace_data() {
   local url=$1 new_name=$2 work
   work=$(mktemp -d "$DATA_ROOT/restore-XXXXXX")
-  # shellcheck disable=SC2064 # the folder's name as it is now
+  # shellcheck disable=SC2064 # the directory's name as it is now
   trap "rm -rf '$work'" EXIT
   aws s3 cp --only-show-errors "$url" "$work/backup.jsonl.gz"
   gunzip "$work/backup.jsonl.gz"
-  # The folder's .env says which node this is. Environment variables override it.
+  # The directory's .env says which node this is. Environment variables override it.
   (
     cd "$SETTINGS/relevo-node"
     CLUSTER_NAME=$new_name "$COMMAND" \

@@ -1,8 +1,11 @@
-/** What differs between accounts: whether the stack may create roles, and which instances it may start. */
+/**
+ * Adapts the hosts' stack to restricted accounts, such as those of AWS Academy, which may not create roles and may start only
+ * some instance types. These choices are CloudFormation parameters, so the committed template works in such accounts too.
+ */
 import { Aspects, CfnCondition, CfnParameter, CfnResource, Fn } from 'aws-cdk-lib';
 import type { Stack } from 'aws-cdk-lib';
 import type { IConstruct } from 'constructs';
-import { imageOf } from './plan.js';
+import { imageParameterName } from './plan.js';
 import type { Plan } from './plan.js';
 
 /** The parameters of the hosts' stack that adapt it to an account. The plan gives their defaults. */
@@ -21,7 +24,7 @@ export class AccountParameters {
     this.imageId = new CfnParameter(stack, 'ImageId', {
       type: 'AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>',
       description: 'Amazon Linux 2023. The name ends with arm64 or x86_64, to match InstanceType',
-      default: imageOf(instanceType || profile.node.type),
+      default: imageParameterName(instanceType || profile.node.type),
     }).valueAsString;
     this.#instanceProfile = new CfnParameter(stack, 'InstanceProfile', {
       description:
@@ -41,12 +44,12 @@ export class AccountParameters {
     });
   }
 
-  /** `own` is the type that the profile has for the host. */
-  instanceType(own: string): string {
-    return Fn.conditionIf(this.#hasOwnTypes.logicalId, own, this.#instanceType).toString();
+  /** Returns an expression for a host's type: the parameter InstanceType, or `defaultType` if that is empty. */
+  instanceType(defaultType: string): string {
+    return Fn.conditionIf(this.#hasOwnTypes.logicalId, defaultType, this.#instanceType).toString();
   }
 
-  /** The property IamInstanceProfile of a launch template. */
+  /** Returns the IamInstanceProfile of a launch template: the existing profile if one is given, and otherwise `ownArn`. */
   instanceProfile(ownArn: string): unknown {
     const existing = { Name: this.#instanceProfile };
     return Fn.conditionIf(this.#createsRoles.logicalId, { Arn: ownArn }, existing);

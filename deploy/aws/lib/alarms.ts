@@ -1,4 +1,7 @@
-/** The alarms for an operator. The metrics come from the agents on the hosts, and from AWS itself. */
+/**
+ * The CloudWatch alarms of the hosts' stack: an unhealthy node or proxy, a full disk, and a missing backup. Each alarm names
+ * its runbook, and notifies one SNS topic. The metrics come from the agents on the hosts, and from AWS itself.
+ */
 import { Aws, CfnCondition, Duration, Fn } from 'aws-cdk-lib';
 import { Alarm, ComparisonOperator, Metric, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
 import type { AlarmProps } from 'aws-cdk-lib/aws-cloudwatch';
@@ -24,10 +27,10 @@ export class Alarms extends Construct {
     this.#allowAlarms();
     this.#subscribe(email);
     for (const { name } of plan.nodes) {
-      this.#unhealthy(name);
-      this.#fullDisk(name);
+      this.#addHealthAlarm(name);
+      this.#addDiskAlarm(name);
     }
-    this.#noBackup();
+    this.#addBackupAlarm();
   }
 
   get topicArn(): string {
@@ -35,7 +38,7 @@ export class Alarms extends Construct {
   }
 
   watchBalancer({ targets, balancer }: ProxyBalancer): void {
-    this.#alarm('UnhealthyProxy', {
+    this.#addAlarm('UnhealthyProxy', {
       alarmDescription: 'A proxy is not ready. See docs/runbooks/replace-host.md',
       metric: new Metric({
         namespace: 'AWS/NetworkELB',
@@ -53,7 +56,7 @@ export class Alarms extends Construct {
     });
   }
 
-  /** The policy of `enforceSSL` replaces the default policy of the topic, which allowed this. */
+  /** Lets CloudWatch publish to the topic. The default policy allows that, but `enforceSSL` replaces it. */
   #allowAlarms(): void {
     this.#topic.addToResourcePolicy(
       new PolicyStatement({
@@ -77,11 +80,11 @@ export class Alarms extends Construct {
     });
   }
 
-  /** With three nodes, writes stop if one more fails. A node that sends no metrics is not healthy either. */
-  #unhealthy(host: string): void {
-    this.#alarm(`Unhealthy-${host}`, {
+  /** One unhealthy node is worth an alarm, because with three nodes a second failure stops all writes. */
+  #addHealthAlarm(host: string): void {
+    this.#addAlarm(`Unhealthy-${host}`, {
       alarmDescription: `${host} is not healthy, or sends no metrics. Run relevo cluster, and see docs/runbooks/README.md`,
-      metric: this.#ofHost('relevo_node_healthy', host, 'Minimum'),
+      metric: this.#hostMetric('relevo_node_healthy', host, 'Minimum'),
       threshold: 1,
       evaluationPeriods: 3,
       comparisonOperator: ComparisonOperator.LESS_THAN_THRESHOLD,
@@ -89,18 +92,18 @@ export class Alarms extends Construct {
     });
   }
 
-  #fullDisk(host: string): void {
-    this.#alarm(`DiskFull-${host}`, {
+  #addDiskAlarm(host: string): void {
+    this.#addAlarm(`DiskFull-${host}`, {
       alarmDescription: `A disk of ${host} is more than ${DISK_PERCENT_MAX}% full. See docs/runbooks/grow-volume.md`,
-      metric: this.#ofHost('disk_used_percent', host, 'Maximum'),
+      metric: this.#hostMetric('disk_used_percent', host, 'Maximum'),
       threshold: DISK_PERCENT_MAX,
       evaluationPeriods: 5,
       comparisonOperator: ComparisonOperator.GREATER_THAN_THRESHOLD,
     });
   }
 
-  #noBackup(): void {
-    this.#alarm('NoBackup', {
+  #addBackupAlarm(): void {
+    this.#addAlarm('NoBackup', {
       alarmDescription: 'There was no backup for a day. See docs/runbooks/backup-restore.md',
       metric: new Metric({
         namespace: NAMESPACE,
@@ -116,18 +119,18 @@ export class Alarms extends Construct {
     });
   }
 
-  #ofHost(metricName: string, host: string, statistic: string): Metric {
+  #hostMetric(metricName: string, host: string, statistic: string): Metric {
     return new Metric({
       namespace: NAMESPACE,
       metricName,
-      // Not `host`: the CloudWatch agent sets and removes that dimension by itself.
+      // The dimension is not called `host`, because the CloudWatch agent sets and removes that one by itself.
       dimensionsMap: { cluster: this.#plan.cluster, host_name: host },
       statistic,
       period: Duration.minutes(1),
     });
   }
 
-  #alarm(id: string, props: AlarmProps): void {
+  #addAlarm(id: string, props: AlarmProps): void {
     new Alarm(this, id, props).addAlarmAction(new SnsAction(this.#topic));
   }
 }

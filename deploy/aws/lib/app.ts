@@ -1,4 +1,7 @@
-/** Both stacks of a cluster, with the checks that run at every synthesis. */
+/**
+ * Assembles the CDK app of a cluster, for `cdk synth` and for relevo-aws. There are two stacks, so that the hosts can be
+ * deleted while the data stays.
+ */
 import { BootstraplessSynthesizer, Validations } from 'aws-cdk-lib';
 import type { App } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
@@ -12,21 +15,21 @@ export interface Stacks {
   readonly hosts: ClusterStack;
 }
 
-/** No account and no region, so the templates are the same everywhere and need no lookups. */
+/** Adds both stacks. They name no account and no region, so the templates are the same everywhere and need no lookups. */
 export function addStacks(app: App, plan: Plan): Stacks {
-  const named = (stackName: string) => ({
+  const stackProps = (stackName: string) => ({
     stackName,
     // The account needs no CDK bootstrap: the templates are self-contained, and need only their parameters.
     synthesizer: new BootstraplessSynthesizer(),
     tags: { 'relevo:cluster': plan.cluster },
   });
-  const data = new DataStack(app, 'Data', plan, named(dataStackName(plan)));
-  const hosts = new ClusterStack(app, 'Hosts', plan, named(clusterStackName(plan)));
+  const data = new DataStack(app, 'Data', plan, stackProps(dataStackName(plan)));
+  const hosts = new ClusterStack(app, 'Hosts', plan, stackProps(clusterStackName(plan)));
   hosts.addStackDependency(data);
   return { data, hosts };
 }
 
-/** The rules of cdk-nag. The validation of AWS is switched on in cdk.json. */
+/** Adds the security rules of cdk-nag. cdk.json enables AWS's own validation. */
 export function addChecks(app: App): void {
   Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
 }

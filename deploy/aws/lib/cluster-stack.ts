@@ -1,4 +1,7 @@
-/** The hosts and all that they need. This stack can be deleted, because the data is in the data stack. */
+/**
+ * The hosts' stack: the instances of nodes, proxies and the client, with their network, roles, logs and alarms. It can be
+ * deleted and created again without loss, because the volumes and backups are in the data stack (data-stack.ts).
+ */
 import { CfnOutput, CfnParameter, Fn, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import type { StackProps } from 'aws-cdk-lib';
 import { LogGroup } from 'aws-cdk-lib/aws-logs';
@@ -6,7 +9,7 @@ import type { Construct } from 'constructs';
 import { AccountParameters } from './account.js';
 import { Alarms } from './alarms.js';
 import { HostGroup } from './host-group.js';
-import { allowBackups, allowNode, hostRole } from './iam.js';
+import { allowBackups, allowNode, createHostRole } from './iam.js';
 import type { RoleDependencies } from './iam.js';
 import { ProxyBalancer } from './load-balancer.js';
 import { Network } from './network.js';
@@ -14,6 +17,7 @@ import { exportName, logGroupName, parameterPath, volumePath } from './plan.js';
 import type { Host, NodePlan, Plan } from './plan.js';
 import type { Artefact } from './user-data.js';
 
+/** The device name under which a node attaches its data volume. */
 const DEVICE = '/dev/sdf';
 
 export class ClusterStack extends Stack {
@@ -31,10 +35,14 @@ export class ClusterStack extends Stack {
     this.#plan = plan;
     this.#artefact = {
       bucketName: Fn.importValue(exportName(plan, 'bucket')),
-      key: this.#parameter('ArtefactKey', 'Path of the artefact in the bucket of the data stack', {
-        allowedPattern: 'artefacts/[A-Za-z0-9./_-]+\\.tgz',
-      }),
-      sha256: this.#parameter(
+      key: this.#addParameter(
+        'ArtefactKey',
+        'Path of the artefact in the bucket of the data stack',
+        {
+          allowedPattern: 'artefacts/[A-Za-z0-9./_-]+\\.tgz',
+        },
+      ),
+      sha256: this.#addParameter(
         'ArtefactSha256',
         'SHA-256 checksum of the artefact; hosts refuse any other file',
         {
@@ -43,7 +51,7 @@ export class ClusterStack extends Stack {
       ),
     };
     this.#account = new AccountParameters(this, plan);
-    this.#clusterName = this.#parameter(
+    this.#clusterName = this.#addParameter(
       'ClusterName',
       'The setting CLUSTER_NAME; it changes after a restore',
       {
@@ -51,7 +59,7 @@ export class ClusterStack extends Stack {
         default: plan.cluster,
       },
     );
-    this.#tls = this.#parameter(
+    this.#tls = this.#addParameter(
       'Tls',
       'on: connections between hosts use TLS, with certificates made by relevo-aws',
       {
@@ -61,32 +69,32 @@ export class ClusterStack extends Stack {
     );
     this.#logs = new LogGroup(this, 'Logs', {
       logGroupName: logGroupName(plan),
-      retention: plan.profile.logsKept,
+      retention: plan.profile.logRetention,
       removalPolicy: RemovalPolicy.DESTROY,
     });
     this.#network = new Network(this, 'Network', plan, this.#logs);
     this.#dependencies = {
       bucketName: this.#artefact.bucketName,
-      zoneId: this.#network.names.hostedZoneId,
+      zoneId: this.#network.hostedZone.hostedZoneId,
       logGroupName: logGroupName(plan),
-      shownBucket: exportName(plan, 'bucket'),
+      bucketExportName: exportName(plan, 'bucket'),
       volumes: new Map(plan.nodes.map(({ name }) => [name, this.#volumeParameter(name)])),
     };
-    for (const node of plan.nodes) this.#node(node);
-    const proxies = plan.proxies.map((proxy) => this.#proxy(proxy));
-    this.#client();
-    this.#watch(proxies);
+    for (const node of plan.nodes) this.#addNode(node);
+    const proxies = plan.proxies.map((proxy) => this.#addProxy(proxy));
+    this.#addClient();
+    this.#addAlarmsAndBalancer(proxies);
     new CfnOutput(this, 'ClientsGroup', { value: this.#network.clients.securityGroupId });
-    new CfnOutput(this, 'ZoneId', { value: this.#network.names.hostedZoneId });
-    new CfnOutput(this, 'NetworkOf', { value: plan.place?.vpcId ?? 'own' });
+    new CfnOutput(this, 'ZoneId', { value: this.#network.hostedZone.hostedZoneId });
+    new CfnOutput(this, 'NetworkOf', { value: plan.existingNetwork?.vpcId ?? 'own' });
     new CfnOutput(this, 'Endpoints', { value: plan.endpointsSetting });
   }
 
-  #node(node: NodePlan): void {
-    const role = hostRole(this, this.#plan, node, this.#dependencies);
+  #addNode(node: NodePlan): void {
+    const role = createHostRole(this, this.#plan, node, this.#dependencies);
     allowNode(role, this.#plan, node, this.#dependencies);
     new HostGroup(this, {
-      ...this.#common(node, {
+      ...this.#commonSettings(node, {
         ROLE: node.role,
         NODE_ID: String(node.id),
         NODES: this.#plan.nodesSetting,
@@ -99,46 +107,50 @@ export class ClusterStack extends Stack {
     });
   }
 
-  /** Read again at each deployment. */
+  /** CloudFormation reads the volume's id from the parameter store at each deployment, so a lost volume can be replaced. */
   #volumeParameter(node: string): string {
-    return this.#parameter(`Volume${node}`, `Volume of ${node}, from the parameter store`, {
+    return this.#addParameter(`Volume${node}`, `Volume of ${node}, from the parameter store`, {
       type: 'AWS::SSM::Parameter::Value<AWS::EC2::Volume::Id>',
       default: volumePath(this.#plan, node),
     });
   }
 
-  #proxy(proxy: Host): HostGroup {
+  #addProxy(proxy: Host): HostGroup {
     const { profile, cluster, nodesSetting } = this.#plan;
-    const role = hostRole(this, this.#plan, proxy, this.#dependencies);
+    const role = createHostRole(this, this.#plan, proxy, this.#dependencies);
     allowBackups(role, this.#plan, proxy, this.#dependencies);
-    const own = {
+    const roleConfiguration = {
       ROLE: 'proxy',
       NODES: nodesSetting,
       BACKUP_URL: `s3://${this.#dependencies.bucketName}/backups/${cluster}/${proxy.name}`,
     };
     return new HostGroup(this, {
-      ...this.#common(proxy, own),
+      ...this.#commonSettings(proxy, roleConfiguration),
       machine: profile.proxy,
       group: this.#network.proxies,
       role,
     });
   }
 
-  #client(): void {
+  #addClient(): void {
     const { client, profile } = this.#plan;
     if (client === null || profile.client === null) return;
     new HostGroup(this, {
-      ...this.#common(client, { ROLE: 'client' }),
+      ...this.#commonSettings(client, { ROLE: 'client' }),
       machine: profile.client,
       group: this.#network.clients,
-      role: hostRole(this, this.#plan, client, this.#dependencies),
+      role: createHostRole(this, this.#plan, client, this.#dependencies),
     });
   }
 
-  #watch(proxies: readonly HostGroup[]): void {
-    const email = this.#parameter('AlarmEmail', 'The address that gets the alarms; empty: none', {
-      default: '',
-    });
+  #addAlarmsAndBalancer(proxies: readonly HostGroup[]): void {
+    const email = this.#addParameter(
+      'AlarmEmail',
+      'The address that gets the alarms; empty: none',
+      {
+        default: '',
+      },
+    );
     const alarms = new Alarms(this, 'Alarms', this.#plan, email);
     new CfnOutput(this, 'AlarmTopic', { value: alarms.topicArn });
     if (!this.#plan.profile.hasLoadBalancer) return;
@@ -146,7 +158,7 @@ export class ClusterStack extends Stack {
   }
 
   /** The configuration and resources that all kinds of host get. */
-  #common(host: Host, own: Readonly<Record<string, string>>) {
+  #commonSettings(host: Host, roleConfiguration: Readonly<Record<string, string>>) {
     return {
       plan: this.#plan,
       host,
@@ -155,7 +167,7 @@ export class ClusterStack extends Stack {
       logs: this.#logs,
       artefact: this.#artefact,
       configuration: {
-        ...own,
+        ...roleConfiguration,
         NAME: host.name,
         CLUSTER: this.#plan.cluster,
         CLUSTER_NAME: this.#clusterName,
@@ -169,7 +181,7 @@ export class ClusterStack extends Stack {
     };
   }
 
-  #parameter(
+  #addParameter(
     id: string,
     description: string,
     rest: ConstructorParameters<typeof CfnParameter>[2],

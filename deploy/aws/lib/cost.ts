@@ -1,5 +1,5 @@
-/** What a deployment costs, from its templates and list prices. */
-import { hostsOf, volumesOf } from './facts.js';
+/** Estimates what a deployment costs, from its templates and AWS's list prices. `deploy` shows the result before it asks. */
+import { extractHosts, extractVolumes } from './facts.js';
 import { ofType } from './resources.js';
 import type { Templates } from './resources.js';
 
@@ -26,19 +26,21 @@ export const PRICES = {
   natHour: 0.045,
   gibMonth: 0.08,
   bucketGibMonth: 0.023,
-  /** For traffic between two zones. Each side pays half of it. */
+  /** The price of 1 GB between two zones, for sender and receiver together. */
   zoneGB: 0.02,
 } as const;
 
-/** Including the protocol overhead. */
+/** The size of a 1 KiB write on the network, including the protocol overhead. */
 const WRITE_BYTES = 1_400;
-/** Heartbeats and states between two hosts, when there are no requests. */
+/** The traffic of heartbeats and status messages between two hosts. */
 const IDLE_BYTES_A_SECOND = 4_000;
 
 export const HOURS_A_MONTH = 730;
+const SECONDS_AN_HOUR = 3_600;
+const GB = 1e9;
 
 export interface CostLine {
-  readonly what: string;
+  readonly label: string;
   readonly dollarsAnHour: number;
   /** Whether the cost continues after the hosts' stack is deleted. */
   readonly isKept: boolean;
@@ -48,48 +50,50 @@ export interface CostLine {
  * Estimates the cost for a given rate of 1 KiB writes. It leaves out reads, logs, backups and API requests, which
  * depend on use, and instances of a type that `PRICES` lacks.
  */
-export function costOf(templates: Templates, writesASecond: number): readonly CostLine[] {
+export function estimateCost(templates: Templates, writesASecond: number): readonly CostLine[] {
   const { hosts } = templates;
-  const machines = hostsOf(templates);
+  const machines = extractHosts(templates);
   const addresses = JSON.stringify(hosts).match(/"AssociatePublicIpAddress":true/g)?.length ?? 0;
   const nats = ofType(hosts, 'AWS::EC2::NatGateway').length;
   const balancers = ofType(hosts, 'AWS::ElasticLoadBalancingV2::LoadBalancer').length;
   const rootGiB = [...JSON.stringify(hosts).matchAll(/"VolumeSize":(\d+)/g)]
     .map(([, size]) => Number(size))
     .reduce((sum, size) => sum + size, 0);
-  const dataGiB = volumesOf(templates).reduce((sum, { sizeGiB }) => sum + sizeGiB, 0);
+  const dataGiB = extractVolumes(templates).reduce((sum, { sizeGiB }) => sum + sizeGiB, 0);
+  const bytesASecond = WRITE_BYTES * writesASecond + IDLE_BYTES_A_SECOND;
+  const gbAnHour = (countZoneCrossings(templates) * bytesASecond * SECONDS_AN_HOUR) / GB;
   const disk = (gib: number): number => (gib * PRICES.gibMonth) / HOURS_A_MONTH;
   return [
     ...machines.map(({ name, instanceType }) =>
-      gone(`${name}, ${instanceType}`, PRICES.hour[instanceType] ?? 0),
+      hostsLine(`${name}, ${instanceType}`, PRICES.hour[instanceType] ?? 0),
     ),
-    gone(`${addresses} public addresses`, addresses * PRICES.addressHour),
-    gone(`${nats} NAT gateways`, nats * PRICES.natHour),
-    gone(`${balancers} load balancers`, balancers * PRICES.balancerHour),
-    gone(
+    hostsLine(`${addresses} public addresses`, addresses * PRICES.addressHour),
+    hostsLine(`${nats} NAT gateways`, nats * PRICES.natHour),
+    hostsLine(`${balancers} load balancers`, balancers * PRICES.balancerHour),
+    hostsLine(
       `traffic between zones at ${writesASecond} writes a second`,
-      ((crossings(templates) * (WRITE_BYTES * writesASecond + IDLE_BYTES_A_SECOND) * 3_600) / 1e9) *
-        PRICES.zoneGB,
+      gbAnHour * PRICES.zoneGB,
     ),
-    gone(`${rootGiB} GiB of root disks`, disk(rootGiB)),
-    { what: `${dataGiB} GiB of data volumes`, dollarsAnHour: disk(dataGiB), isKept: true },
+    hostsLine(`${rootGiB} GiB of root disks`, disk(rootGiB)),
+    { label: `${dataGiB} GiB of data volumes`, dollarsAnHour: disk(dataGiB), isKept: true },
   ].filter(({ dollarsAnHour }) => dollarsAnHour > 0);
 }
 
 /** How often a write goes from one zone to another: to each follower, and from a proxy to the leader. */
-function crossings(templates: Templates): number {
-  const [leader, ...followers] = volumesOf(templates);
+function countZoneCrossings(templates: Templates): number {
+  const [leader, ...followers] = extractVolumes(templates);
   const isElsewhere = ({ zone }: { readonly zone: number }): boolean => zone !== leader?.zone;
-  const proxies = hostsOf(templates).filter(({ name }) => name.startsWith('proxy-'));
+  const proxies = extractHosts(templates).filter(({ name }) => name.startsWith('proxy-'));
   const share = proxies.filter(isElsewhere).length / Math.max(1, proxies.length);
   return followers.filter(isElsewhere).length + share;
 }
 
-export const total = (lines: readonly CostLine[]): number =>
+export const sumHourlyCost = (lines: readonly CostLine[]): number =>
   lines.reduce((sum, { dollarsAnHour }) => sum + dollarsAnHour, 0);
 
-const gone = (what: string, dollarsAnHour: number): CostLine => ({
-  what,
+/** Returns a line for a cost that ends when the hosts' stack is deleted. */
+const hostsLine = (label: string, dollarsAnHour: number): CostLine => ({
+  label,
   dollarsAnHour,
   isKept: false,
 });

@@ -1,6 +1,6 @@
 /**
- * The resources that outlive instances and the deployment: volumes, the bucket, and the state of each node. All are
- * retained when the stack is deleted.
+ * The data stack has the resources that must outlive the instances: a volume and a state for each node, and the bucket for
+ * artefacts and backups. The hosts' stack refers to them. CloudFormation retains them even if this stack is deleted.
  */
 import { CfnOutput, CfnParameter, Duration, Fn, RemovalPolicy, Stack, Tags } from 'aws-cdk-lib';
 import type { StackProps } from 'aws-cdk-lib';
@@ -12,8 +12,8 @@ import { acknowledge } from './acknowledge.js';
 import { exportName, parameterPath, volumePath, ZONES } from './plan.js';
 import type { NodePlan, Plan } from './plan.js';
 
-/** A failed creation leaves nothing: there is no data yet, and the next attempt needs the same names. */
-const KEPT = RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE;
+/** Only a failed creation deletes the resources, because they have no data yet, and the next attempt needs the same names. */
+const RETAIN = RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE;
 const BACKUP_DAYS = 35;
 const OLD_ARTEFACT_DAYS = 90;
 
@@ -31,59 +31,56 @@ export class DataStack extends Stack {
       description: `${ZONES} availability zones, such as eu-south-1a,eu-south-1b,eu-south-1c; never change their order`,
     });
     for (const node of plan.nodes) {
-      this.#volumeOf(node, this.#volume(node).attrVolumeId);
-      this.#state(node);
+      this.#storeVolumeId(node, this.#addVolume(node).attrVolumeId);
+      this.#storeNodeState(node);
     }
     for (let zone = 0; zone < ZONES; zone += 1) {
       this.#export(`zone-${zone}`, Fn.select(zone, this.#zones.valueAsList));
     }
-    this.#export('bucket', this.#bucket().bucketName);
+    this.#export('bucket', this.#addBucket().bucketName);
   }
 
-  #volume(node: NodePlan): CfnVolume {
+  #addVolume(node: NodePlan): CfnVolume {
     const volume = new CfnVolume(this, `Volume-${node.name}`, {
       availabilityZone: Fn.select(node.zone, this.#zones.valueAsList),
       size: this.#plan.profile.dataGiB,
       volumeType: 'gp3',
       encrypted: true,
     });
-    volume.applyRemovalPolicy(KEPT);
+    volume.applyRemovalPolicy(RETAIN);
     Tags.of(volume).add('Name', `${this.#plan.cluster} ${node.name}`);
     Tags.of(volume).add('relevo:cluster', this.#plan.cluster);
     Tags.of(volume).add('relevo:node', node.name);
     return volume;
   }
 
-  /**
-   * Not an export: CloudFormation refuses to change one that another stack uses, and a volume that is lost has to be
-   * replaced.
-   */
-  #volumeOf(node: NodePlan, id: string): void {
+  /** The id is a stored parameter, because a lost volume must be replaceable, and an export cannot change while it is used. */
+  #storeVolumeId(node: NodePlan, id: string): void {
     new StoredParameter(this, `VolumeOf-${node.name}`, {
       type: 'String',
       name: volumePath(this.#plan, node.name),
       value: id,
       description: 'The volume of this node',
-    }).applyRemovalPolicy(KEPT);
+    }).applyRemovalPolicy(RETAIN);
   }
 
-  /** `new` until the node reports that it has been part of a cluster: see instance/formed.sh. */
-  #state(node: NodePlan): void {
+  /** The state is `new` until the node has joined a cluster. Then instance/formed.sh sets it to `existing`. */
+  #storeNodeState(node: NodePlan): void {
     new StoredParameter(this, `State-${node.name}`, {
       type: 'String',
       name: `${parameterPath(this.#plan, node.name)}/state`,
       value: 'new',
       description: 'new: this node may use an empty volume; existing: it refuses one',
-    }).applyRemovalPolicy(KEPT);
+    }).applyRemovalPolicy(RETAIN);
   }
 
-  #bucket(): Bucket {
+  #addBucket(): Bucket {
     const bucket = new Bucket(this, 'Bucket', {
       versioned: true,
       encryption: BucketEncryption.S3_MANAGED,
       blockPublicAccess: BlockPublicAccess.BLOCK_ALL,
       enforceSSL: true,
-      removalPolicy: KEPT,
+      removalPolicy: RETAIN,
       lifecycleRules: [
         { prefix: 'backups/', expiration: Duration.days(BACKUP_DAYS) },
         { noncurrentVersionExpiration: Duration.days(OLD_ARTEFACT_DAYS) },

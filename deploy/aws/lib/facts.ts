@@ -1,11 +1,14 @@
-/** The hosts and connections of a template as simple data, for the picture, the tests and the lab's firewall. */
-import { decided, ofType } from './resources.js';
+/**
+ * Extracts the hosts, volumes and firewall rules of the templates as simple data. The diagram, the cost estimate, the tests and
+ * the lab use these facts, so they describe what would really be deployed.
+ */
+import { applyConditions, ofType } from './resources.js';
 import type { Resource, Template, Templates } from './resources.js';
 
 export interface HostFact {
   readonly name: string;
   readonly instanceType: string;
-  /** 0, 1 or 2. */
+  /** The index of its availability zone: 0, 1 or 2. */
   readonly zone: number;
   /** The logical id of its security group. */
   readonly group: string;
@@ -26,86 +29,89 @@ export interface IngressFact {
   readonly description: string;
 }
 
-type Tree = Readonly<Record<string, unknown>>;
+type JsonObject = Readonly<Record<string, unknown>>;
 
-const tree = (value: unknown): Tree => (value ?? {}) as Tree;
-const word = (value: unknown, otherwise: string): string =>
+const asObject = (value: unknown): JsonObject => (value ?? {}) as JsonObject;
+const asString = (value: unknown, otherwise: string): string =>
   typeof value === 'string' ? value : otherwise;
-const list = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
-const properties = (resource: Resource | undefined): Tree => tree(resource?.Properties);
+const asArray = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+const properties = (resource: Resource | undefined): JsonObject => asObject(resource?.Properties);
 
-/** The logical id that `{Ref}` or `{Fn::GetAtt}` names. */
-export function referred(value: unknown): string {
-  const { Ref: ref, 'Fn::GetAtt': attribute } = tree(value);
-  return word(ref ?? list(attribute)[0], 'none');
+/** Returns the logical id that a `Ref` or `Fn::GetAtt` names, or `none` for any other value. */
+export function findReference(value: unknown): string {
+  const { Ref: ref, 'Fn::GetAtt': attribute } = asObject(value);
+  return asString(ref ?? asArray(attribute)[0], 'none');
 }
 
 /** Renders a value as text. What CloudFormation would fill in appears as <NAME>. */
-export function shown(value: unknown): string {
+export function renderValue(value: unknown): string {
   if (typeof value === 'string') return value;
   const {
     'Fn::Join': join,
     'Fn::ImportValue': imported,
     'Fn::Base64': encoded,
     Ref: ref,
-  } = tree(value);
-  if (encoded !== undefined) return shown(encoded);
+  } = asObject(value);
+  if (encoded !== undefined) return renderValue(encoded);
   if (join !== undefined) {
-    const [separator, parts] = list(join);
-    return list(parts).map(shown).join(String(separator));
+    const [separator, parts] = asArray(join);
+    return asArray(parts).map(renderValue).join(String(separator));
   }
-  return `<${word(imported ?? ref, 'something')}>`;
+  return `<${asString(imported ?? ref, 'something')}>`;
 }
 
-const tag = (resource: Resource, key: string): string => {
-  const found = list(properties(resource)['Tags'])
-    .map(tree)
+const readTag = (resource: Resource, key: string): string => {
+  const found = asArray(properties(resource)['Tags'])
+    .map(asObject)
     .find((each) => each['Key'] === key);
-  return word(found?.['Value'], '');
+  return asString(found?.['Value'], '');
 };
 
-/** With the defaults of the parameters. */
-export function hostsOf(templates: Templates): readonly HostFact[] {
-  const hosts = decided(templates.hosts);
+/** Returns one host for each Auto Scaling group, assuming that all parameters have their defaults. */
+export function extractHosts(templates: Templates): readonly HostFact[] {
+  const hosts = applyConditions(templates.hosts);
   return ofType(hosts, 'AWS::AutoScaling::AutoScalingGroup').map(([, group]) => {
-    const launch = tree(properties(group)['LaunchTemplate'])['LaunchTemplateId'];
-    const data = tree(properties(hosts.Resources[referred(launch)])['LaunchTemplateData']);
-    const card = tree(list(data['NetworkInterfaces'])[0]);
-    const groups = list(card['Groups'] ?? data['SecurityGroupIds']);
+    const launch = asObject(properties(group)['LaunchTemplate'])['LaunchTemplateId'];
+    const data = asObject(properties(hosts.Resources[findReference(launch)])['LaunchTemplateData']);
+    const networkInterface = asObject(asArray(data['NetworkInterfaces'])[0]);
+    const groups = asArray(networkInterface['Groups'] ?? data['SecurityGroupIds']);
     return {
-      name: tag(group, 'relevo:host'),
+      name: readTag(group, 'relevo:host'),
       instanceType: String(data['InstanceType']),
-      zone: zoneOfSubnet(hosts, referred(list(properties(group)['VPCZoneIdentifier'])[0])),
-      group: referred(groups[0]),
-      userData: shown(data['UserData']),
+      zone: zoneOfSubnet(hosts, findReference(asArray(properties(group)['VPCZoneIdentifier'])[0])),
+      group: findReference(groups[0]),
+      userData: renderValue(data['UserData']),
     };
   });
 }
 
 function zoneOfSubnet(hosts: Template, subnet: string): number {
   const zone = properties(hosts.Resources[subnet])['AvailabilityZone'];
-  return Number(/zone-(\d)>$/.exec(shown(zone))?.[1] ?? NaN);
+  return Number(/zone-(\d)>$/.exec(renderValue(zone))?.[1] ?? NaN);
 }
 
-export function volumesOf({ data }: Templates): readonly VolumeFact[] {
+export function extractVolumes({ data }: Templates): readonly VolumeFact[] {
   return ofType(data, 'AWS::EC2::Volume').map(([, volume]) => ({
-    node: tag(volume, 'relevo:node'),
-    zone: Number(list(tree(properties(volume)['AvailabilityZone'])['Fn::Select'])[0]),
+    node: readTag(volume, 'relevo:node'),
+    zone: Number(asArray(asObject(properties(volume)['AvailabilityZone'])['Fn::Select'])[0]),
     sizeGiB: Number(properties(volume)['Size']),
   }));
 }
 
-/** Throws if a rule's source is not a security group, or if it allows anything but one TCP port. */
-export function ingressOf({ hosts }: Templates): readonly IngressFact[] {
+/** Returns all ingress rules. Throws if a rule's source is not a security group, or if it allows anything but one TCP port. */
+export function extractIngress({ hosts }: Templates): readonly IngressFact[] {
   const inline = ofType(hosts, 'AWS::EC2::SecurityGroup').flatMap(([id, group]) =>
-    list(properties(group)['SecurityGroupIngress']).map((rule) => ({ to: id, rule: tree(rule) })),
+    asArray(properties(group)['SecurityGroupIngress']).map((rule) => ({
+      to: id,
+      rule: asObject(rule),
+    })),
   );
-  const apart = ofType(hosts, 'AWS::EC2::SecurityGroupIngress').map(([, rule]) => ({
-    to: referred(properties(rule)['GroupId']),
+  const standalone = ofType(hosts, 'AWS::EC2::SecurityGroupIngress').map(([, rule]) => ({
+    to: findReference(properties(rule)['GroupId']),
     rule: properties(rule),
   }));
-  return [...inline, ...apart].map(({ to, rule }) => {
-    const from = referred(rule['SourceSecurityGroupId']);
+  return [...inline, ...standalone].map(({ to, rule }) => {
+    const from = findReference(rule['SourceSecurityGroupId']);
     if (from === 'none' || rule['IpProtocol'] !== 'tcp' || rule['FromPort'] !== rule['ToPort']) {
       throw new Error(`${to} lets in more than one TCP port of one group: ${JSON.stringify(rule)}`);
     }

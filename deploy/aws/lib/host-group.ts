@@ -1,8 +1,9 @@
 /**
- * One host: an Auto Scaling group with exactly one instance in one zone, so that a terminated instance is replaced. It
- * has no update policy: a new artefact or image changes only the launch template. Upgrades happen in place, one host
- * after the other. The group also replaces a stopped instance. It terminates the old one first, which frees the volume
- * for the new one.
+ * Defines one host of the hosts' stack as an Auto Scaling group with exactly one instance in one zone. The group replaces a
+ * terminated or stopped instance. It terminates the old one first, which frees the volume for the new one.
+ *
+ * The group has no update policy, so a new artefact or image changes only the launch template. `relevo-aws upgrade` changes the
+ * running hosts, one after the other.
  */
 import { Tags } from 'aws-cdk-lib';
 import { AutoScalingGroup, HealthChecks } from 'aws-cdk-lib/aws-autoscaling';
@@ -25,8 +26,11 @@ import { acknowledge } from './acknowledge.js';
 import type { Network } from './network.js';
 import type { Host, Plan } from './plan.js';
 import type { Machine } from './profile.js';
-import { userData } from './user-data.js';
+import { buildUserData } from './user-data.js';
 import type { Artefact } from './user-data.js';
+
+/** CDK names the launch template after its construct path, unless another tag has a higher priority. */
+const NAME_TAG_PRIORITY = 300;
 
 export interface HostSettings {
   readonly plan: Plan;
@@ -52,7 +56,7 @@ export class HostGroup extends Construct {
     this.instances = new AutoScalingGroup(this, 'Group', {
       vpc: network.vpc,
       vpcSubnets: { subnets: [subnet] },
-      launchTemplate: this.#template(settings),
+      launchTemplate: this.#createLaunchTemplate(settings),
       minCapacity: 1,
       maxCapacity: 1,
       // systemd restarts a failed service. AWS replaces only broken instances.
@@ -65,8 +69,7 @@ export class HostGroup extends Construct {
       settings.logs,
     );
     const tags = Tags.of(this);
-    // CDK tags the launch template with its construct path, unless another tag has a higher priority.
-    tags.add('Name', `${plan.cluster} ${host.name}`, { priority: 300 });
+    tags.add('Name', `${plan.cluster} ${host.name}`, { priority: NAME_TAG_PRIORITY });
     tags.add('relevo:cluster', plan.cluster);
     tags.add('relevo:host', host.name);
     acknowledge(this.instances, {
@@ -75,7 +78,7 @@ export class HostGroup extends Construct {
     });
   }
 
-  #template(settings: HostSettings): LaunchTemplate {
+  #createLaunchTemplate(settings: HostSettings): LaunchTemplate {
     const { machine, group, role, account, plan, configuration, artefact } = settings;
     const image: IMachineImage = {
       getImage: () => ({
@@ -88,11 +91,13 @@ export class HostGroup extends Construct {
       instanceType: new InstanceType(account.instanceType(machine.type)),
       machineImage: image,
       securityGroup: group,
-      userData: userData(configuration, artefact),
+      userData: buildUserData(configuration, artefact),
       httpTokens: LaunchTemplateHttpTokens.REQUIRED,
       httpPutResponseHopLimit: 1,
       // In an existing network, the subnets' own setting decides.
-      ...(plan.place === null && { associatePublicIpAddress: plan.profile.natGateways === 0 }),
+      ...(plan.existingNetwork === null && {
+        associatePublicIpAddress: plan.profile.natGateways === 0,
+      }),
       blockDevices: [
         {
           deviceName: '/dev/xvda',

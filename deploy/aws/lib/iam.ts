@@ -1,4 +1,7 @@
-/** The permissions of a host. It may act only on its own resources. */
+/**
+ * Creates the IAM role of each host in the hosts' stack. A role allows only the host's own volume, DNS record and parameters,
+ * so an attacker on one host cannot read the keys of another.
+ */
 import { Aws } from 'aws-cdk-lib';
 import { PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
@@ -9,7 +12,7 @@ import type { Host, Plan } from './plan.js';
 export interface RoleDependencies {
   readonly bucketName: string;
   /** The bucket's name as cdk-nag shows it: the name of the export that it comes from. */
-  readonly shownBucket: string;
+  readonly bucketExportName: string;
   /** Volume ids by the node's name. */
   readonly volumes: ReadonlyMap<string, string>;
   readonly zoneId: string;
@@ -21,22 +24,22 @@ interface Grant {
   readonly actions: readonly string[];
   readonly resources: readonly string[];
   /** Why a wildcard has to be in `resources`; a wildcard without it fails the synthesis. */
-  readonly because?: string;
+  readonly wildcardReason?: string;
   readonly conditions?: Record<string, unknown>;
 }
 
-const HERE = '<AWS::Region>:<AWS::AccountId>';
+const REGION_AND_ACCOUNT = '<AWS::Region>:<AWS::AccountId>';
 
-const parametersOf = (plan: Plan, host: Host, rest: string): string =>
-  `arn:<AWS::Partition>:ssm:${HERE}:parameter${parameterPath(plan, host.name)}/${rest}`;
+const parameterArn = (plan: Plan, host: Host, rest: string): string =>
+  `arn:<AWS::Partition>:ssm:${REGION_AND_ACCOUNT}:parameter${parameterPath(plan, host.name)}/${rest}`;
 
-/** Needed to attach an encrypted volume if the account's default key is customer-managed. */
-const ANY_KEY =
+/** A node needs KMS to attach an encrypted volume if the account's default key is customer-managed. */
+const ANY_KEY_REASON =
   'The account decides which key encrypts volumes; the condition allows its use only through EC2.';
 const THROUGH_EC2 = { StringEquals: { 'kms:ViaService': `ec2.${Aws.REGION}.amazonaws.com` } };
 
 /**
- * For Session Manager and Run Command. The managed policy of AWS is not used, because it can read every parameter of
+ * Allows Session Manager and Run Command. The managed policy of AWS is not used, because it can read every parameter of
  * the account.
  */
 const SESSION_MANAGER: Grant = {
@@ -59,7 +62,7 @@ const SESSION_MANAGER: Grant = {
     'ec2messages:SendReply',
   ],
   resources: ['*'],
-  because:
+  wildcardReason:
     'These actions of Session Manager and CloudWatch do not support resource-level permissions.',
 };
 
@@ -67,7 +70,7 @@ const SESSION_MANAGER: Grant = {
  * Every host may be managed by Systems Manager, download the artefact, read its own parameters, set its own DNS name,
  * and write logs.
  */
-export function hostRole(
+export function createHostRole(
   scope: Construct,
   plan: Plan,
   host: Host,
@@ -82,27 +85,29 @@ export function hostRole(
     {
       actions: ['cloudwatch:PutMetricData'],
       resources: ['*'],
-      because:
+      wildcardReason:
         'These actions of Session Manager and CloudWatch do not support resource-level permissions.',
       conditions: { StringEquals: { 'cloudwatch:namespace': 'Relevo' } },
     },
     {
       actions: ['s3:GetObject'],
       resources: ['arn:<AWS::Partition>:s3:::<bucket>/artefacts/*'],
-      because: 'All hosts use the same releases, so each host may read all of them.',
+      wildcardReason: 'All hosts use the same releases, so each host may read all of them.',
     },
     {
       actions: ['ssm:GetParameter', 'ssm:GetParametersByPath'],
-      resources: [parametersOf(plan, host, '*')],
-      because:
+      resources: [parameterArn(plan, host, '*')],
+      wildcardReason:
         'The path contains only the state, the certificates and the user for backups of this host.',
     },
     {
       actions: ['logs:CreateLogStream', 'logs:PutLogEvents', 'logs:DescribeLogStreams'],
-      resources: [`arn:<AWS::Partition>:logs:${HERE}:log-group:${dependencies.logGroupName}:*`],
-      because: 'The log streams of this cluster.',
+      resources: [
+        `arn:<AWS::Partition>:logs:${REGION_AND_ACCOUNT}:log-group:${dependencies.logGroupName}:*`,
+      ],
+      wildcardReason: 'The log streams of this cluster.',
     },
-    ownName(host),
+    ownRecordGrant(host),
   ]);
   return role;
 }
@@ -114,39 +119,39 @@ export function allowNode(
   host: Host,
   dependencies: RoleDependencies,
 ): void {
-  const own = {
+  const ownTags = {
     'ec2:ResourceTag/relevo:host': host.name,
     'ec2:ResourceTag/relevo:cluster': plan.cluster,
   };
   grant(role, dependencies, [
     {
       actions: ['ec2:AttachVolume'],
-      resources: [`arn:<AWS::Partition>:ec2:${HERE}:volume/<volume-${host.name}>`],
+      resources: [`arn:<AWS::Partition>:ec2:${REGION_AND_ACCOUNT}:volume/<volume-${host.name}>`],
     },
     {
       actions: ['ec2:AttachVolume'],
-      resources: [`arn:<AWS::Partition>:ec2:${HERE}:instance/*`],
-      because:
+      resources: [`arn:<AWS::Partition>:ec2:${REGION_AND_ACCOUNT}:instance/*`],
+      wildcardReason:
         'The id of the instance is not known in advance; the condition requires the tags of this host.',
-      conditions: { StringEquals: own },
+      conditions: { StringEquals: ownTags },
     },
     {
       actions: ['kms:CreateGrant'],
-      resources: [`arn:<AWS::Partition>:kms:${HERE}:key/*`],
-      because: ANY_KEY,
+      resources: [`arn:<AWS::Partition>:kms:${REGION_AND_ACCOUNT}:key/*`],
+      wildcardReason: ANY_KEY_REASON,
       conditions: { ...THROUGH_EC2, Bool: { 'kms:GrantIsForAWSResource': 'true' } },
     },
     {
       actions: ['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext'],
-      resources: [`arn:<AWS::Partition>:kms:${HERE}:key/*`],
-      because: ANY_KEY,
+      resources: [`arn:<AWS::Partition>:kms:${REGION_AND_ACCOUNT}:key/*`],
+      wildcardReason: ANY_KEY_REASON,
       conditions: THROUGH_EC2,
     },
-    { actions: ['ssm:PutParameter'], resources: [parametersOf(plan, host, 'state')] },
+    { actions: ['ssm:PutParameter'], resources: [parameterArn(plan, host, 'state')] },
     {
       actions: ['s3:GetObject'],
       resources: [`arn:<AWS::Partition>:s3:::<bucket>/backups/${plan.cluster}/*`],
-      because:
+      wildcardReason:
         'A backup contains the whole cluster, so a host may read all backups of its cluster.',
     },
   ]);
@@ -163,12 +168,12 @@ export function allowBackups(
     {
       actions: ['s3:PutObject'],
       resources: [`arn:<AWS::Partition>:s3:::<bucket>/backups/${plan.cluster}/${host.name}/*`],
-      because: 'Only this host uses the prefix; the name of a backup is its time.',
+      wildcardReason: 'Only this host uses the prefix; the name of a backup is its time.',
     },
   ]);
 }
 
-function ownName({ dnsName }: Host): Grant {
+function ownRecordGrant({ dnsName }: Host): Grant {
   return {
     actions: ['route53:ChangeResourceRecordSets'],
     resources: ['arn:<AWS::Partition>:route53:::hostedzone/<zone>'],
@@ -183,8 +188,8 @@ function ownName({ dnsName }: Host): Grant {
 }
 
 function grant(role: Role, dependencies: RoleDependencies, grants: readonly Grant[]): void {
-  const { bucketName, zoneId, volumes, shownBucket } = dependencies;
-  const filled = (resource: string): string =>
+  const { bucketName, zoneId, volumes, bucketExportName } = dependencies;
+  const fillPlaceholders = (resource: string): string =>
     resource
       .replace('<AWS::Partition>', Aws.PARTITION)
       .replace('<AWS::Region>', Aws.REGION)
@@ -192,13 +197,17 @@ function grant(role: Role, dependencies: RoleDependencies, grants: readonly Gran
       .replace('<bucket>', bucketName)
       .replace('<zone>', zoneId)
       .replace(/<volume-(\w+)>/, (_, name: string) => volumes.get(name) ?? 'none');
-  for (const { actions, resources, because = '', conditions = {} } of grants) {
+  for (const { actions, resources, wildcardReason = '', conditions = {} } of grants) {
     role.addToPolicy(
-      new PolicyStatement({ actions: [...actions], resources: resources.map(filled), conditions }),
+      new PolicyStatement({
+        actions: [...actions],
+        resources: resources.map(fillPlaceholders),
+        conditions,
+      }),
     );
     for (const resource of resources.filter((each) => each.includes('*'))) {
-      const shown = resource.replace('<bucket>', shownBucket);
-      acknowledge(role, { [`AwsSolutions-IAM5[Resource::${shown}]`]: because });
+      const reported = resource.replace('<bucket>', bucketExportName);
+      acknowledge(role, { [`AwsSolutions-IAM5[Resource::${reported}]`]: wildcardReason });
     }
   }
 }

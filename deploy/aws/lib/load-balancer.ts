@@ -1,4 +1,7 @@
-/** One private name for all proxies: connections go to those that are ready. */
+/**
+ * The internal network load balancer of the production profile. It gives all proxies one DNS name, for clients that accept only
+ * one address. It passes TCP connections, still encrypted, to the proxies whose /readyz succeeds.
+ */
 import { Duration } from 'aws-cdk-lib';
 import { Port, SecurityGroup } from 'aws-cdk-lib/aws-ec2';
 import {
@@ -13,7 +16,7 @@ import { Construct } from 'constructs';
 import { acknowledge } from './acknowledge.js';
 import type { HostGroup } from './host-group.js';
 import type { Network } from './network.js';
-import { BALANCED, PORTS } from './plan.js';
+import { BALANCER_LABEL, PORTS } from './plan.js';
 
 const DRAIN_SECONDS = 30;
 const HEALTH_SECONDS = 10;
@@ -35,7 +38,7 @@ export class ProxyBalancer extends Construct {
       Port.tcp(PORTS.proxyHttp),
       'Health checks of the proxies',
     );
-    this.targets = this.#targets(network, proxies);
+    this.targets = this.#createTargets(network, proxies);
     this.balancer = new NetworkLoadBalancer(this, 'Balancer', {
       vpc: network.vpc,
       vpcSubnets: { subnets: [...network.subnets] },
@@ -49,8 +52,8 @@ export class ProxyBalancer extends Construct {
       defaultTargetGroups: [this.targets],
     });
     new ARecord(this, 'Name', {
-      zone: network.names,
-      recordName: BALANCED,
+      zone: network.hostedZone,
+      recordName: BALANCER_LABEL,
       target: RecordTarget.fromAlias(new LoadBalancerTarget(this.balancer)),
     });
     acknowledge(this.balancer, {
@@ -59,7 +62,7 @@ export class ProxyBalancer extends Construct {
     });
   }
 
-  #targets(network: Network, proxies: readonly HostGroup[]): NetworkTargetGroup {
+  #createTargets(network: Network, proxies: readonly HostGroup[]): NetworkTargetGroup {
     const targets = new NetworkTargetGroup(this, 'Proxies', {
       vpc: network.vpc,
       port: PORTS.proxy,

@@ -1,4 +1,7 @@
-/** The network: subnets in three zones, a private DNS zone, and the security groups. */
+/**
+ * The network of the hosts' stack: a subnet in each of three zones, the security groups, and a private DNS zone. Hosts find
+ * each other by name, because a replaced instance gets a new address.
+ */
 import { Duration, Fn } from 'aws-cdk-lib';
 import {
   FlowLogDestination,
@@ -17,15 +20,15 @@ import type { ILogGroup } from 'aws-cdk-lib/aws-logs';
 import { ARecord, PrivateHostedZone, RecordTarget } from 'aws-cdk-lib/aws-route53';
 import { Construct } from 'constructs';
 import { exportName, PORTS, ZONES } from './plan.js';
-import type { Place, Plan } from './plan.js';
+import type { ExistingNetwork, Plan } from './plan.js';
 
-/** Reserved for documentation (RFC 5737), so no host answers there. */
+/** This address is reserved for documentation (RFC 5737), so no host answers there. */
 const NO_HOST = '192.0.2.1';
 const NO_HOST_TTL_SECONDS = 5;
 
 export class Network extends Construct {
   readonly vpc: IVpc;
-  readonly names: PrivateHostedZone;
+  readonly hostedZone: PrivateHostedZone;
   /**
    * Answers for hosts that have not set their names yet. Without it, resolvers would cache "no such name" for up to 15
    * minutes. That time comes from the SOA record, which Route 53 creates and the template does not control.
@@ -42,22 +45,29 @@ export class Network extends Construct {
   constructor(scope: Construct, id: string, plan: Plan, logs: ILogGroup) {
     super(scope, id);
     this.#plan = plan;
-    [this.vpc, this.subnets] = plan.place === null ? this.#makeVpc(logs) : this.#given(plan.place);
-    this.names = new PrivateHostedZone(this, 'Names', { zoneName: plan.domain, vpc: this.vpc });
+    [this.vpc, this.subnets] =
+      plan.existingNetwork === null ? this.#createVpc(logs) : this.#importVpc(plan.existingNetwork);
+    this.hostedZone = new PrivateHostedZone(this, 'Names', {
+      zoneName: plan.domain,
+      vpc: this.vpc,
+    });
     this.wildcard = new ARecord(this, 'Wildcard', {
-      zone: this.names,
+      zone: this.hostedZone,
       recordName: '*',
       target: RecordTarget.fromIpAddresses(NO_HOST),
       ttl: Duration.seconds(NO_HOST_TTL_SECONDS),
     });
-    this.nodes = this.#group('Nodes', 'Relevo nodes');
-    this.proxies = this.#group('Proxies', 'Relevo proxies');
-    this.clients = this.#group('Clients', 'Clients of Relevo; add your own hosts to this group');
-    this.#allow();
+    this.nodes = this.#createSecurityGroup('Nodes', 'Relevo nodes');
+    this.proxies = this.#createSecurityGroup('Proxies', 'Relevo proxies');
+    this.clients = this.#createSecurityGroup(
+      'Clients',
+      'Clients of Relevo; add your own hosts to this group',
+    );
+    this.#addIngressRules();
   }
 
   /** All allowed connections. There is no other ingress, not even SSH. */
-  #allow(): void {
+  #addIngressRules(): void {
     const { nodes, proxies, clients } = this;
     nodes.addIngressRule(nodes, Port.tcp(PORTS.peer), 'Raft, only between nodes');
     nodes.addIngressRule(proxies, Port.tcp(PORTS.session), 'Requests, only from proxies');
@@ -75,7 +85,7 @@ export class Network extends Construct {
   }
 
   /** An existing network is not changed, except that the private DNS zone is associated with it. */
-  #given({ vpcId, subnetIds }: Place): [IVpc, readonly ISubnet[]] {
+  #importVpc({ vpcId, subnetIds }: ExistingNetwork): [IVpc, readonly ISubnet[]] {
     const availabilityZones = this.#zones();
     const vpc = Vpc.fromVpcAttributes(this, 'Vpc', { vpcId, availabilityZones });
     const subnets = subnetIds.map((subnetId, zone) =>
@@ -93,9 +103,9 @@ export class Network extends Construct {
     );
   }
 
-  #makeVpc(logs: ILogGroup): [IVpc, readonly ISubnet[]] {
+  #createVpc(logs: ILogGroup): [IVpc, readonly ISubnet[]] {
     const { natGateways } = this.#plan.profile;
-    const hosts =
+    const subnets =
       natGateways > 0
         ? [
             { name: 'hosts', subnetType: SubnetType.PRIVATE_WITH_EGRESS, cidrMask: 20 },
@@ -106,7 +116,7 @@ export class Network extends Construct {
       ipAddresses: IpAddresses.cidr('10.40.0.0/16'),
       availabilityZones: this.#zones(),
       natGateways,
-      subnetConfiguration: hosts,
+      subnetConfiguration: subnets,
       restrictDefaultSecurityGroup: false,
       gatewayEndpoints: { s3: { service: GatewayVpcEndpointAwsService.S3 } },
       flowLogs: {
@@ -119,7 +129,7 @@ export class Network extends Construct {
     return [vpc, natGateways > 0 ? vpc.privateSubnets : vpc.publicSubnets];
   }
 
-  #group(id: string, description: string): SecurityGroup {
+  #createSecurityGroup(id: string, description: string): SecurityGroup {
     return new SecurityGroup(this, id, { vpc: this.vpc, description });
   }
 }

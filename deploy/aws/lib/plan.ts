@@ -1,4 +1,7 @@
-/** The hosts of a cluster: names, ports and zones. The stacks and the operator's tool use the same plan. */
+/**
+ * Computes the plan of a cluster: the names, ports and zones of its hosts, and the names of its stacks and parameters. The
+ * stacks and relevo-aws both use it, so they agree on every name.
+ */
 import type { Profile } from './profile.js';
 
 export const ZONES = 3;
@@ -11,8 +14,8 @@ export const PORTS = {
   proxyHttp: 8080,
 } as const;
 
-/** In the private zone. */
-export const BALANCED = 'proxy';
+/** The name of the load balancer within the private zone. */
+export const BALANCER_LABEL = 'proxy';
 
 const NODE_NAMES = ['ada', 'bob', 'cy', 'dee', 'eve'] as const;
 const NODE_COUNTS = [1, 3, 5];
@@ -32,14 +35,14 @@ export interface NodePlan extends Host {
 }
 
 /** An existing network: one subnet in each zone, from which hosts can reach the AWS services. */
-export interface Place {
+export interface ExistingNetwork {
   readonly vpcId: string;
   readonly subnetIds: readonly string[];
 }
 
 /** Restrictions of an account. If empty, hosts get the profile's instance types, and each gets a new role. */
 export interface Hosting {
-  /** For all hosts, such as t3.small. */
+  /** The instance type of all hosts, such as t3.small. */
   readonly instanceType: string;
   /** The name of an existing instance profile, for all hosts. */
   readonly instanceProfile: string;
@@ -47,14 +50,14 @@ export interface Hosting {
 
 export interface Plan extends Hosting {
   readonly cluster: string;
-  /** Null: the stack creates its own network. */
-  readonly place: Place | null;
+  /** It is null if the stack creates its own network. */
+  readonly existingNetwork: ExistingNetwork | null;
   readonly profile: Profile;
   readonly domain: string;
   readonly nodes: readonly NodePlan[];
   readonly proxies: readonly Host[];
   /** The name of the load balancer in front of the proxies; null if there is none. */
-  readonly balancedName: string | null;
+  readonly balancerDnsName: string | null;
   readonly client: Host | null;
   /** The settings NODES and RELEVO_ENDPOINTS of every host. */
   readonly nodesSetting: string;
@@ -65,11 +68,11 @@ export interface Plan extends Hosting {
  * Parses the options `vpc` and `subnets` (separated by commas). Returns null if both are empty. Throws if they are
  * invalid.
  */
-export function placeOf(vpc: string, subnets: string): Place | null {
+export function parseNetwork(vpc: string, subnets: string): ExistingNetwork | null {
   if (vpc === '' && subnets === '') return null;
   const subnetIds = subnets.split(',');
-  const isRight = subnetIds.every((id) => /^subnet-[0-9a-f]+$/.test(id));
-  if (/^vpc-[0-9a-f]+$/.test(vpc) && isRight && new Set(subnetIds).size === ZONES) {
+  const areSubnetIds = subnetIds.every((id) => /^subnet-[0-9a-f]+$/.test(id));
+  if (/^vpc-[0-9a-f]+$/.test(vpc) && areSubnetIds && new Set(subnetIds).size === ZONES) {
     return { vpcId: vpc, subnetIds };
   }
   throw new Error(
@@ -77,12 +80,12 @@ export function placeOf(vpc: string, subnets: string): Place | null {
   );
 }
 
-/** Throws on an invalid number of nodes or cluster name. */
-export function planOf(
+/** Plans a cluster of `count` nodes, which are spread over the zones. Throws if an argument is invalid. */
+export function createPlan(
   cluster: string,
   profile: Profile,
   count: number,
-  place: Place | null = null,
+  existingNetwork: ExistingNetwork | null = null,
   { instanceType, instanceProfile }: Hosting = { instanceType: '', instanceProfile: '' },
 ): Plan {
   if (!/^[a-z][a-z0-9-]{0,30}$/.test(cluster)) {
@@ -115,14 +118,14 @@ export function planOf(
   const proxies = Array.from({ length: profile.proxies }, (_, at) => host(`proxy-${at + 1}`, at));
   return {
     cluster,
-    place,
+    existingNetwork,
     profile,
     instanceType,
     instanceProfile,
     domain,
     nodes,
     proxies,
-    balancedName: profile.hasLoadBalancer ? `${BALANCED}.${domain}` : null,
+    balancerDnsName: profile.hasLoadBalancer ? `${BALANCER_LABEL}.${domain}` : null,
     client: profile.client === null ? null : host('client', 0),
     nodesSetting: nodes.map(({ id, dnsName }) => `${id}=${dnsName}:${PORTS.session}`).join(','),
     endpointsSetting: proxies.map(({ dnsName }) => `${dnsName}:${PORTS.proxy}`).join(','),
@@ -133,7 +136,7 @@ export function planOf(
  * The public parameter that names the newest Amazon Linux 2023 for an instance type. Families with Arm processors have a
  * g after their generation (t4g, c7gn), except for the first one, a1.
  */
-export function imageOf(instanceType: string): string {
+export function imageParameterName(instanceType: string): string {
   const architecture = /^(?:a1\.|[a-z]+\d+g)/.test(instanceType) ? 'arm64' : 'x86_64';
   return `/aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-${architecture}`;
 }

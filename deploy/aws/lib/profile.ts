@@ -1,9 +1,12 @@
-/** The two sizes of a deployment. Everything that differs between them is here. */
+/**
+ * Defines the two sizes of a deployment, which --profile selects: `minimal` for learning, and `production`. Everything that
+ * differs between them is here.
+ */
 
 import { RetentionDays } from 'aws-cdk-lib/aws-logs';
 
 export interface Machine {
-  /** Graviton: Relevo is pure JavaScript, so it needs no build for Arm. */
+  /** The EC2 instance type. The defaults have Arm processors, for which JavaScript needs no separate build. */
   readonly type: string;
   readonly rootGiB: number;
 }
@@ -14,13 +17,13 @@ export interface Profile {
   readonly dataGiB: number;
   readonly proxies: number;
   readonly proxy: Machine;
-  /** A host that only runs the `relevo` command; null: none. */
+  /** A host that only runs the `relevo` command, or null if the profile has none. */
   readonly client: Machine | null;
   /** Private subnets reach the outside through NAT gateways; with none, hosts have public addresses. */
   readonly natGateways: number;
   /** One address for all proxies, for clients that take only one. */
   readonly hasLoadBalancer: boolean;
-  readonly logsKept: RetentionDays;
+  readonly logRetention: RetentionDays;
   /** The average rate of 1 KiB writes that the cost estimate assumes. */
   readonly writesASecond: number;
 }
@@ -31,11 +34,11 @@ const MINIMAL: Profile = {
   dataGiB: 10,
   proxies: 1,
   proxy: { type: 't4g.micro', rootGiB: 8 },
-  // Not t4g.nano: in half a GiB the package manager of Amazon Linux 2023 runs out of memory.
+  // t4g.nano is too small: with half a GiB, the package manager of Amazon Linux 2023 runs out of memory.
   client: { type: 't4g.micro', rootGiB: 8 },
   natGateways: 0,
   hasLoadBalancer: false,
-  logsKept: RetentionDays.ONE_WEEK,
+  logRetention: RetentionDays.ONE_WEEK,
   writesASecond: 1,
 };
 
@@ -48,14 +51,14 @@ const PRODUCTION: Profile = {
   client: null,
   natGateways: 1,
   hasLoadBalancer: true,
-  logsKept: RetentionDays.THREE_MONTHS,
+  logRetention: RetentionDays.THREE_MONTHS,
   writesASecond: 100,
 };
 
 export const PROFILES = { minimal: MINIMAL, production: PRODUCTION } as const;
 
-/** Throws on an unknown name. */
-export function profileOf(name: string): Profile {
+/** Returns the profile with this name. Throws if there is none. */
+export function getProfile(name: string): Profile {
   if (name === 'minimal' || name === 'production') return PROFILES[name];
   throw new Error(`profile=${name}: expected ${Object.keys(PROFILES).join(' or ')}`);
 }

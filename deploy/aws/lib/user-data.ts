@@ -1,6 +1,6 @@
 /**
- * What an instance does at its first boot: it writes its configuration, downloads the artefact, and runs its
- * install.sh.
+ * Builds the user data of a launch template: the script that an instance runs at its first boot. It writes the host's
+ * configuration, downloads and verifies the artefact, and leaves the rest to the artefact's install.sh.
  */
 import { UserData } from 'aws-cdk-lib/aws-ec2';
 
@@ -15,7 +15,7 @@ export interface Artefact {
  * stays up if another host would fail in the same way (statuses 2 and above of bootstrap.sh), so that a person can
  * inspect it. The delay of five minutes lets the agent send the logs.
  */
-const GIVE_UP = `by_bootstrap=0
+const FAILURE_HANDLER = `by_bootstrap=0
 give_up() {
   local status=$?
   if ((status == 0 || (by_bootstrap && status >= 2 && status <= 6))); then exit "$status"; fi
@@ -25,7 +25,7 @@ give_up() {
 }`;
 
 /** `configuration` has the names of instance/lib/configuration.sh. Its values may contain CDK tokens. */
-export function userData(
+export function buildUserData(
   configuration: Readonly<Record<string, string>>,
   { bucketName, key, sha256 }: Artefact,
 ): UserData {
@@ -33,7 +33,7 @@ export function userData(
   const data = UserData.forLinux();
   data.addCommands(
     'set -euo pipefail',
-    GIVE_UP,
+    FAILURE_HANDLER,
     'trap give_up EXIT',
     'mkdir -p /etc/relevo /opt/relevo',
     `cat >/etc/relevo/instance.conf <<'END'\n${lines.join('\n')}\nEND`,

@@ -1,39 +1,54 @@
-/** Builds the artefact locally, and uploads it for the hosts. */
+/**
+ * Builds and uploads the artefact for `deploy` and `upgrade`. The artefact is the archive of one release that `npm run
+ * artefact` makes. Every host downloads it from the cluster's bucket, and verifies its checksum.
+ */
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { Complaint } from './io.js';
-import type { World } from './io.js';
+import { OperatorError } from './io.js';
+import type { OperatorIo } from './io.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
+const KEY_CHECKSUM_DIGITS = 12;
 
 export interface Artefact {
   readonly file: string;
   readonly sha256: string;
-  /** Its key in the bucket. */
+  /** The key in the bucket. It contains the start of the checksum, so two builds of one version do not overwrite each other. */
   readonly key: string;
 }
 
-/** Builds it from the sources, or uses the file `given`. Its checksum must be in a file with the suffix `.sha256`. */
-export async function artefact(world: World, given: string | undefined): Promise<Artefact> {
-  const file = given ?? (await make(world));
+/** Builds the artefact, unless `existingFile` names one. Its checksum must be beside it, in a file with the suffix `.sha256`. */
+export async function prepareArtefact(
+  io: OperatorIo,
+  existingFile: string | undefined,
+): Promise<Artefact> {
+  const file = existingFile ?? (await buildArtefact(io));
   // The name is used in shell commands on the hosts.
   if (!/^[\w.-]+\.tgz$/.test(basename(file)))
-    throw new Complaint(`${file}: invalid file name for an artefact`);
+    throw new OperatorError(
+      `${file}: invalid file name for an artefact; use only letters, digits, dots and dashes, and the suffix .tgz`,
+    );
   const sum = readFileSync(`${file}.sha256`, 'utf8').split(' ')[0] ?? '';
   if (!/^[0-9a-f]{64}$/.test(sum))
-    throw new Complaint(`${file}.sha256 contains no SHA-256 checksum`);
-  const key = `artefacts/${basename(file, '.tgz')}-${sum.slice(0, 12)}.tgz`;
+    throw new OperatorError(
+      `${file}.sha256 contains no SHA-256 checksum; npm run artefact writes this file`,
+    );
+  const key = `artefacts/${basename(file, '.tgz')}-${sum.slice(0, KEY_CHECKSUM_DIGITS)}.tgz`;
   return { file, sha256: sum, key };
 }
 
-async function make(world: World): Promise<string> {
-  await world.program(process.execPath, [join(ROOT, 'scripts/setup.js')]);
-  const out = await world.program(process.execPath, [join(ROOT, 'scripts/artefact.js')]);
+async function buildArtefact(io: OperatorIo): Promise<string> {
+  await io.runProgram(process.execPath, [join(ROOT, 'scripts/setup.js')]);
+  const out = await io.runProgram(process.execPath, [join(ROOT, 'scripts/artefact.js')]);
   return out.split('\n')[0] ?? '';
 }
 
-export async function upload(world: World, bucket: string, { file, key }: Artefact): Promise<void> {
-  await world.aws(['s3', 'cp', '--only-show-errors', file, `s3://${bucket}/${key}`]);
+export async function upload(
+  io: OperatorIo,
+  bucket: string,
+  { file, key }: Artefact,
+): Promise<void> {
+  await io.aws(['s3', 'cp', '--only-show-errors', file, `s3://${bucket}/${key}`]);
 }

@@ -1,18 +1,18 @@
-/** Dispatches the commands. Wrong arguments print the usage, and exit with status 2. */
+/** The command line of relevo-aws: its help text, its options, and the table that maps each command to its function. */
 import { parseArgs } from 'node:util';
-import { placeOf, planOf } from '../lib/plan.js';
+import { parseNetwork, createPlan } from '../lib/plan.js';
 import type { Plan } from '../lib/plan.js';
-import { profileOf } from '../lib/profile.js';
-import { giveCertificates, makeCertificates } from './certificates.js';
+import { getProfile } from '../lib/profile.js';
+import { uploadCertificates, makeCertificates } from './certificates.js';
 import { backup, restore, upgrade } from './upgrade.js';
-import { dashboard } from './dashboard.js';
+import { openDashboard } from './dashboard.js';
 import { deploy } from './deploy.js';
 import { destroyAll, destroyHosts } from './destroy.js';
-import { newVolume } from './new-volume.js';
+import { replaceVolume } from './new-volume.js';
 import { terminateLeader } from './terminate.js';
-import { inspect, leader, logs, shell, status } from './observe.js';
-import { Complaint } from './io.js';
-import type { World } from './io.js';
+import { inspect, showLeader, showLogs, openShell, showStatus } from './observe.js';
+import { OperatorError } from './io.js';
+import type { OperatorIo } from './io.js';
 
 export const USAGE = `relevo-aws COMMAND [--cluster NAME] [--yes]
 
@@ -42,7 +42,7 @@ export const USAGE = `relevo-aws COMMAND [--cluster NAME] [--yes]
                       the volumes and the backups too
 
 You need the command aws with credentials and a region. Certificates are in ./relevo-certificates, or in
---certificates DIR. Keep this folder, and keep it secret.
+--certificates DIR. Keep this directory, and keep it secret.
 deploy, terminate-leader, restore, new-volume and destroy ask for confirmation, unless you add --yes.`;
 
 const OPTIONS = {
@@ -69,79 +69,83 @@ const OPTIONS = {
 const parse = (argv: readonly string[]) =>
   parseArgs({ args: [...argv], options: OPTIONS, allowPositionals: true });
 
-/** Throws a Complaint on an invalid option. */
-function planFrom(values: ReturnType<typeof parse>['values']): Plan {
+/** Throws an OperatorError on an invalid option. */
+function parsePlan(values: ReturnType<typeof parse>['values']): Plan {
   const { cluster, profile, nodes, vpc, subnets } = values;
   if (values.role !== undefined && values['instance-profile'] !== '')
-    throw new Complaint('give either --role or --instance-profile');
+    throw new OperatorError('give either --role or --instance-profile');
   try {
-    return planOf(cluster, profileOf(profile), Number(nodes), placeOf(vpc, subnets), {
+    return createPlan(cluster, getProfile(profile), Number(nodes), parseNetwork(vpc, subnets), {
       instanceType: values['instance-type'],
       instanceProfile: values['instance-profile'],
     });
   } catch (error) {
-    throw new Complaint(error instanceof Error ? error.message : String(error));
+    throw new OperatorError(error instanceof Error ? error.message : String(error));
   }
 }
 
-/** `directory`: the default folder for certificates. Returns the exit status. */
+/**
+ * Runs one command, and returns its exit status, which is 2 for wrong arguments. `directory` is the default of --certificates.
+ * Rejects with an OperatorError if the command fails.
+ */
 export async function runOperator(
   argv: readonly string[],
-  world: World,
+  io: OperatorIo,
   directory: string,
 ): Promise<number> {
   let parsed;
   try {
     parsed = parse(argv);
   } catch (error) {
-    world.say(`${error instanceof Error ? error.message : String(error)}\n\n${USAGE}`);
+    io.print(`${error instanceof Error ? error.message : String(error)}\n\n${USAGE}`);
     return 2;
   }
   const { values, positionals } = parsed;
-  const [command = '', ...words] = positionals;
+  const [command = '', ...args] = positionals;
   const { cluster, yes, artefact, role, email } = values;
-  const [one = '', two = ''] = words;
-  // For every command: the name of the cluster becomes part of filters, in which * would match other clusters.
-  const plan = planFrom(values);
+  const [first = '', second = ''] = args;
+  // Every command validates the plan, because the cluster's name becomes part of filters, where * would match other
+  // clusters.
+  const plan = parsePlan(values);
   const certificates = values.certificates ?? directory;
 
-  const commands: Readonly<Record<string, { words: number; run: () => Promise<unknown> }>> = {
+  const commands: Readonly<Record<string, { arity: number; run: () => Promise<unknown> }>> = {
     deploy: {
-      words: 0,
+      arity: 0,
       run: () =>
-        deploy(world, plan, { certificates, artefact, isPlain: values.plain, role, email }, yes),
+        deploy(io, plan, { certificates, artefact, isPlain: values.plain, role, email }, yes),
     },
-    dashboard: { words: 0, run: () => dashboard(world, cluster, values.port) },
-    status: { words: 0, run: () => status(world, cluster) },
-    leader: { words: 0, run: () => leader(world, cluster) },
-    'terminate-leader': { words: 0, run: () => terminateLeader(world, cluster, yes) },
-    inspect: { words: 1, run: () => inspect(world, cluster, one) },
-    logs: { words: 1, run: () => logs(world, cluster, one, values.follow) },
-    shell: { words: 1, run: () => shell(world, cluster, one) },
+    dashboard: { arity: 0, run: () => openDashboard(io, cluster, values.port) },
+    status: { arity: 0, run: () => showStatus(io, cluster) },
+    leader: { arity: 0, run: () => showLeader(io, cluster) },
+    'terminate-leader': { arity: 0, run: () => terminateLeader(io, cluster, yes) },
+    inspect: { arity: 1, run: () => inspect(io, cluster, first) },
+    logs: { arity: 1, run: () => showLogs(io, cluster, first, values.follow) },
+    shell: { arity: 1, run: () => openShell(io, cluster, first) },
     upgrade: {
-      words: 0,
-      run: () => upgrade(world, cluster, { artefact, isBack: values['roll-back'] }),
+      arity: 0,
+      run: () => upgrade(io, cluster, { artefact, isRollback: values['roll-back'] }),
     },
     certs: {
-      words: 0,
+      arity: 0,
       run: async () => {
-        await makeCertificates(world, plan, certificates);
-        world.say(
-          `${await giveCertificates(world, plan, certificates)} certificate files sent to the hosts`,
+        await makeCertificates(io, plan, certificates);
+        io.print(
+          `${await uploadCertificates(io, plan, certificates)} certificate files sent to the hosts`,
         );
       },
     },
-    backup: { words: 0, run: () => backup(world, cluster) },
-    restore: { words: 2, run: () => restore(world, cluster, one, two, yes) },
-    'new-volume': { words: 1, run: () => newVolume(world, plan, one, yes) },
+    backup: { arity: 0, run: () => backup(io, cluster) },
+    restore: { arity: 2, run: () => restore(io, cluster, first, second, yes) },
+    'new-volume': { arity: 1, run: () => replaceVolume(io, plan, first, yes) },
     destroy: {
-      words: 0,
-      run: () => (values.data ? destroyAll : destroyHosts)(world, cluster, yes),
+      arity: 0,
+      run: () => (values.data ? destroyAll : destroyHosts)(io, cluster, yes),
     },
   };
   const chosen = commands[command];
-  if (values.help || chosen?.words !== words.length) {
-    world.say(USAGE);
+  if (values.help || chosen?.arity !== args.length) {
+    io.print(USAGE);
     return values.help ? 0 : 2;
   }
   // Commands that run an interactive command return its status.

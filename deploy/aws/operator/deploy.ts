@@ -1,146 +1,170 @@
-/** Creates a cluster in an account, or updates it. */
-import { costOf, HOURS_A_MONTH, PRICES, total } from '../lib/cost.js';
-import { clusterStackName, dataStackName, imageOf, restoredNamePath, ZONES } from '../lib/plan.js';
-import type { Place, Plan } from '../lib/plan.js';
+/**
+ * The command `deploy`: it creates or updates a cluster. It deploys the data stack, uploads the artefact and the certificates,
+ * and then deploys the hosts' stack. The user can run it again after a failure.
+ */
+import { estimateCost, HOURS_A_MONTH, PRICES, sumHourlyCost } from '../lib/cost.js';
+import {
+  clusterStackName,
+  dataStackName,
+  imageParameterName,
+  restoredNamePath,
+  ZONES,
+} from '../lib/plan.js';
+import type { ExistingNetwork, Plan } from '../lib/plan.js';
 import type { Templates } from '../lib/resources.js';
-import { templatesOf } from '../lib/synthesis.js';
-import { artefact, upload } from './artefact.js';
-import { giveCertificates, makeCertificates } from './certificates.js';
-import { listed, remainsOf } from './retained-data.js';
+import { synthesizeTemplates } from '../lib/synthesis.js';
+import { prepareArtefact, upload } from './artefact.js';
+import { uploadCertificates, makeCertificates } from './certificates.js';
+import { formatRetainedData, listRetainedData } from './retained-data.js';
 import { removeDataStack, removeHosts } from './stack-removal.js';
-import { bucketOf, deployStack, isDefunct, outputOf, parameterOf, settled } from './stack.js';
+import {
+  requireBucket,
+  deployStack,
+  isDefunct,
+  getOutput,
+  getParameter,
+  waitForStack,
+} from './stack.js';
 import type { Stack } from './stack.js';
-import { ask, commandFor, Complaint } from './io.js';
-import type { World } from './io.js';
+import { confirm, formatCommand, OperatorError, queryAws } from './io.js';
+import type { OperatorIo } from './io.js';
 
 export interface DeployOptions {
+  /** The local directory of `relevo certs`. */
   readonly certificates: string;
   readonly artefact: string | undefined;
+  /** Whether the hosts use no TLS (--plain). */
   readonly isPlain: boolean;
   /** An existing role, whose instance profile all hosts get. */
   readonly role: string | undefined;
-  /** The address that gets the alarms. Undefined: it stays the same. */
+  /** The address that gets the alarms. If it is undefined, the current address stays. */
   readonly email: string | undefined;
 }
 
-/** Creates or changes both stacks. What an earlier attempt left is deleted first. */
+/** Shows the price and asks, unless `yes` is set. A stack that an earlier attempt left unusable is deleted first. */
 export async function deploy(
-  world: World,
+  io: OperatorIo,
   given: Plan,
   options: DeployOptions,
   yes: boolean,
 ): Promise<void> {
   const { cluster } = given;
-  const hosts = await usable(world, cluster, clusterStackName(given));
-  const plan = await completed(world, given, options.role, hosts);
-  const templates = templatesOf(plan);
-  const { Account: account = '?' } = await ask<{ Account: string }>(world, [
+  const hosts = await findUpdatableStack(io, cluster, clusterStackName(given));
+  const plan = await completePlan(io, given, options.role, hosts);
+  const templates = synthesizeTemplates(plan);
+  const { Account: account = '?' } = await queryAws<{ Account: string }>(io, [
     'sts',
     'get-caller-identity',
   ]);
-  const question = `Deploy ${cluster} (${plan.profile.name}) to account ${account}, for about ${priceOf(plan, templates)}?`;
-  if (!yes && !(await world.agrees(question)))
-    throw new Complaint('cancelled; nothing was changed');
+  const question = `Deploy ${cluster} (${plan.profile.name}) to account ${account}, for about ${formatPrice(plan, templates)}?`;
+  await confirm(io, question, yes);
 
-  const made = await artefact(world, options.artefact);
-  if (hosts === null) await removeHosts(world, cluster);
-  await deployData(world, plan, templates);
-  const bucket = await bucketOf(world, cluster);
-  await upload(world, bucket, made);
+  const release = await prepareArtefact(io, options.artefact);
+  if (hosts === null) await removeHosts(io, cluster);
+  await deployData(io, plan, templates);
+  const bucket = await requireBucket(io, cluster);
+  await upload(io, bucket, release);
   if (!options.isPlain) {
-    await makeCertificates(world, plan, options.certificates);
-    const count = await giveCertificates(world, plan, options.certificates);
-    world.say(
+    await makeCertificates(io, plan, options.certificates);
+    const count = await uploadCertificates(io, plan, options.certificates);
+    io.print(
       `${count} certificate files sent to the hosts; the authorities remain in ${options.certificates}`,
     );
   }
-  await deployHosts(world, plan, templates, bucket, {
-    ArtefactKey: made.key,
-    ArtefactSha256: made.sha256,
+  await deployHosts(io, plan, templates, bucket, {
+    ArtefactKey: release.key,
+    ArtefactSha256: release.sha256,
     Tls: options.isPlain ? 'off' : 'on',
     ...(options.email !== undefined && { AlarmEmail: options.email }),
   });
-  world.say('Deployed. The hosts need one or two minutes to start. Then:');
+  io.print('Deployed. The hosts need one or two minutes to start. Then:');
   for (const command of ['status', 'shell client', 'dashboard', 'destroy']) {
     if (command !== 'shell client' || plan.client !== null)
-      world.say(`  ${commandFor(cluster, command)}`);
+      io.print(`  ${formatCommand(cluster, command)}`);
   }
 }
 
-/** The stack, if CloudFormation can update it; null if it must be created. */
-async function usable(world: World, cluster: string, name: string): Promise<Stack | null> {
-  const stack = await settled(world, name);
+/** Returns the stack if CloudFormation can update it, or null if it must be created. */
+async function findUpdatableStack(
+  io: OperatorIo,
+  cluster: string,
+  name: string,
+): Promise<Stack | null> {
+  const stack = await waitForStack(io, name);
   if (stack?.StackStatus === 'UPDATE_ROLLBACK_FAILED') {
-    throw new Complaint(
+    throw new OperatorError(
       `the stack ${name} could not undo its last update; run aws cloudformation continue-update-rollback ` +
-        `--stack-name ${name}, or ${commandFor(cluster, 'destroy')}, and then deploy again`,
+        `--stack-name ${name}, or ${formatCommand(cluster, 'destroy')}, and then deploy again`,
     );
   }
   return stack === null || isDefunct(stack) ? null : stack;
 }
 
-/** Running hosts keep the instance type and profile that are not given again. Their network and roles can't change. */
-async function completed(
-  world: World,
+/**
+ * Fills in the instance type and profile of the running hosts, unless the user gave new ones. Refuses a change of their
+ * network, and the removal of their roles.
+ */
+async function completePlan(
+  io: OperatorIo,
   given: Plan,
   role: string | undefined,
   hosts: Stack | null,
 ): Promise<Plan> {
-  const { cluster, place } = given;
-  const network = outputOf(hosts, 'NetworkOf');
-  if (network !== undefined && network !== (place?.vpcId ?? 'own')) {
+  const { cluster, existingNetwork } = given;
+  const network = getOutput(hosts, 'NetworkOf');
+  if (network !== undefined && network !== (existingNetwork?.vpcId ?? 'own')) {
     const before = network === 'own' ? 'without --vpc' : `with --vpc ${network}`;
-    throw new Complaint(`${cluster} is in another network; run deploy ${before}, as before`);
+    throw new OperatorError(`${cluster} is in another network; run deploy ${before}, as before`);
   }
-  const wanted = role === undefined ? given.instanceProfile : await instanceProfileOf(world, role);
-  const current = parameterOf(hosts, 'InstanceProfile');
+  const wanted = role === undefined ? given.instanceProfile : await findInstanceProfile(io, role);
+  const current = getParameter(hosts, 'InstanceProfile');
   if (current === '' && wanted !== '') {
-    throw new Complaint(
-      `the running hosts of ${cluster} would lose their roles; run ${commandFor(cluster, 'destroy')} first, which keeps the data`,
+    throw new OperatorError(
+      `the running hosts of ${cluster} would lose their roles; run ${formatCommand(cluster, 'destroy')} first, which keeps the data`,
     );
   }
   return {
     ...given,
     instanceProfile: wanted === '' ? (current ?? '') : wanted,
-    instanceType: given.instanceType || (parameterOf(hosts, 'InstanceType') ?? ''),
+    instanceType: given.instanceType || (getParameter(hosts, 'InstanceType') ?? ''),
   };
 }
 
-async function instanceProfileOf(world: World, role: string): Promise<string> {
-  const { InstanceProfiles: [first] = [] } = await ask<{
+async function findInstanceProfile(io: OperatorIo, role: string): Promise<string> {
+  const { InstanceProfiles: [first] = [] } = await queryAws<{
     InstanceProfiles: { InstanceProfileName: string }[];
-  }>(world, ['iam', 'list-instance-profiles-for-role', '--role-name', role]);
+  }>(io, ['iam', 'list-instance-profiles-for-role', '--role-name', role]);
   if (first !== undefined) return first.InstanceProfileName;
-  throw new Complaint(`the role ${role} is in no instance profile, so an instance cannot use it`);
+  throw new OperatorError(
+    `the role ${role} is in no instance profile, so an instance cannot use it`,
+  );
 }
 
-function priceOf({ profile, instanceType }: Plan, templates: Templates): string {
-  const hourly = total(costOf(templates, profile.writesASecond));
+function formatPrice({ profile, instanceType }: Plan, templates: Templates): string {
+  const hourly = sumHourlyCost(estimateCost(templates, profile.writesASecond));
   const price = `${hourly.toFixed(2)} USD an hour, ${(hourly * HOURS_A_MONTH).toFixed(0)} a month`;
   const isKnown = instanceType === '' || instanceType in PRICES.hour;
   return isKnown ? price : `${price}, PLUS the instances (the price of ${instanceType} is unknown)`;
 }
 
-async function deployData(world: World, plan: Plan, templates: Templates): Promise<void> {
+async function deployData(io: OperatorIo, plan: Plan, templates: Templates): Promise<void> {
   const { cluster } = plan;
   const name = dataStackName(plan);
-  const stack = await usable(world, cluster, name);
+  const stack = await findUpdatableStack(io, cluster, name);
   if (stack === null) {
-    await removeDataStack(world, cluster);
-    const remains = await remainsOf(world, cluster);
-    if (remains.length > 0) {
-      throw new Complaint(
-        `the stack ${name} is gone, but its data remains:\n${listed(remains)}\n` +
-          `Delete it with ${commandFor(cluster, 'destroy --data')}, or choose another name with --cluster.`,
+    await removeDataStack(io, cluster);
+    const retained = await listRetainedData(io, cluster);
+    if (retained.length > 0) {
+      throw new OperatorError(
+        `the stack ${name} is gone, but its data remains:\n${formatRetainedData(retained)}\n` +
+          `Delete it with ${formatCommand(cluster, 'destroy --data')}, or choose another name with --cluster.`,
       );
     }
   }
-  const zones = await zonesFor(world, plan, parameterOf(stack, 'Zones'));
-  world.say(
-    `zones ${zones}; ${stack === null ? 'creating' : 'keeping'} the volumes and the bucket`,
-  );
-  await deployStack(world, name, templates.data, { Zones: zones });
-  await world.aws([
+  const zones = await chooseZones(io, plan, getParameter(stack, 'Zones'));
+  io.print(`zones ${zones}; ${stack === null ? 'creating' : 'keeping'} the volumes and the bucket`);
+  await deployStack(io, name, templates.data, { Zones: zones });
+  await io.aws([
     'cloudformation',
     'update-termination-protection',
     '--enable-termination-protection',
@@ -150,28 +174,28 @@ async function deployData(world: World, plan: Plan, templates: Templates): Promi
 }
 
 async function deployHosts(
-  world: World,
+  io: OperatorIo,
   plan: Plan,
   templates: Templates,
   bucket: string,
   given: Readonly<Record<string, string>>,
 ): Promise<void> {
   const { cluster, instanceType, instanceProfile, profile } = plan;
-  const { Parameter: restored } = await ask<{ Parameter: { Value: string } }>(
-    world,
+  const { Parameter: restored } = await queryAws<{ Parameter: { Value: string } }>(
+    io,
     ['ssm', 'get-parameter', '--name', restoredNamePath(plan)],
     'ParameterNotFound',
   );
   const parameters = {
     ...given,
     InstanceType: instanceType,
-    ImageId: imageOf(instanceType || profile.node.type),
+    ImageId: imageParameterName(instanceType || profile.node.type),
     InstanceProfile: instanceProfile,
     ...(restored !== undefined && { ClusterName: restored.Value }),
   };
-  world.say('deploying the hosts; this takes about five minutes');
+  io.print('deploying the hosts; this takes about five minutes');
   try {
-    await deployStack(world, clusterStackName(plan), templates.hosts, parameters, [
+    await deployStack(io, clusterStackName(plan), templates.hosts, parameters, [
       '--capabilities',
       'CAPABILITY_IAM',
       '--s3-bucket',
@@ -180,34 +204,38 @@ async function deployHosts(
       'templates',
     ]);
   } catch (error) {
-    if (!(error instanceof Complaint)) throw error;
+    if (!(error instanceof OperatorError)) throw error;
     const remedy = /iam:(?:CreateRole|GetRole|CreateInstanceProfile)/.test(error.message)
       ? 'This account may not create roles. Run deploy again with --role NAME; in AWS Academy, --role LabRole.'
       : 'Remove the cause, and run deploy again.';
-    throw new Complaint(
+    throw new OperatorError(
       `${error.message}\n${remedy}\n` +
-        `The volumes exist and cost money. To give up and delete all data: ${commandFor(cluster, 'destroy --data')}`,
+        `The volumes exist and cost money. To give up and delete all data: ${formatCommand(cluster, 'destroy --data')}`,
     );
   }
 }
 
 /**
- * Three zones that offer the instance types, separated by commas. `known` are the zones of the volumes, which never
- * change.
+ * Returns three zones that offer the instance type, separated by commas. Volumes cannot move, so if they exist already, the
+ * result must be `volumeZones`.
  */
-async function zonesFor(world: World, plan: Plan, known: string | undefined): Promise<string> {
-  const { place, profile, instanceType } = plan;
-  const fixed = place === null ? known : await zonesIn(world, place);
-  if (known !== undefined && known !== fixed) {
-    throw new Complaint(
-      `the subnets are in ${fixed ?? ''}, but the volumes are in ${known}; give one subnet in each of these zones, in that order`,
+async function chooseZones(
+  io: OperatorIo,
+  plan: Plan,
+  volumeZones: string | undefined,
+): Promise<string> {
+  const { existingNetwork, profile, instanceType } = plan;
+  const fixed = existingNetwork === null ? volumeZones : await readSubnetZones(io, existingNetwork);
+  if (volumeZones !== undefined && volumeZones !== fixed) {
+    throw new OperatorError(
+      `the subnets are in ${fixed ?? ''}, but the volumes are in ${volumeZones}; give one subnet in each of these zones, in that order`,
     );
   }
   const type = instanceType || profile.node.type;
-  const offered = await zonesWith(world, type);
+  const offered = await listZonesOffering(io, type);
   const zones = fixed?.split(',') ?? offered.slice(0, ZONES);
   if (zones.length < ZONES || zones.some((zone) => !offered.includes(zone))) {
-    throw new Complaint(
+    throw new OperatorError(
       `this region offers ${type} in ${offered.join(', ') || 'no zone'}, but the cluster needs it in ` +
         `${fixed ?? `${ZONES} zones`}; choose another type with --instance-type`,
     );
@@ -215,9 +243,12 @@ async function zonesFor(world: World, plan: Plan, known: string | undefined): Pr
   return zones.join(',');
 }
 
-/** The zones of the subnets, in the same order. */
-async function zonesIn(world: World, { vpcId, subnetIds }: Place): Promise<string> {
-  const out = await world.aws([
+/** Returns the zones of the subnets in the same order, separated by commas. */
+async function readSubnetZones(
+  io: OperatorIo,
+  { vpcId, subnetIds }: ExistingNetwork,
+): Promise<string> {
+  const out = await io.aws([
     'ec2',
     'describe-subnets',
     '--subnet-ids',
@@ -230,16 +261,16 @@ async function zonesIn(world: World, { vpcId, subnetIds }: Place): Promise<strin
   const found = JSON.parse(out) as [string, string, string][];
   const zones = subnetIds.map((id) => found.find(([subnet]) => subnet === id)?.[1] ?? '');
   if (found.some(([, , vpc]) => vpc !== vpcId) || new Set(zones).size < ZONES) {
-    throw new Complaint(
+    throw new OperatorError(
       `${subnetIds.join(', ')}: expected subnets in ${ZONES} different zones of ${vpcId}`,
     );
   }
   return zones.join(',');
 }
 
-/** Sorted by name. */
-async function zonesWith(world: World, type: string): Promise<readonly string[]> {
-  const out = await world.aws([
+/** Returns the zones that offer an instance type, sorted by name. */
+async function listZonesOffering(io: OperatorIo, type: string): Promise<readonly string[]> {
+  const out = await io.aws([
     'ec2',
     'describe-instance-type-offerings',
     '--location-type',

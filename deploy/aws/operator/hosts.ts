@@ -1,6 +1,9 @@
-/** Finds the hosts of a cluster in AWS, and runs commands on them. */
-import { Complaint } from './io.js';
-import type { World } from './io.js';
+/**
+ * Finds the instances of a cluster by their tags, and runs shell commands on them for relevo-aws. It uses Run Command of
+ * Systems Manager, so the hosts need no SSH port and no keys.
+ */
+import { OperatorError } from './io.js';
+import type { OperatorIo } from './io.js';
 
 export interface RunningHost {
   readonly name: string;
@@ -12,14 +15,15 @@ export interface RunningHost {
 }
 
 const POLL_MS = 2_000;
-const LIVING = 'pending,running,stopping,stopped,shutting-down';
+const COMMAND_MS_MAX = 120_000;
+const EXISTING_STATES = 'pending,running,stopping,stopped,shutting-down';
 const QUERY =
   'Reservations[].Instances[].[Tags[?Key==`relevo:host`]|[0].Value,InstanceId,State.Name,' +
   'Placement.AvailabilityZone,PrivateIpAddress,InstanceType]';
 
-/** Sorted by name; a host that was terminated may be there twice for a while. */
-export async function hostsOf(world: World, cluster: string): Promise<readonly RunningHost[]> {
-  const out = await world.aws([
+/** Returns the hosts, sorted by name. A host that is being replaced may appear twice. */
+export async function listHosts(io: OperatorIo, cluster: string): Promise<readonly RunningHost[]> {
+  const out = await io.aws([
     'ec2',
     'describe-instances',
     '--output',
@@ -28,7 +32,7 @@ export async function hostsOf(world: World, cluster: string): Promise<readonly R
     QUERY,
     '--filters',
     `Name=tag:relevo:cluster,Values=${cluster}`,
-    `Name=instance-state-name,Values=${LIVING}`,
+    `Name=instance-state-name,Values=${EXISTING_STATES}`,
   ]);
   const rows = JSON.parse(out) as (string | null)[][];
   return rows
@@ -40,32 +44,46 @@ export async function hostsOf(world: World, cluster: string): Promise<readonly R
       address: address ?? '-',
       type: type ?? '?',
     }))
-    .sort((one, other) => (one.name < other.name ? -1 : 1));
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export async function hostNamed(world: World, cluster: string, name: string): Promise<RunningHost> {
-  const hosts = await hostsOf(world, cluster);
+export async function listRunningHosts(io: OperatorIo, cluster: string): Promise<RunningHost[]> {
+  return (await listHosts(io, cluster)).filter(({ state }) => state === 'running');
+}
+
+/** Returns the running instance of a host. Rejects with an OperatorError if there is none. */
+export async function findHost(
+  io: OperatorIo,
+  cluster: string,
+  name: string,
+): Promise<RunningHost> {
+  const hosts = await listHosts(io, cluster);
   const found = hosts.find((host) => host.name === name && host.state === 'running');
   if (found !== undefined) return found;
   const names = hosts.map((host) => `${host.name} (${host.state})`).join(', ');
-  throw new Complaint(`${cluster} has no running host ${name}; its hosts are: ${names || 'none'}`);
+  throw new OperatorError(
+    `${cluster} has no running host ${name}; its hosts are: ${names || 'none'}`,
+  );
 }
 
-/** The host that runs the relevo command: the client's host, or else a proxy's. */
-export async function consoleOf(world: World, cluster: string): Promise<RunningHost> {
-  const running = (await hostsOf(world, cluster)).filter(({ state }) => state === 'running');
-  const found =
-    running.find(({ name }) => name === 'client') ??
-    running.find(({ name }) => name.startsWith('proxy-'));
-  if (found === undefined) throw new Complaint(`${cluster} has no running client or proxy`);
+/** Returns a host on which to run the command `relevo`: the client's host, or else a proxy's. */
+export async function findCommandHost(io: OperatorIo, cluster: string): Promise<RunningHost> {
+  const running = await listRunningHosts(io, cluster);
+  const found = running.find(({ name }) => name === 'client') ?? running.find(isProxy);
+  if (found === undefined) throw new OperatorError(`${cluster} has no running client or proxy`);
   return found;
 }
 
+export const isProxy = ({ name }: RunningHost): boolean => name.startsWith('proxy-');
 export const isNode = ({ name }: RunningHost): boolean => !/^(?:client|proxy-\d+)$/.test(name);
 
 /** Starts a shell command on a host, as root. Returns the id to wait for. */
-export async function begin(world: World, host: RunningHost, line: string): Promise<string> {
-  const id = await world.aws([
+export async function startCommand(
+  io: OperatorIo,
+  host: RunningHost,
+  line: string,
+): Promise<string> {
+  const id = await io.aws([
     'ssm',
     'send-command',
     '--document-name',
@@ -88,49 +106,53 @@ interface Invocation {
   readonly StandardErrorContent: string;
 }
 
-/** Returns the command's output. Rejects with a Complaint if it failed, or still runs after the limit. */
-export async function finish(
-  world: World,
+/** Returns the command's output. Rejects with an OperatorError if it failed, or still runs after the limit. */
+export async function waitForCommand(
+  io: OperatorIo,
   host: RunningHost,
   id: string,
-  limitMs: number,
+  timeoutMs: number,
 ): Promise<string> {
-  const end = world.now() + limitMs;
+  const deadline = io.now() + timeoutMs;
   for (;;) {
-    await world.sleep(POLL_MS);
-    const invocation = await invocationOf(world, host, id);
+    await io.sleep(POLL_MS);
+    const invocation = await readInvocation(io, host, id);
     if (invocation?.Status === 'Success') return invocation.StandardOutputContent;
-    const isOver =
+    const hasFailed =
       invocation !== null && !/^(?:Pending|InProgress|Delayed)$/.test(invocation.Status);
-    if (isOver) {
+    if (hasFailed) {
       const { Status: status, StandardErrorContent: error } = invocation;
-      throw new Complaint(`${host.name}: ${status}: ${error.trim()}`);
+      throw new OperatorError(`${host.name}: ${status}: ${error.trim()}`);
     }
-    if (world.now() > end)
-      throw new Complaint(`${host.name}: the command did not finish within ${limitMs / 1000} s`);
+    if (io.now() > deadline)
+      throw new OperatorError(
+        `${host.name}: the command did not finish within ${timeoutMs / 1000} s`,
+      );
   }
 }
 
+/** Runs a shell command on a host as root, and returns its output. It rejects as `waitForCommand` does. */
 export async function runOn(
-  world: World,
+  io: OperatorIo,
   host: RunningHost,
   line: string,
-  limitMs = 120_000,
+  timeoutMs = COMMAND_MS_MAX,
 ): Promise<string> {
-  return finish(world, host, await begin(world, host, line), limitMs);
+  return waitForCommand(io, host, await startCommand(io, host, line), timeoutMs);
 }
 
-/** Null: AWS does not know the command yet. It reports that as an error for a moment. */
-async function invocationOf(
-  world: World,
+/** Returns null while AWS does not know the command yet, which happens for a moment after its start. */
+async function readInvocation(
+  io: OperatorIo,
   host: RunningHost,
   id: string,
 ): Promise<Invocation | null> {
   try {
-    const words = ['--command-id', id, '--instance-id', host.instanceId, '--output', 'json'];
-    return JSON.parse(await world.aws(['ssm', 'get-command-invocation', ...words])) as Invocation;
+    const args = ['--command-id', id, '--instance-id', host.instanceId, '--output', 'json'];
+    return JSON.parse(await io.aws(['ssm', 'get-command-invocation', ...args])) as Invocation;
   } catch (error) {
-    if (error instanceof Complaint && error.message.includes('InvocationDoesNotExist')) return null;
+    if (error instanceof OperatorError && error.message.includes('InvocationDoesNotExist'))
+      return null;
     throw error;
   }
 }

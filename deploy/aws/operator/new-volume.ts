@@ -1,31 +1,33 @@
-/** Replaces a lost volume. */
+/**
+ * The command `new-volume`: it gives a node whose volume is lost an empty one. docs/runbooks/volume-lost.md has the further
+ * steps.
+ */
 import { volumePath } from '../lib/plan.js';
 import type { Plan } from '../lib/plan.js';
-import { changeHosts, zonesOf } from './stack.js';
-import { Complaint } from './io.js';
-import type { World } from './io.js';
+import { updateHostParameters, readZones } from './stack.js';
+import { confirm, OperatorError, putParameter } from './io.js';
+import type { OperatorIo } from './io.js';
 
 /** Creates a blank volume in the node's zone, and updates the hosts' stack. The next instance attaches it. */
-export async function newVolume(
-  world: World,
+export async function replaceVolume(
+  io: OperatorIo,
   plan: Plan,
   name: string,
   yes: boolean,
 ): Promise<void> {
   const { cluster, profile, nodes } = plan;
   const node = nodes.find((each) => each.name === name);
-  if (node === undefined) throw new Complaint(`${name} is not a node of ${cluster}`);
-  const zone = (await zonesOf(world, cluster))?.split(',')[node.zone];
-  if (zone === undefined) throw new Complaint(`${cluster} has no volumes; run deploy first`);
+  if (node === undefined) throw new OperatorError(`${name} is not a node of ${cluster}`);
+  const zone = (await readZones(io, cluster))?.split(',')[node.zone];
+  if (zone === undefined) throw new OperatorError(`${cluster} has no volumes; run deploy first`);
   const question = `Create an empty volume of ${profile.dataGiB} GiB in ${zone} for ${name}, to replace its lost volume?`;
-  if (!yes && !(await world.agrees(question)))
-    throw new Complaint('cancelled; nothing was changed');
+  await confirm(io, question, yes);
   const tags = [
     `{Key=Name,Value=${cluster} ${name}}`,
     `{Key=relevo:cluster,Value=${cluster}}`,
     `{Key=relevo:node,Value=${name}}`,
   ];
-  const made = await world.aws([
+  const output = await io.aws([
     'ec2',
     'create-volume',
     '--availability-zone',
@@ -42,19 +44,9 @@ export async function newVolume(
     '--output',
     'text',
   ]);
-  const volume = made.trim();
-  await world.aws([
-    'ssm',
-    'put-parameter',
-    '--overwrite',
-    '--type',
-    'String',
-    '--name',
-    volumePath({ cluster }, name),
-    '--value',
-    volume,
-  ]);
-  // The stack reads the parameter again: role and launch template name the new volume.
-  await changeHosts(world, cluster, {});
-  world.say(`the next instance of ${name} will use ${volume}`);
+  const volume = output.trim();
+  await putParameter(io, volumePath(plan, name), volume);
+  // An update makes the stack read the parameter again, so the node's role and launch template get the new volume.
+  await updateHostParameters(io, cluster, {});
+  io.print(`the next instance of ${name} will use ${volume}`);
 }

@@ -1,18 +1,19 @@
-/** The commands that only observe: status, the leader, files, logs and a shell. */
-import { CLUSTER_ANSWERS, leaderOf, RELEVO } from './cluster.js';
-import { consoleOf, hostNamed, hostsOf, runOn } from './hosts.js';
-import type { World } from './io.js';
+/** The commands with which an operator looks into a running cluster: `status`, `leader`, `inspect`, `logs` and `shell`. */
+import { IGNORE_UNHEALTHY, findLeader, RELEVO } from './cluster.js';
+import { findCommandHost, findHost, listHosts, runOn } from './hosts.js';
+import type { OperatorIo } from './io.js';
 
-export async function status(world: World, cluster: string): Promise<void> {
-  for (const { name, instanceId, state, zone, address, type } of await hostsOf(world, cluster)) {
-    world.say([name, instanceId, state, zone, address, type].join('\t'));
+/** Prints the instances as AWS sees them, and then the nodes as a proxy sees them. */
+export async function showStatus(io: OperatorIo, cluster: string): Promise<void> {
+  for (const { name, instanceId, state, zone, address, type } of await listHosts(io, cluster)) {
+    io.print([name, instanceId, state, zone, address, type].join('\t'));
   }
-  const console = await consoleOf(world, cluster);
-  world.say((await runOn(world, console, `${RELEVO} cluster || ${CLUSTER_ANSWERS}`)).trimEnd());
+  const commandHost = await findCommandHost(io, cluster);
+  io.print((await runOn(io, commandHost, `${RELEVO} cluster || ${IGNORE_UNHEALTHY}`)).trimEnd());
 }
 
-export async function leader(world: World, cluster: string): Promise<void> {
-  world.say(await leaderOf(world, cluster));
+export async function showLeader(io: OperatorIo, cluster: string): Promise<void> {
+  io.print(await findLeader(io, cluster));
 }
 
 /** Run Command returns at most 24,000 characters, so a long keys.txt is cut. */
@@ -27,19 +28,21 @@ const INSPECT = [
   `${RELEVO} inspect /var/lib/relevo/data`,
 ].join('\n');
 
-export async function inspect(world: World, cluster: string, name: string): Promise<void> {
-  const host = await hostNamed(world, cluster, name);
-  world.say((await runOn(world, host, INSPECT)).trimEnd());
+/** Prints the keys on a node's disk, their checksum, and an explanation of its data files. */
+export async function inspect(io: OperatorIo, cluster: string, name: string): Promise<void> {
+  const host = await findHost(io, cluster, name);
+  io.print((await runOn(io, host, INSPECT)).trimEnd());
 }
 
-export async function logs(
-  world: World,
+/** Prints the last 15 minutes of a host's log from CloudWatch. Returns the exit status of `aws`. */
+export async function showLogs(
+  io: OperatorIo,
   cluster: string,
   name: string,
   follow: boolean,
 ): Promise<number> {
-  const more = follow ? ['--follow'] : [];
-  return world.terminal([
+  const followFlag = follow ? ['--follow'] : [];
+  return io.awsInteractive([
     'logs',
     'tail',
     `/relevo/${cluster}`,
@@ -49,11 +52,12 @@ export async function logs(
     '15m',
     '--format',
     'short',
-    ...more,
+    ...followFlag,
   ]);
 }
 
-export async function shell(world: World, cluster: string, name: string): Promise<number> {
-  const { instanceId } = await hostNamed(world, cluster, name);
-  return world.terminal(['ssm', 'start-session', '--target', instanceId]);
+/** Opens a shell on a host through Session Manager. Returns the exit status of `aws`. */
+export async function openShell(io: OperatorIo, cluster: string, name: string): Promise<number> {
+  const { instanceId } = await findHost(io, cluster, name);
+  return io.awsInteractive(['ssm', 'start-session', '--target', instanceId]);
 }

@@ -1,38 +1,44 @@
-/** What an account holds of a cluster besides its hosts. AWS is asked, because a stack may be gone or incomplete. */
+/**
+ * Lists and deletes the data of a cluster that outlives its stacks: volumes, the bucket and parameters. `destroy` shows its
+ * price, and `deploy` refuses to create a second set. It searches by tags and paths, because a stack may be gone or incomplete.
+ */
 import { PRICES } from '../lib/cost.js';
-import { logGroupName } from '../lib/plan.js';
-import { knownBucketOf } from './stack.js';
-import { ask, Complaint } from './io.js';
-import type { World } from './io.js';
+import { findBucket } from './stack.js';
+import { OperatorError, queryAws } from './io.js';
+import type { OperatorIo } from './io.js';
 
+const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 const PARAMETERS_PER_CALL_MAX = 10;
 /** S3 takes 1,000, but they must fit into one command line. */
 const OBJECTS_PER_CALL_MAX = 100;
 
-/** One thing that remains, or several of a kind. */
-export interface Remainder {
+/** A volume, a bucket, or all parameters of the cluster. */
+export interface RetainedItem {
   readonly text: string;
-  /** List price of us-east-1. */
+  /** The list price in us-east-1. */
   readonly dollarsAMonth: number;
   delete(): Promise<void>;
 }
 
-/** The volumes, the bucket and the parameters of a cluster, in the region of the command `aws`. */
-export async function remainsOf(world: World, cluster: string): Promise<readonly Remainder[]> {
+/** Returns the volumes, the bucket and the parameters of a cluster, in the region of the command `aws`. */
+export async function listRetainedData(
+  io: OperatorIo,
+  cluster: string,
+): Promise<readonly RetainedItem[]> {
   return [
-    ...(await volumesOf(world, cluster)),
-    ...(await bucketsOf(world, cluster)),
-    ...(await parametersOf(world, cluster)),
+    ...(await findVolumes(io, cluster)),
+    ...(await findBuckets(io, cluster)),
+    ...(await findParameters(io, cluster)),
   ];
 }
 
-/** One line for each item, and one for the total. */
-export function listed(remains: readonly Remainder[]): string {
+/** Formats one line for each item, and one for the total. */
+export function formatRetainedData(items: readonly RetainedItem[]): string {
   const line = (dollars: number, text: string) => `  ${dollars.toFixed(2).padStart(6)}  ${text}`;
-  const sum = remains.reduce((total, { dollarsAMonth }) => total + dollarsAMonth, 0);
+  const sum = items.reduce((total, { dollarsAMonth }) => total + dollarsAMonth, 0);
   return [
-    ...remains.map(({ dollarsAMonth, text }) => line(dollarsAMonth, text)),
+    ...items.map(({ dollarsAMonth, text }) => line(dollarsAMonth, text)),
     line(sum, 'USD a month in all, at the list prices of us-east-1'),
   ].join('\n');
 }
@@ -44,8 +50,8 @@ interface Volume {
   readonly Tags: readonly { readonly Key: string; readonly Value: string }[];
 }
 
-async function volumesOf(world: World, cluster: string): Promise<readonly Remainder[]> {
-  const { Volumes: volumes = [] } = await ask<{ Volumes: Volume[] }>(world, [
+async function findVolumes(io: OperatorIo, cluster: string): Promise<readonly RetainedItem[]> {
+  const { Volumes: volumes = [] } = await queryAws<{ Volumes: Volume[] }>(io, [
     'ec2',
     'describe-volumes',
     '--filters',
@@ -58,7 +64,7 @@ async function volumesOf(world: World, cluster: string): Promise<readonly Remain
       text: `volume ${id}: ${gib} GiB, the data of ${tags.find(({ Key }) => Key === 'relevo:node')?.Value ?? '?'}`,
       dollarsAMonth: gib * PRICES.gibMonth,
       delete: async () => {
-        await world.aws(['ec2', 'delete-volume', '--volume-id', id]);
+        await io.aws(['ec2', 'delete-volume', '--volume-id', id]);
       },
     }));
 }
@@ -71,10 +77,10 @@ interface Version {
 }
 
 /** The search by tag also finds a bucket whose stack is gone, but it shows new and deleted buckets late. */
-async function bucketsOf(world: World, cluster: string): Promise<readonly Remainder[]> {
-  const { ResourceTagMappingList: tagged = [] } = await ask<{
+async function findBuckets(io: OperatorIo, cluster: string): Promise<readonly RetainedItem[]> {
+  const { ResourceTagMappingList: tagged = [] } = await queryAws<{
     ResourceTagMappingList: { ResourceARN: string }[];
-  }>(world, [
+  }>(io, [
     'resourcegroupstaggingapi',
     'get-resources',
     '--resource-type-filters',
@@ -83,46 +89,50 @@ async function bucketsOf(world: World, cluster: string): Promise<readonly Remain
     `Key=relevo:cluster,Values=${cluster}`,
   ]);
   const names = tagged.map(({ ResourceARN: arn }) => arn.slice(arn.lastIndexOf(':') + 1));
-  const known = await knownBucketOf(world, cluster);
-  const buckets: Remainder[] = [];
+  const known = await findBucket(io, cluster);
+  const buckets: RetainedItem[] = [];
   for (const name of new Set(known === null ? names : [known, ...names])) {
-    const versions = await versionsIn(world, name);
+    const versions = await listVersions(io, name);
     if (versions === null) continue;
     const bytes = versions.reduce((sum, { Size: size = 0 }) => sum + size, 0);
     buckets.push({
-      text: `bucket ${name}: ${(bytes / 2 ** 20).toFixed(1)} MiB of releases and backups`,
+      text: `bucket ${name}: ${(bytes / MIB).toFixed(1)} MiB of releases and backups`,
       dollarsAMonth: (bytes / GIB) * PRICES.bucketGibMonth,
-      delete: () => deleteBucket(world, name, versions),
+      delete: () => deleteBucket(io, name, versions),
     });
   }
   return buckets;
 }
 
-/** Null: there is no such bucket. */
-async function versionsIn(world: World, bucket: string): Promise<readonly Version[] | null> {
+/** Returns all object versions and delete markers, or null if the bucket does not exist. */
+async function listVersions(io: OperatorIo, bucket: string): Promise<readonly Version[] | null> {
   try {
-    const { Versions: versions = [], DeleteMarkers: markers = [] } = await ask<
+    const { Versions: versions = [], DeleteMarkers: markers = [] } = await queryAws<
       Record<'Versions' | 'DeleteMarkers', Version[]>
-    >(world, ['s3api', 'list-object-versions', '--bucket', bucket]);
+    >(io, ['s3api', 'list-object-versions', '--bucket', bucket]);
     return [...versions, ...markers];
   } catch (error) {
-    if (error instanceof Complaint && error.message.includes('NoSuchBucket')) return null;
+    if (error instanceof OperatorError && error.message.includes('NoSuchBucket')) return null;
     throw error;
   }
 }
 
-async function deleteBucket(world: World, bucket: string, all: readonly Version[]): Promise<void> {
+async function deleteBucket(
+  io: OperatorIo,
+  bucket: string,
+  all: readonly Version[],
+): Promise<void> {
   for (const versions of batches(all, OBJECTS_PER_CALL_MAX)) {
     const objects = versions.map(({ Key, VersionId }) => ({ Key, VersionId }));
     const request = JSON.stringify({ Objects: objects, Quiet: true });
-    await world.aws(['s3api', 'delete-objects', '--bucket', bucket, '--delete', request]);
+    await io.aws(['s3api', 'delete-objects', '--bucket', bucket, '--delete', request]);
   }
-  await world.aws(['s3api', 'delete-bucket', '--bucket', bucket]);
+  await io.aws(['s3api', 'delete-bucket', '--bucket', bucket]);
 }
 
-async function parametersOf(world: World, cluster: string): Promise<readonly Remainder[]> {
+async function findParameters(io: OperatorIo, cluster: string): Promise<readonly RetainedItem[]> {
   const path = `/relevo/${cluster}`;
-  const { Parameters: found = [] } = await ask<{ Parameters: { Name: string }[] }>(world, [
+  const { Parameters: found = [] } = await queryAws<{ Parameters: { Name: string }[] }>(io, [
     'ssm',
     'get-parameters-by-path',
     '--path',
@@ -133,22 +143,10 @@ async function parametersOf(world: World, cluster: string): Promise<readonly Rem
   const all = found.map(({ Name: name }) => name);
   const remove = async (): Promise<void> => {
     for (const names of batches(all, PARAMETERS_PER_CALL_MAX)) {
-      await world.aws(['ssm', 'delete-parameters', '--names', ...names]);
+      await io.aws(['ssm', 'delete-parameters', '--names', ...names]);
     }
   };
   return [{ text: `${all.length} parameters under ${path}/`, dollarsAMonth: 0, delete: remove }];
-}
-
-/** The name of the cluster's log group, if that exists. */
-export async function logGroupsOf(world: World, cluster: string): Promise<readonly string[]> {
-  const wanted = logGroupName({ cluster });
-  const { logGroups = [] } = await ask<{ logGroups: { logGroupName: string }[] }>(world, [
-    'logs',
-    'describe-log-groups',
-    '--log-group-name-prefix',
-    wanted,
-  ]);
-  return logGroups.map((group) => group.logGroupName).filter((name) => name === wanted);
 }
 
 const batches = <T>(items: readonly T[], size: number): readonly (readonly T[])[] =>

@@ -1,9 +1,11 @@
-/** Deletes a stack, whatever state it is in. */
+/**
+ * Deletes a stack in any state, for `destroy` and for a `deploy` after a failed attempt. CloudFormation alone would fail on
+ * termination protection, on the DNS records that hosts have added, and on roles that the account may not delete.
+ */
 import { clusterStackName, dataStackName, logGroupName } from '../lib/plan.js';
-import { logGroupsOf } from './retained-data.js';
-import { failuresOf, settled, stackNamed } from './stack.js';
-import { ask, Complaint } from './io.js';
-import type { World } from './io.js';
+import { listFailures, waitForStack, describeStack } from './stack.js';
+import { OperatorError, queryAws } from './io.js';
+import type { OperatorIo } from './io.js';
 
 const ATTEMPTS_MAX = 3;
 
@@ -20,19 +22,22 @@ interface RecordSet {
   readonly AliasTarget?: unknown;
 }
 
-/** Deletes the hosts' stack, if there is one, and its logs. Rejects with a Complaint that lists what is left of it. */
-export async function removeHosts(world: World, cluster: string): Promise<void> {
-  await removeStack(world, clusterStackName({ cluster }));
+/** Deletes the hosts' stack, if there is one, and its logs. Rejects with an OperatorError that lists what is left of it. */
+export async function removeHosts(io: OperatorIo, cluster: string): Promise<void> {
+  await removeStack(io, clusterStackName({ cluster }));
   // An agent whose role may create log groups can bring this one back. The next deployment would fail on its name.
-  if ((await logGroupsOf(world, cluster)).length === 0) return;
-  await world.aws(['logs', 'delete-log-group', '--log-group-name', logGroupName({ cluster })]);
+  const name = logGroupName({ cluster });
+  const args = ['logs', 'describe-log-groups', '--log-group-name-prefix', name];
+  const { logGroups = [] } = await queryAws<{ logGroups: { logGroupName: string }[] }>(io, args);
+  if (!logGroups.some((group) => group.logGroupName === name)) return;
+  await io.aws(['logs', 'delete-log-group', '--log-group-name', name]);
 }
 
 /** Deletes the data stack, if there is one. Its volumes, bucket and parameters remain. */
-export async function removeDataStack(world: World, cluster: string): Promise<void> {
+export async function removeDataStack(io: OperatorIo, cluster: string): Promise<void> {
   const name = dataStackName({ cluster });
-  if ((await settled(world, name))?.EnableTerminationProtection === true) {
-    await world.aws([
+  if ((await waitForStack(io, name))?.EnableTerminationProtection === true) {
+    await io.aws([
       'cloudformation',
       'update-termination-protection',
       '--no-enable-termination-protection',
@@ -40,61 +45,62 @@ export async function removeDataStack(world: World, cluster: string): Promise<vo
       name,
     ]);
   }
-  await removeStack(world, name);
+  await removeStack(io, name);
 }
 
-/** More than one attempt, because a host that is still booting can set its name after the names were deleted. */
-async function removeStack(world: World, name: string): Promise<void> {
+/** Retries, because a host that is still booting can add its DNS record after the records were deleted. */
+async function removeStack(io: OperatorIo, name: string): Promise<void> {
   // CloudFormation can abort a creation, but refuses to delete a stack during other operations.
-  const isBeingCreated = (await stackNamed(world, name))?.StackStatus === 'CREATE_IN_PROGRESS';
-  if (!isBeingCreated && (await settled(world, name)) === null) return;
-  world.say(`deleting the stack ${name}; this takes a few minutes`);
+  const isBeingCreated = (await describeStack(io, name))?.StackStatus === 'CREATE_IN_PROGRESS';
+  if (!isBeingCreated && (await waitForStack(io, name)) === null) return;
+  io.print(`deleting the stack ${name}; this takes a few minutes`);
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
-    const resources = await resourcesOf(world, name);
+    const resources = await listResources(io, name);
     const zones = resources.filter(({ ResourceType: type }) => type === 'AWS::Route53::HostedZone');
-    for (const zone of zones) await deleteNames(world, zone.PhysicalResourceId);
+    for (const zone of zones) await deleteHostRecords(io, zone.PhysicalResourceId);
     const skipped = attempt === 1 ? [] : resources.filter(isStuckRole);
     const retain = skipped.map(({ LogicalResourceId: id }) => id);
-    await world.aws([
+    await io.aws([
       'cloudformation',
       'delete-stack',
       '--stack-name',
       name,
       ...(retain.length === 0 ? [] : ['--retain-resources', ...retain]),
     ]);
-    for (const each of skipped) world.say(`cannot delete ${shown(each)}; if it exists, it is free`);
-    if ((await settled(world, name)) === null) return;
+    for (const each of skipped)
+      io.print(`cannot delete ${formatResource(each)}; if it exists, it costs nothing`);
+    if ((await waitForStack(io, name)) === null) return;
   }
   const lines = [
     `cannot delete the stack ${name}:`,
-    ...(await failuresOf(world, name)),
+    ...(await listFailures(io, name)),
     'These parts of it remain, and may cost money:',
-    ...(await resourcesOf(world, name)).map((each) => `  ${shown(each)}`),
+    ...(await listResources(io, name)).map((each) => `  ${formatResource(each)}`),
     'Remove the cause, and run this command again.',
   ];
-  throw new Complaint(lines.join('\n'));
+  throw new OperatorError(lines.join('\n'));
 }
 
 /** An account that may not create roles may not delete them either, not even those that it failed to create. */
 const isStuckRole = ({ ResourceType: type, ResourceStatus: status }: StackResource): boolean =>
   type.startsWith('AWS::IAM::') && status === 'DELETE_FAILED';
 
-const shown = (resource: StackResource): string =>
+const formatResource = (resource: StackResource): string =>
   `${resource.ResourceType} ${resource.PhysicalResourceId ?? resource.LogicalResourceId}`;
 
 /** The resources that are not deleted yet. Unlike outputs, a stack has these in every state. */
-async function resourcesOf(world: World, stack: string): Promise<readonly StackResource[]> {
-  const { StackResourceSummaries: resources = [] } = await ask<{
+async function listResources(io: OperatorIo, stack: string): Promise<readonly StackResource[]> {
+  const { StackResourceSummaries: resources = [] } = await queryAws<{
     StackResourceSummaries: StackResource[];
-  }>(world, ['cloudformation', 'list-stack-resources', '--stack-name', stack]);
+  }>(io, ['cloudformation', 'list-stack-resources', '--stack-name', stack]);
   return resources.filter(({ ResourceStatus: status }) => status !== 'DELETE_COMPLETE');
 }
 
-/** The names that the hosts set do not belong to the stack, and Route 53 does not delete a zone that has names. */
-async function deleteNames(world: World, zone: string | undefined): Promise<void> {
+/** The DNS records of the hosts do not belong to the stack, and Route 53 does not delete a zone that still has them. */
+async function deleteHostRecords(io: OperatorIo, zone: string | undefined): Promise<void> {
   if (zone === undefined) return;
-  const { ResourceRecordSets: records = [] } = await ask<{ ResourceRecordSets: RecordSet[] }>(
-    world,
+  const { ResourceRecordSets: records = [] } = await queryAws<{ ResourceRecordSets: RecordSet[] }>(
+    io,
     ['route53', 'list-resource-record-sets', '--hosted-zone-id', zone],
     'NoSuchHostedZone',
   );
@@ -104,7 +110,7 @@ async function deleteNames(world: World, zone: string | undefined): Promise<void
     .filter(({ Name: name }) => !name.startsWith('\\052.'))
     .map((record) => ({ Action: 'DELETE', ResourceRecordSet: record }));
   if (changes.length === 0) return;
-  await world.aws([
+  await io.aws([
     'route53',
     'change-resource-record-sets',
     '--hosted-zone-id',

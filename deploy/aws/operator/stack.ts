@@ -1,10 +1,13 @@
-/** Stacks and the bucket, through CloudFormation. */
+/**
+ * Reads, deploys and updates CloudFormation stacks for the commands of relevo-aws. When an operation fails, it fetches the
+ * reasons from the stack's events, so that the user need not open the AWS console.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterStackName, dataStackName, exportName } from '../lib/plan.js';
-import { ask, Complaint } from './io.js';
-import type { World } from './io.js';
+import { OperatorError, queryAws } from './io.js';
+import type { OperatorIo } from './io.js';
 
 const POLL_MS = 5_000;
 const OPERATION_MS_MAX = 3_600_000;
@@ -23,18 +26,18 @@ export interface Stack {
   }[];
 }
 
-/** Null: there is none of this name. Rejects with a Complaint if a stack of another project has the name. */
-export async function stackNamed(world: World, name: string): Promise<Stack | null> {
+/** Returns the stack, or null if it does not exist. Rejects with an OperatorError if it belongs to another project. */
+export async function describeStack(io: OperatorIo, name: string): Promise<Stack | null> {
   try {
-    const words = ['--stack-name', name, '--output', 'json', '--query', 'Stacks[0]'];
-    const text = await world.aws(['cloudformation', 'describe-stacks', ...words]);
+    const args = ['--stack-name', name, '--output', 'json', '--query', 'Stacks[0]'];
+    const text = await io.aws(['cloudformation', 'describe-stacks', ...args]);
     const stack = JSON.parse(text) as Stack;
     if (isOurs(stack)) return stack;
-    throw new Complaint(
+    throw new OperatorError(
       `the stack ${name} does not belong to Relevo; choose another name with --cluster`,
     );
   } catch (error) {
-    if (error instanceof Complaint && error.message.includes('does not exist')) return null;
+    if (error instanceof OperatorError && error.message.includes('does not exist')) return null;
     throw error;
   }
 }
@@ -46,50 +49,50 @@ function isOurs(stack: Stack): boolean {
   return keys.includes('ArtefactSha256') || keys.join() === 'Zones';
 }
 
-/** Waits until no operation runs on the stack. Null: there is none of this name, or it was deleted meanwhile. */
-export async function settled(world: World, name: string): Promise<Stack | null> {
-  const end = world.now() + OPERATION_MS_MAX;
-  let shown = '';
+/** Waits until no operation runs on the stack, and returns it. Returns null if it does not exist, or was deleted meanwhile. */
+export async function waitForStack(io: OperatorIo, name: string): Promise<Stack | null> {
+  const deadline = io.now() + OPERATION_MS_MAX;
+  let printedStatus = '';
   for (;;) {
-    const stack = await stackNamed(world, name);
+    const stack = await describeStack(io, name);
     const status = stack?.StackStatus ?? '';
     // A stack in review has only a change set, and stays like that.
     if (!status.endsWith('_IN_PROGRESS') || status === 'REVIEW_IN_PROGRESS') return stack;
-    if (world.now() > end)
-      throw new Complaint(`the stack ${name} is still ${status} after an hour`);
-    if (status !== shown) world.say(`waiting for the stack ${name}: ${status}`);
-    shown = status;
-    await world.sleep(POLL_MS);
+    if (io.now() > deadline)
+      throw new OperatorError(`the stack ${name} is still ${status} after an hour`);
+    if (status !== printedStatus) io.print(`waiting for the stack ${name}: ${status}`);
+    printedStatus = status;
+    await io.sleep(POLL_MS);
   }
 }
 
-/** Its creation or its deletion did not finish. CloudFormation cannot update such a stack, only delete it. */
+/** Returns whether the stack's creation or deletion did not finish. CloudFormation can only delete such a stack. */
 export const isDefunct = ({ StackStatus: status }: Stack): boolean =>
   /^(?:REVIEW_IN_PROGRESS|CREATE_FAILED|ROLLBACK_COMPLETE|ROLLBACK_FAILED|DELETE_FAILED)$/.test(
     status,
   );
 
-export const parameterOf = (stack: Stack | null, key: string): string | undefined =>
+export const getParameter = (stack: Stack | null, key: string): string | undefined =>
   stack?.Parameters?.find(({ ParameterKey }) => ParameterKey === key)?.ParameterValue;
 
-export const outputOf = (stack: Stack | null, key: string): string | undefined =>
+export const getOutput = (stack: Stack | null, key: string): string | undefined =>
   stack?.Outputs?.find(({ OutputKey }) => OutputKey === key)?.OutputValue;
 
-/** The zones that the data stack was created with, which never change; null if it does not exist. */
-export async function zonesOf(world: World, cluster: string): Promise<string | null> {
-  return parameterOf(await stackNamed(world, dataStackName({ cluster })), 'Zones') ?? null;
+/** Returns the zones of the data stack, separated by commas, or null if that stack does not exist. */
+export async function readZones(io: OperatorIo, cluster: string): Promise<string | null> {
+  return getParameter(await describeStack(io, dataStackName({ cluster })), 'Zones') ?? null;
 }
 
-/** Null: there is no data stack, or it is incomplete. */
-export async function knownBucketOf(world: World, cluster: string): Promise<string | null> {
-  const stack = await stackNamed(world, dataStackName({ cluster }));
+/** Returns the name of the cluster's bucket, or null if the data stack is missing or incomplete. */
+export async function findBucket(io: OperatorIo, cluster: string): Promise<string | null> {
+  const stack = await describeStack(io, dataStackName({ cluster }));
   const wanted = exportName({ cluster }, 'bucket');
   return stack?.Outputs?.find(({ ExportName }) => ExportName === wanted)?.OutputValue ?? null;
 }
 
-export async function bucketOf(world: World, cluster: string): Promise<string> {
-  const bucket = await knownBucketOf(world, cluster);
-  if (bucket === null) throw new Complaint(`${cluster} has no bucket; run deploy first`);
+export async function requireBucket(io: OperatorIo, cluster: string): Promise<string> {
+  const bucket = await findBucket(io, cluster);
+  if (bucket === null) throw new OperatorError(`${cluster} has no bucket; run deploy first`);
   return bucket;
 }
 
@@ -101,9 +104,9 @@ interface StackEvent {
 
 const FAILURES_SHOWN_MAX = 5;
 
-/** Why the last operation on a stack failed: an indented line for each resource, the first failure first. */
-export async function failuresOf(world: World, stack: string): Promise<readonly string[]> {
-  const { StackEvents: newestFirst = [] } = await ask<{ StackEvents: StackEvent[] }>(world, [
+/** Returns why the last operation on a stack failed: an indented line for each resource, the first failure first. */
+export async function listFailures(io: OperatorIo, stack: string): Promise<readonly string[]> {
+  const { StackEvents: newestFirst = [] } = await queryAws<{ StackEvents: StackEvent[] }>(io, [
     'cloudformation',
     'describe-stack-events',
     '--stack-name',
@@ -119,27 +122,27 @@ export async function failuresOf(world: World, stack: string): Promise<readonly 
 }
 
 /** The command `aws` says only that an operation failed. This adds the reasons. */
-async function explained(world: World, stack: string, error: unknown): Promise<unknown> {
-  const hasBegun = /Failed to create\/update the stack|Waiter StackUpdateComplete failed/;
-  if (!(error instanceof Complaint) || !hasBegun.test(error.message)) return error;
-  return new Complaint(
-    [`the stack ${stack} failed:`, ...(await failuresOf(world, stack))].join('\n'),
+async function addFailureReasons(io: OperatorIo, stack: string, error: unknown): Promise<unknown> {
+  const operationFailed = /Failed to create\/update the stack|Waiter StackUpdateComplete failed/;
+  if (!(error instanceof OperatorError) || !operationFailed.test(error.message)) return error;
+  return new OperatorError(
+    [`the stack ${stack} failed:`, ...(await listFailures(io, stack))].join('\n'),
   );
 }
 
-/** Creates or updates a stack, and waits. What is not among `parameters` keeps its value. */
+/** Creates or updates a stack, and waits. A parameter that is not in `parameters` keeps its value. */
 export async function deployStack(
-  world: World,
+  io: OperatorIo,
   stack: string,
   template: object,
   parameters: Readonly<Record<string, string>>,
-  more: readonly string[] = [],
+  extraArgs: readonly string[] = [],
 ): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'relevo-aws-'));
+  const directory = mkdtempSync(join(tmpdir(), 'relevo-aws-'));
   try {
-    const file = join(folder, `${stack}.template.json`);
+    const file = join(directory, `${stack}.template.json`);
     writeFileSync(file, JSON.stringify(template));
-    await world.aws([
+    await io.aws([
       'cloudformation',
       'deploy',
       '--stack-name',
@@ -147,32 +150,32 @@ export async function deployStack(
       '--template-file',
       file,
       '--no-fail-on-empty-changeset',
-      ...more,
+      ...extraArgs,
       '--parameter-overrides',
       ...Object.entries(parameters).map(([name, value]) => `${name}=${value}`),
     ]);
   } catch (error) {
-    throw await explained(world, stack, error);
+    throw await addFailureReasons(io, stack, error);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
 /** Changes a parameter of the hosts' stack. This changes launch templates, but no running host. */
-export async function changeHosts(
-  world: World,
+export async function updateHostParameters(
+  io: OperatorIo,
   cluster: string,
   parameters: Readonly<Record<string, string>>,
 ): Promise<void> {
   const name = clusterStackName({ cluster });
-  const stack = await stackNamed(world, name);
-  if (stack === null) throw new Complaint(`${cluster} has no hosts; run deploy first`);
-  const kept = (stack.Parameters ?? []).map(({ ParameterKey: key }) =>
+  const stack = await describeStack(io, name);
+  if (stack === null) throw new OperatorError(`${cluster} has no hosts; run deploy first`);
+  const overrides = (stack.Parameters ?? []).map(({ ParameterKey: key }) =>
     key in parameters
       ? `ParameterKey=${key},ParameterValue=${parameters[key] ?? ''}`
       : `ParameterKey=${key},UsePreviousValue=true`,
   );
-  await world.aws([
+  await io.aws([
     'cloudformation',
     'update-stack',
     '--stack-name',
@@ -181,11 +184,11 @@ export async function changeHosts(
     '--capabilities',
     'CAPABILITY_IAM',
     '--parameters',
-    ...kept,
+    ...overrides,
   ]);
   try {
-    await world.aws(['cloudformation', 'wait', 'stack-update-complete', '--stack-name', name]);
+    await io.aws(['cloudformation', 'wait', 'stack-update-complete', '--stack-name', name]);
   } catch (error) {
-    throw await explained(world, name, error);
+    throw await addFailureReasons(io, name, error);
   }
 }

@@ -3,16 +3,21 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { costOf, HOURS_A_MONTH, total } from '../lib/cost.js';
-import { planOf } from '../lib/plan.js';
+import { estimateCost, HOURS_A_MONTH, sumHourlyCost } from '../lib/cost.js';
+import { createPlan } from '../lib/plan.js';
 import { PROFILES } from '../lib/profile.js';
-import { templatesOf } from '../lib/synthesis.js';
+import { synthesizeTemplates } from '../lib/synthesis.js';
 import { PACKAGE } from './host.js';
 
 const README = readFileSync(join(PACKAGE, 'README.md'), 'utf8');
 
 const hourly = (name: keyof typeof PROFILES): number =>
-  total(costOf(templatesOf(planOf('relevo', PROFILES[name], 3)), PROFILES[name].writesASecond));
+  sumHourlyCost(
+    estimateCost(
+      synthesizeTemplates(createPlan('relevo', PROFILES[name], 3)),
+      PROFILES[name].writesASecond,
+    ),
+  );
 
 test('a course costs about ten cents an hour', () => {
   assert.ok(hourly('minimal') > 0.05);
@@ -28,11 +33,11 @@ for (const name of ['minimal', 'production'] as const) {
 }
 
 test('what stays after destroy costs little, and is counted', () => {
-  const lines = costOf(templatesOf(planOf('relevo', PROFILES.minimal, 3)), 1);
+  const lines = estimateCost(synthesizeTemplates(createPlan('relevo', PROFILES.minimal, 3)), 1);
   const kept = lines.filter(({ isKept }) => isKept);
   assert.deepEqual(
-    kept.map(({ what }) => what),
+    kept.map(({ label: what }) => what),
     ['30 GiB of data volumes'],
   );
-  assert.equal((total(kept) * HOURS_A_MONTH).toFixed(2), '2.40');
+  assert.equal((sumHourlyCost(kept) * HOURS_A_MONTH).toFixed(2), '2.40');
 });

@@ -4,10 +4,10 @@ import { Arguments, CallError } from '../fake-aws/arguments.js';
 import { callAws } from '../fake-aws/commands.js';
 import type { Fleet } from '../fake-aws/commands.js';
 import type { Template } from '../lib/resources.js';
-import { Complaint } from '../operator/io.js';
-import type { World } from '../operator/io.js';
+import { OperatorError } from '../operator/io.js';
+import type { OperatorIo } from '../operator/io.js';
 
-export class FakeIo implements World, Fleet {
+export class FakeIo implements OperatorIo, Fleet {
   readonly account = new Account();
   readonly calls: (readonly string[])[] = [];
   readonly programs: (readonly string[])[] = [];
@@ -63,25 +63,25 @@ export class FakeIo implements World, Fleet {
         await callAws({ account: this.account, fleet: this, args: new Arguments(words) }),
       );
     } catch (error) {
-      throw error instanceof CallError ? new Complaint(error.message) : error;
+      throw error instanceof CallError ? new OperatorError(error.message) : error;
     }
   }
 
-  program(command: string, words: readonly string[]): Promise<string> {
+  runProgram(command: string, words: readonly string[]): Promise<string> {
     this.programs.push([command, ...words]);
     return Promise.resolve('');
   }
 
-  terminal(words: readonly string[]): Promise<number> {
+  awsInteractive(words: readonly string[]): Promise<number> {
     this.sessions.push(words);
     return Promise.resolve(0);
   }
 
-  agrees(): Promise<boolean> {
+  askYesNo(): Promise<boolean> {
     return Promise.resolve(this.answer);
   }
 
-  say(line: string): void {
+  print(line: string): void {
     this.lines.push(line);
   }
 

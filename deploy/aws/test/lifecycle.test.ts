@@ -7,7 +7,7 @@ import { after, beforeEach, describe, test } from 'node:test';
 import { committedTemplates } from '../lab/template/deployment.js';
 import type { Template } from '../lib/resources.js';
 import { runOperator } from '../operator/commands.js';
-import { Complaint } from '../operator/io.js';
+import { OperatorError } from '../operator/io.js';
 import { FakeIo } from './fake-io.js';
 
 const TEMPLATES = committedTemplates();
@@ -167,7 +167,7 @@ describe('destroy', () => {
     seed('CREATE_COMPLETE', 'CREATE_COMPLETE');
     const before = [...amazon.account.resources.keys()];
     assert.equal(await run('destroy', '--data', '--cluster', 'rel'), 0);
-    await assert.rejects(run('destroy', '--data', '--cluster', 'rel*'), Complaint);
+    await assert.rejects(run('destroy', '--data', '--cluster', 'rel*'), OperatorError);
     assert.deepEqual([...amazon.account.resources.keys()], before);
   });
 

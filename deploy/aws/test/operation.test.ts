@@ -6,14 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { describe, test } from 'node:test';
-import { costOf } from '../lib/cost.js';
-import { hostsOf } from '../lib/facts.js';
-import { imageOf, placeOf, planOf } from '../lib/plan.js';
-import type { Place } from '../lib/plan.js';
-import { profileOf, PROFILES } from '../lib/profile.js';
-import { decided, ofType } from '../lib/resources.js';
+import { estimateCost } from '../lib/cost.js';
+import { extractHosts } from '../lib/facts.js';
+import { imageParameterName, parseNetwork, createPlan } from '../lib/plan.js';
+import type { ExistingNetwork } from '../lib/plan.js';
+import { getProfile, PROFILES } from '../lib/profile.js';
+import { applyConditions, ofType } from '../lib/resources.js';
 import type { Templates } from '../lib/resources.js';
-import { templatesOf } from '../lib/synthesis.js';
+import { synthesizeTemplates } from '../lib/synthesis.js';
 import { files } from './checkers.js';
 import { INSTANCE, PACKAGE } from './host.js';
 import {
@@ -34,8 +34,8 @@ const SOURCES = {
 const RUNBOOKS = files(join(PACKAGE, '../../docs/runbooks'))
   .map((file) => readFileSync(file, 'utf8'))
   .join('\n');
-const made = (profile: string, place: Place | null = null): Templates =>
-  templatesOf(planOf('relevo', profileOf(profile), 3, place));
+const made = (profile: string, place: ExistingNetwork | null = null): Templates =>
+  synthesizeTemplates(createPlan('relevo', getProfile(profile), 3, place));
 const minimal = made('minimal');
 const production = made('production');
 
@@ -111,7 +111,7 @@ describe('alarms', () => {
 
   test('go to the address that is given', () => {
     const subscriptions = (AlarmEmail: string) =>
-      ofType(decided(minimal.hosts, { AlarmEmail }), 'AWS::SNS::Subscription').length;
+      ofType(applyConditions(minimal.hosts, { AlarmEmail }), 'AWS::SNS::Subscription').length;
     assert.deepEqual([subscriptions(''), subscriptions('ops@example.org')], [0, 1]);
   });
 });
@@ -138,12 +138,12 @@ describe('an account for a course', () => {
 
   test('every host gets the profile, the type and the matching image of the plan', () => {
     const hosting = { instanceType: 't3.small', instanceProfile: 'LabInstanceProfile' };
-    const templates = templatesOf(planOf('relevo', PROFILES.minimal, 3, null, hosting));
+    const templates = synthesizeTemplates(createPlan('relevo', PROFILES.minimal, 3, null, hosting));
     assert.deepEqual(
-      hostsOf(templates).map(({ instanceType }) => instanceType),
+      extractHosts(templates).map(({ instanceType }) => instanceType),
       Array(5).fill('t3.small'),
     );
-    const created = JSON.stringify(decided(templates.hosts));
+    const created = JSON.stringify(applyConditions(templates.hosts));
     assert.equal(
       created.split('"IamInstanceProfile":{"Name":{"Ref":"InstanceProfile"}}').length,
       6,
@@ -154,10 +154,10 @@ describe('an account for a course', () => {
 
   test('the image has the architecture of the instance type', () => {
     for (const family of ['a1', 't4g', 'm7g', 'c7gn', 'r8gd', 'im4gn', 'g5g']) {
-      assert.match(imageOf(`${family}.large`), /arm64$/, family);
+      assert.match(imageParameterName(`${family}.large`), /arm64$/, family);
     }
     for (const family of ['t2', 't3', 't3a', 'm7i-flex', 'c6a', 'g4dn', 'g5', 'gr6']) {
-      assert.match(imageOf(`${family}.large`), /x86_64$/, family);
+      assert.match(imageParameterName(`${family}.large`), /x86_64$/, family);
     }
   });
 });
@@ -225,7 +225,7 @@ describe('a host whose set-up fails', () => {
       const script = `#!/bin/sh\nexit ${String(bootstrapStatus)}\n`;
       command('tar', `cat ${root}/script`);
       writeFileSync(join(root, 'script'), script, { mode: 0o755 });
-      const [host] = hostsOf(minimal);
+      const [host] = extractHosts(minimal);
       const text = change(host?.userData ?? '')
         .replaceAll(/<[\w:-]+>/g, 'filled-in')
         .replaceAll('/etc/relevo', join(root, 'etc'))
@@ -270,7 +270,7 @@ describe('a host whose set-up fails', () => {
 
 describe('an existing network', () => {
   const SUBNETS = ['subnet-0a', 'subnet-0b', 'subnet-0c'];
-  const place = placeOf('vpc-0abc', SUBNETS.join(','));
+  const place = parseNetwork('vpc-0abc', SUBNETS.join(','));
   /** What the stack would add to the existing network, and the subnets of its hosts. */
   const network = ({ hosts }: Templates) => ({
     made: ['VPC', 'Subnet', 'NatGateway', 'InternetGateway', 'RouteTable', 'VPCEndpoint'].filter(
@@ -294,18 +294,18 @@ describe('an existing network', () => {
   });
 
   test('has a subnet in each zone, or is refused', () => {
-    assert.equal(placeOf('', ''), null);
+    assert.equal(parseNetwork('', ''), null);
     for (const wrong of ['', 'subnet-0a', 'subnet-0a,subnet-0a,subnet-0b', 'a,b,c']) {
-      assert.throws(() => placeOf('vpc-0abc', wrong), /3 of its subnets/);
+      assert.throws(() => parseNetwork('vpc-0abc', wrong), /3 of its subnets/);
     }
-    assert.throws(() => placeOf('', SUBNETS.join(',')), /a vpc-…/);
+    assert.throws(() => parseNetwork('', SUBNETS.join(',')), /a vpc-…/);
   });
 });
 
 describe('the estimate of costs', () => {
   const between = (templates: Templates): number =>
-    costOf(templates, PROFILES.production.writesASecond)
-      .filter(({ what }) => what.startsWith('traffic between zones'))
+    estimateCost(templates, PROFILES.production.writesASecond)
+      .filter(({ label: what }) => what.startsWith('traffic between zones'))
       .reduce((sum, { dollarsAnHour }) => sum + dollarsAnHour, 0);
 
   test('counts the traffic between zones', () => {

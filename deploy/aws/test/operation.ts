@@ -1,6 +1,6 @@
 /** Checks of the templates and scripts for what an operator relies on. Each returns the problems that it finds. */
-import { referred, shown } from '../lib/facts.js';
-import { decided, ofType } from '../lib/resources.js';
+import { findReference, renderValue } from '../lib/facts.js';
+import { applyConditions, ofType } from '../lib/resources.js';
 import type { Template, Templates } from '../lib/resources.js';
 
 type Tree = Readonly<Record<string, unknown>>;
@@ -124,14 +124,16 @@ export function muteAlarms({ hosts }: Templates): string[] {
         ([, { Properties = {} }]) =>
           (Properties['PolicyDocument'] as { Statement: Tree[] }).Statement,
       )
-      .filter((each) => referred(each['Resource']) === topic && each['Action'] === 'sns:Publish')
+      .filter(
+        (each) => findReference(each['Resource']) === topic && each['Action'] === 'sns:Publish',
+      )
       .filter((each) => /"\*"|cloudwatch\.amazonaws\.com/.test(JSON.stringify(each['Principal'])))
       .filter((each) => holdsForAlarms((each['Condition'] ?? {}) as Record<string, Tree>));
     return statements.length > 0 && statements.every((each) => each['Effect'] === 'Allow');
   };
   return ofType(hosts, 'AWS::CloudWatch::Alarm')
     .filter(([, { Properties = {} }]) => {
-      const topics = ((Properties['AlarmActions'] ?? []) as unknown[]).map(referred);
+      const topics = ((Properties['AlarmActions'] ?? []) as unknown[]).map(findReference);
       return topics.length === 0 || !topics.every(allows);
     })
     .map(([id]) => id);
@@ -146,12 +148,16 @@ const holdsForAlarms = (condition: Readonly<Record<string, Tree>>): boolean =>
   Object.entries(condition).every(([operator, wanted]) => {
     if (operator !== 'Bool' && operator !== 'StringEquals')
       throw new Error(`unknown operator ${operator}`);
-    return Object.entries(wanted).every(([name, value]) => ALARM_REQUEST[name] === shown(value));
+    return Object.entries(wanted).every(
+      ([name, value]) => ALARM_REQUEST[name] === renderValue(value),
+    );
   });
 
 /** Resources that need a right in IAM, or that name a resource which is not created, if an instance profile is given. */
 export function needingRoles(template: Template): string[] {
-  const { Resources: created } = decided(template, { InstanceProfile: 'LabInstanceProfile' });
+  const { Resources: created } = applyConditions(template, {
+    InstanceProfile: 'LabInstanceProfile',
+  });
   const absent = Object.keys(template.Resources).filter((id) => !(id in created));
   return Object.entries(created)
     .filter(

@@ -10,7 +10,7 @@ import { BUCKET, VOLUME } from '../fake-aws/account.js';
 import { committedTemplates } from '../lab/template/deployment.js';
 import { PROXY_SETTINGS } from '../operator/dashboard.js';
 import { runOperator } from '../operator/commands.js';
-import { Complaint, realWorld } from '../operator/io.js';
+import { OperatorError, createRealIo } from '../operator/io.js';
 import { FakeIo } from './fake-io.js';
 
 const SUM = 'ab'.repeat(32);
@@ -199,8 +199,8 @@ describe('destructive commands', () => {
   });
 
   test('restore refuses arguments with shell metacharacters', async () => {
-    await assert.rejects(run('restore', 's3://b/x; reboot', 'relevo-2', '--yes'), Complaint);
-    await assert.rejects(run('restore', 's3://b/x.jsonl.gz', '$(reboot)', '--yes'), Complaint);
+    await assert.rejects(run('restore', 's3://b/x; reboot', 'relevo-2', '--yes'), OperatorError);
+    await assert.rejects(run('restore', 's3://b/x.jsonl.gz', '$(reboot)', '--yes'), OperatorError);
     assert.deepEqual(amazon.calls, []);
   });
 });
@@ -367,25 +367,25 @@ describe('the real command', () => {
   test('gets its arguments unchanged, and its output is returned', async () => {
     shim('echo printed');
     const words = ['ec2', 'x', '--query', 'Tags[?Key==`a b`]|[0]', '{"commands":["[ $? = 1 ]"]}'];
-    assert.equal(await realWorld().aws(words), 'printed\n');
+    assert.equal(await createRealIo().aws(words), 'printed\n');
     assert.deepEqual(readFileSync(join(folder, 'words'), 'utf8').trim().split('\n'), words);
   });
 
-  test('that fails gives a Complaint with its error output', async () => {
+  test('that fails gives an OperatorError with its error output', async () => {
     shim('echo AccessDenied >&2; exit 254');
     await assert.rejects(
-      realWorld().aws(['sts', 'get-caller-identity']),
+      createRealIo().aws(['sts', 'get-caller-identity']),
       /aws sts get-caller-identity: AccessDenied/,
     );
   });
 
   test('Ctrl-C in a session does not end this tool', async () => {
     shim('kill -INT "$PPID"; exit 7');
-    assert.equal(await realWorld().terminal(['ssm', 'start-session']), 7);
+    assert.equal(await createRealIo().awsInteractive(['ssm', 'start-session']), 7);
   });
 
   test('without a terminal, a confirmation is denied', async () => {
-    assert.equal(await realWorld().agrees('Really?'), false);
+    assert.equal(await createRealIo().askYesNo('Really?'), false);
   });
 });
 

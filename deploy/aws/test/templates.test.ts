@@ -4,12 +4,18 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { hostsOf, ingressOf, referred, shown, volumesOf } from '../lib/facts.js';
-import { generatedFiles } from '../lib/generated.js';
-import { planOf, PORTS } from '../lib/plan.js';
-import { profileOf } from '../lib/profile.js';
+import {
+  extractHosts,
+  extractIngress,
+  findReference,
+  renderValue,
+  extractVolumes,
+} from '../lib/facts.js';
+import { generateFiles } from '../lib/generated.js';
+import { createPlan, PORTS } from '../lib/plan.js';
+import { getProfile } from '../lib/profile.js';
 import { ofType } from '../lib/resources.js';
-import { templatesOf } from '../lib/synthesis.js';
+import { synthesizeTemplates } from '../lib/synthesis.js';
 import type { Template, Templates } from '../lib/resources.js';
 import { shellcheck } from './checkers.js';
 import { PACKAGE } from './host.js';
@@ -20,7 +26,7 @@ const CASES = ['minimal', 'production'].flatMap((profile) =>
 );
 
 const made = ({ profile, nodes }: { profile: string; nodes: number }): Templates =>
-  templatesOf(planOf('relevo', profileOf(profile), nodes));
+  synthesizeTemplates(createPlan('relevo', getProfile(profile), nodes));
 
 const properties = (template: Template, type: string) =>
   ofType(template, type).map(([, { Properties }]) => Properties ?? {});
@@ -33,7 +39,7 @@ for (const each of CASES) {
   describe(`${each.profile}, ${nodes} nodes`, () => {
     test('each host is a group of exactly one, in one subnet, with no update policy of its own', () => {
       const groups = ofType(hosts, 'AWS::AutoScaling::AutoScalingGroup');
-      assert.equal(groups.length, hostsOf(templates).length);
+      assert.equal(groups.length, extractHosts(templates).length);
       for (const [, { Properties = {}, UpdatePolicy = {} }] of groups) {
         assert.deepEqual([Properties['MinSize'], Properties['MaxSize']], ['1', '1']);
         assert.equal((Properties['VPCZoneIdentifier'] as unknown[]).length, 1);
@@ -43,8 +49,8 @@ for (const each of CASES) {
     });
 
     test('nodes are spread over three zones, each in that of its volume', () => {
-      const volumes = volumesOf(templates);
-      const zones = new Map(hostsOf(templates).map(({ name, zone }) => [name, zone]));
+      const volumes = extractVolumes(templates);
+      const zones = new Map(extractHosts(templates).map(({ name, zone }) => [name, zone]));
       assert.equal(volumes.length, nodes);
       for (const { node, zone } of volumes) assert.equal(zones.get(node), zone);
       assert.equal(new Set(volumes.map(({ zone }) => zone)).size, Math.min(nodes, 3));
@@ -68,7 +74,7 @@ for (const each of CASES) {
         assert.equal(volume['Encrypted'], true);
       }
       const disks = JSON.stringify(hosts).match(/"Ebs":\{[^}]*\}/g) ?? [];
-      assert.equal(disks.length, hostsOf(templates).length);
+      assert.equal(disks.length, extractHosts(templates).length);
       for (const disk of disks) assert.match(disk, /"Encrypted":true/);
     });
 
@@ -82,7 +88,7 @@ for (const each of CASES) {
     });
 
     test('the only ingress is the few rules between security groups', () => {
-      const ways = ingressOf(templates).map(
+      const ways = extractIngress(templates).map(
         ({ from, to, port }) => `${part(from)} ${part(to)} ${port}`,
       );
       const expected = [
@@ -105,7 +111,7 @@ for (const each of CASES) {
     });
 
     test('user data is small, is a valid script, and holds no secret', () => {
-      for (const { name, userData } of hostsOf(templates)) {
+      for (const { name, userData } of extractHosts(templates)) {
         assert.ok(Buffer.byteLength(userData) < USER_DATA_BYTES_MAX);
         assert.doesNotMatch(userData, /PRIVATE KEY|SECRET|PASSWORD|AKIA/i);
         assert.match(userData, new RegExp(`\\nNAME=${name}\\n`));
@@ -119,7 +125,7 @@ for (const each of CASES) {
 const part = (id: string): string => /(Nodes|Proxies|Clients|Balancer)/.exec(id)?.[1] ?? id;
 
 test('R4 hosts differ only in their configuration: the rest of the user data is the same', () => {
-  const apart = hostsOf(made({ profile: 'minimal', nodes: 3 })).map(({ userData }) =>
+  const apart = extractHosts(made({ profile: 'minimal', nodes: 3 })).map(({ userData }) =>
     userData.replace(/<<'END'\n[^]*\nEND\n/, ''),
   );
   assert.equal(apart.length, 5);
@@ -129,7 +135,7 @@ test('R4 hosts differ only in their configuration: the rest of the user data is 
 test('shellcheck finds nothing in the user data of any host', () => {
   const folder = mkdtempSync(join(tmpdir(), 'relevo-user-data-'));
   try {
-    for (const { name, userData } of hostsOf(made({ profile: 'production', nodes: 3 }))) {
+    for (const { name, userData } of extractHosts(made({ profile: 'production', nodes: 3 }))) {
       const file = join(folder, `${name}.sh`);
       writeFileSync(file, `${userData.replaceAll(/<[\w:-]+>/g, 'filled-in')}\n`);
       assert.equal(shellcheck(file), '');
@@ -144,7 +150,7 @@ describe('a role', () => {
   const roleOf = (name: string): string => {
     const policies = properties(templates.hosts, 'AWS::IAM::Policy');
     const own = policies.find((policy) =>
-      (policy['Roles'] as unknown[]).some((role) => referred(role).startsWith(`Role${name}`)),
+      (policy['Roles'] as unknown[]).some((role) => findReference(role).startsWith(`Role${name}`)),
     );
     const { Statement: statements } = (own?.['PolicyDocument'] ?? {}) as { Statement: unknown[] };
     return JSON.stringify(statements.map((each) => filledIn(each)));
@@ -197,7 +203,7 @@ describe('a role', () => {
 function filledIn(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(filledIn);
   if (typeof value !== 'object' || value === null) return value;
-  if ('Fn::Join' in value || 'Fn::ImportValue' in value) return shown(value);
+  if ('Fn::Join' in value || 'Fn::ImportValue' in value) return renderValue(value);
   return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, filledIn(inner)]));
 }
 
@@ -206,18 +212,18 @@ test('another artefact changes launch templates and nothing else', () => {
   const using = Object.values(hosts.Resources).filter((resource) =>
     /"Ref":"Artefact(?:Sha256|Key)"/.test(JSON.stringify(resource)),
   );
-  assert.equal(using.length, hostsOf(made({ profile: 'production', nodes: 5 })).length);
+  assert.equal(using.length, extractHosts(made({ profile: 'production', nodes: 5 })).length);
   assert.deepEqual(new Set(using.map(({ Type }) => Type)), new Set(['AWS::EC2::LaunchTemplate']));
 });
 
 test('invalid counts, profiles and names are refused', () => {
-  assert.throws(() => planOf('relevo', profileOf('minimal'), 2), /1, 3, 5/);
-  assert.throws(() => profileOf('huge'), /minimal or production/);
-  assert.throws(() => planOf('Relevo!', profileOf('minimal'), 3), /lower-case letters/);
+  assert.throws(() => createPlan('relevo', getProfile('minimal'), 2), /1, 3, 5/);
+  assert.throws(() => getProfile('huge'), /minimal or production/);
+  assert.throws(() => createPlan('Relevo!', getProfile('minimal'), 3), /lower-case letters/);
 });
 
 describe('template/', () => {
-  for (const [name, text] of generatedFiles()) {
+  for (const [name, text] of generateFiles()) {
     test(`${name} is what the program gives: else run the npm script "template" here`, () => {
       assert.equal(readFileSync(join(PACKAGE, 'template', name), 'utf8'), text);
     });

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
-# Makes the configuration of a host from the arguments of install.sh.
+# Turns the arguments of a manual install.sh into the configuration of this host, for bootstrap.sh. The functions below
+# `configure` read and set its local variables, and add what is wrong to its list `problems`.
 
 readonly NODE_PORT=6787 PROXY_PORT=2379
 readonly NODE_NAMES=(ada bob cy dee eve)
 
-# configure ROLE ADDRESSES OPTIONS...: writes $CONFIGURATION, and sets CERTIFICATES to a folder or to nothing.
+# configure ROLE ADDRESSES OPTIONS...: writes $CONFIGURATION, and sets CERTIFICATES to a directory or to nothing.
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
@@ -41,7 +42,7 @@ read_options() {
         CERTIFICATES=${2:-}
         if (($# > 1)); then shift; fi
         [[ -f $CERTIFICATES/client-ca.pem ]] ||
-          problems+=("--certificates $CERTIFICATES: there is no client-ca.pem in it; give the folder that relevo certs made for this host")
+          problems+=("--certificates $CERTIFICATES: there is no client-ca.pem in it; give the directory that relevo certs made for this host")
         ;;
       --join) joins=yes ;;
       -*) problems+=("unknown option $1") ;;
@@ -53,7 +54,7 @@ read_options() {
     shift
   done
   [[ $tls == on || $tls == off ]] ||
-    problems+=('choose one: --certificates FOLDER for TLS, or --plaintext if you trust everyone who can reach the ports')
+    problems+=('choose one: --certificates DIR for TLS, or --plaintext if you trust everyone who can reach the ports')
 }
 
 read_proxies() {
@@ -114,7 +115,7 @@ resolved() {
 # Check them before they replace working certificates, because a running service loads new files by itself.
 check_certificates() {
   local file needed=(client.pem client.key) own check=-checkhost
-  local remedy='give the folder that relevo certs made for this host'
+  local remedy='give the directory that relevo certs made for this host'
   if [[ $role != client ]]; then needed+=(server.pem server.key); fi
   if [[ -n $node_id ]]; then needed+=(peer-ca.pem peer.pem peer.key); fi
   for file in "${needed[@]}"; do

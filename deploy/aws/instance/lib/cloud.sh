@@ -36,7 +36,7 @@ publish_name() {
   say "$DNS_NAME now points to $ADDRESS"
 }
 
-# Whether this node had data before. It is stored outside the volume, so that an old node with a blank volume can be
+# Sets STATE, which says whether this node had data before. It is stored outside the volume, so that an old node with a blank volume can be
 # distinguished from a new node.
 learn_state() {
   [[ -n $PARAMETERS ]] || return 0

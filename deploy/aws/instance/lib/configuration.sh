@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# The configuration of this host: its identity and its resources. Relevo's own settings, the .env, are written from it.
+# Reads and checks /etc/relevo/instance.conf, which describes this host. The user data of a stack or install.sh writes it.
+# Each of these keys becomes a shell variable, and settings.sh derives Relevo's .env from them.
 
 # ROLE          leader, follower, proxy or client; a leader asks for the leadership on its first start
 # CLUSTER       the name of the deployment; the volumes record it too

@@ -13,10 +13,10 @@ fail() {
 
 # retry SECONDS WHAT COMMAND...: repeats the command until it succeeds. After SECONDS, fails with its last output.
 retry() {
-  local end=$((SECONDS + $1)) what=$2 said
+  local end=$((SECONDS + $1)) what=$2 output
   shift 2
-  until said=$("$@" 2>&1); do
-    ((SECONDS < end)) || fail 1 "$what failed for too long: $said"
+  until output=$("$@" 2>&1); do
+    ((SECONDS < end)) || fail 1 "$what failed for too long: $output"
     sleep "${RELEVO_RETRY_SECONDS:-5}"
   done
 }

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Relevo's own settings, written from the instance's configuration: one .env for the service, which is all that
-# differs between hosts, and the environment of the command relevo.
+# Configures and starts the service of this host. It derives two files from instance.conf: the .env of the service, and
+# the environment of the command relevo. Then it starts the service, and waits until it is ready.
 
 readonly SETTINGS=${RELEVO_SETTINGS:-/etc/relevo}
 
@@ -8,25 +8,25 @@ readonly SETTINGS=${RELEVO_SETTINGS:-/etc/relevo}
 readonly OWN_SETTINGS='NODES|CLUSTER_NAME|NODE_ID|NODE_NAME|CLUSTER_STATE|DATA_DIR|HOST|PROXY_NAME|PROXY_HOST|PROXY_ENDPOINTS|TLS_DIR|PLAINTEXT'
 readonly HEADING='# install.sh writes the first block. Add other settings at the end; /opt/relevo/current/.env.example explains them.'
 
-# Exists while the service may still run with older settings. A file, so that it outlives an interrupted run.
+# This file exists while the service may still run with older settings, so an interrupted run does not lose the restart.
 readonly NEEDS_RESTART=$SETTINGS/needs-restart
 
 write_settings() {
-  local folder old='' new
+  local directory old='' new
   mkdir -p "$SETTINGS"
   client_settings | write_file "$SETTINGS/client.env" 0644
   [[ -n $(unit_of_role) ]] || return 0
-  folder=$SETTINGS/$(basename "$(unit_of_role)" .service)
-  mkdir -p "$folder"
-  if [[ -f $folder/.env ]]; then old=$(<"$folder/.env"); fi
+  directory=$SETTINGS/$(basename "$(unit_of_role)" .service)
+  mkdir -p "$directory"
+  if [[ -f $directory/.env ]]; then old=$(<"$directory/.env"); fi
   new=$(
     service_settings
     echo
     if [[ -z $old ]]; then first_settings; else grep -vxE "($OWN_SETTINGS)=.*|" <<<"$old" | grep -vxF "$HEADING" || true; fi
   )
   if [[ -n $old && $old != "$new" ]]; then touch "$NEEDS_RESTART"; fi
-  write_file "$folder/.env" <<<"$new"
-  echo "PROGRAM=$ROLE" | write_file "$folder/program"
+  write_file "$directory/.env" <<<"$new"
+  echo "PROGRAM=$ROLE" | write_file "$directory/program"
 }
 
 # write_file FILE [MODE]: from standard input, completely or not at all, and only if the text differs. Without a mode,
@@ -44,7 +44,7 @@ write_file() {
   mv -T "$target.new" "$target"
 }
 
-# Written once; the user may change them.
+# Prints the settings that are written only at the first installation. The user may change them later.
 first_settings() {
   if [[ -n $LOG_GROUP ]]; then echo 'LOG_FORMAT=json'; else echo 'LOG_FORMAT=pretty'; fi
   if is_node; then
@@ -123,12 +123,12 @@ start_service() {
 # The service has failed, and systemd waits before the next start.
 is_restarting() { [[ $(systemctl show --value --property=SubState "$1") == auto-restart ]]; }
 
-# answers PORT PATH: /livez while the process serves; /readyz when it also knows a leader and has caught up.
+# answers PORT PATH: succeeds for /livez while the process runs, and for /readyz when it has a leader and has caught up.
 answers() { curl -fs --noproxy '*' --max-time 2 -o /dev/null "http://127.0.0.1:$1$2"; }
 
 log_of() { journalctl --no-pager --quiet --output=cat --unit="$1" --since="@$STARTED_AT" || true; }
 
-# Only a warning, because the proxy may be installed later.
+# Warns about proxies that do not answer. That is not an error, because they may be installed later.
 check_proxies() {
   local endpoint
   say 'ready; to see the cluster, run: relevo cluster'

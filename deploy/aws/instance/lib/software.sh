@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# Node, the release and the units.
+# Installs the software of a host for bootstrap.sh and upgrade.sh: Node.js, the link to the current release, the systemd
+# units, and the CloudWatch agent. Each step is safe to repeat after an interruption.
 
 readonly NODE_MAJOR_MIN=20
 readonly NODE_RELEASES=https://nodejs.org/dist/latest-v24.x
@@ -31,7 +32,7 @@ find_node() {
   for candidate in node-24 node-22 node node-20; do
     path=$(command -v "$candidate") || continue
     path=$(readlink -f "$path")
-    # The units can't see home folders (nvm), and a snap does not start in their sandbox.
+    # The units can't see home directories (nvm), and a snap does not start in their sandbox.
     if [[ ! $path =~ ^/(home|root)/|/snap$ ]] && is_usable_node "$path"; then
       echo "$path"
       return
@@ -81,7 +82,7 @@ refuse_other_release() {
   fail 2 "this host runs another artefact ($(basename "$(readlink -f "$current")")). To change to this one, first run: sudo bash install.sh upgrade"
 }
 
-# use_release FOLDER: points the link `current`, from which the service runs, to FOLDER. A rename is atomic, `ln -sf`
+# use_release DIR: points the link `current`, from which the service runs, to DIR. A rename is atomic, `ln -sf`
 # is not.
 use_release() {
   local release=$1

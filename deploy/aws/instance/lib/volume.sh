@@ -1,13 +1,14 @@
 # shellcheck shell=bash
-# The data volume. An old node with a blank volume has forgotten its promises: it could vote twice in a term. So only
-# a new node accepts a blank volume, and the data on a volume must belong to this node.
+# Attaches, checks and mounts the data volume of a node, for bootstrap.sh. A node that restarts with a blank volume has
+# lost its vote and its log, so it could vote twice in a term. Therefore only a new node accepts a blank volume, and the
+# data on a volume must belong to this node.
 
 readonly DATA_ROOT=${RELEVO_DATA_ROOT:-/var/lib/relevo}
 readonly FSTAB=${RELEVO_FSTAB:-/etc/fstab}
 readonly MARKER=$DATA_ROOT/VOLUME
 
 prepare_volume() {
-  local device said
+  local device output
   mkdir -p "$DATA_ROOT"
   if [[ -n $VOLUME_ID$DEVICE ]]; then
     if ! mountpoint -q "$DATA_ROOT"; then
@@ -17,7 +18,7 @@ prepare_volume() {
       mount_volume "$device"
     fi
     # If the volume was enlarged, grow the file system too.
-    said=$(resize2fs "$(findmnt -no SOURCE "$DATA_ROOT")" 2>&1) || say "cannot resize the file system: $said"
+    output=$(resize2fs "$(findmnt -no SOURCE "$DATA_ROOT")" 2>&1) || say "cannot resize the file system: $output"
   fi
   check_marker
   check_data
@@ -40,6 +41,7 @@ volume_device() {
   fi
 }
 
+# Fails until the device exists, so the caller retries.
 # A terminated instance holds the volume for a few more seconds. It may still be writing, so wait and never force the
 # detach.
 attach_volume() {
@@ -50,6 +52,7 @@ attach_volume() {
   return 1
 }
 
+# Formats the blank volume of a new node. Any other volume must have the label of this node.
 take_volume() {
   local device=$1 label found
   label=relevo-$NAME
@@ -82,7 +85,7 @@ mount_volume() {
   say "$device is mounted at $DATA_ROOT"
 }
 
-# Two clusters may have a node of the same name.
+# The marker file says whose data the volume has. The label is not enough, because two clusters may use the same names.
 check_marker() {
   local own
   own="cluster=$CLUSTER node=$NODE_ID name=$NAME"
@@ -93,7 +96,7 @@ check_marker() {
     fail 4 "this host is: $own. Refused, because the volume belongs to another node"
   fi
   [[ $STATE != existing ]] || fail 5 "$MARKER is missing, but $NAME already had data. Refused; see docs/runbooks/volume-lost.md"
-  # The folder belongs to the service, so root must not follow a link in it.
+  # The directory belongs to the service, so root must not follow a link in it.
   rm -f "$MARKER"
   (set -o noclobber && echo "$own" >"$MARKER")
   sync -f "$DATA_ROOT"

@@ -3,8 +3,8 @@
  * actions, resources with *, and the conditions below.
  */
 import type { Permission } from '../../fake-aws/commands.js';
-import { referred, shown } from '../../lib/facts.js';
-import { decided, ofType } from '../../lib/resources.js';
+import { findReference, renderValue } from '../../lib/facts.js';
+import { applyConditions, ofType } from '../../lib/resources.js';
 import type { Template } from '../../lib/resources.js';
 
 interface Statement {
@@ -24,7 +24,7 @@ export class Policies {
 
   /** `fill` replaces <NAME> by what the template would fill in. */
   constructor(hosts: Template, fill: (text: string) => string) {
-    this.#hosts = decided(hosts);
+    this.#hosts = applyConditions(hosts);
     this.#fill = fill;
   }
 
@@ -37,7 +37,7 @@ export class Policies {
     return (
       Effect === 'Allow' &&
       list(Action).includes(request.action) &&
-      list(Resource).some((each) => matches(this.#fill(shown(each)), request.resource)) &&
+      list(Resource).some((each) => matches(this.#fill(renderValue(each)), request.resource)) &&
       Object.entries(Condition).every(([operator, wanted]) => holds(operator, wanted, request))
     );
   }
@@ -50,7 +50,7 @@ export class Policies {
     const role = this.#roleOf(host);
     return ofType(this.#hosts, 'AWS::IAM::Policy')
       .filter(([, { Properties = {} }]) =>
-        list(Properties['Roles']).some((each) => referred(each) === role),
+        list(Properties['Roles']).some((each) => findReference(each) === role),
       )
       .flatMap(([, { Properties = {} }]) => {
         return list(tree(Properties['PolicyDocument'])['Statement']) as Statement[];
@@ -65,9 +65,9 @@ export class Policies {
         ),
     );
     const launch = tree(group?.[1].Properties)['LaunchTemplate'];
-    const template = this.#properties(referred(tree(launch)['LaunchTemplateId']));
+    const template = this.#properties(findReference(tree(launch)['LaunchTemplateId']));
     const profile = tree(tree(template['LaunchTemplateData'])['IamInstanceProfile'])['Arn'];
-    return referred(list(this.#properties(referred(profile))['Roles'])[0]);
+    return findReference(list(this.#properties(findReference(profile))['Roles'])[0]);
   }
 
   #properties(id: string): Tree {

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { Account, ACCOUNT, REGION, ZONE_NAMES } from '../../fake-aws/account.js';
-import { hostsOf, ingressOf, volumesOf } from '../../lib/facts.js';
+import { extractHosts, extractIngress, extractVolumes } from '../../lib/facts.js';
 import type { HostFact, IngressFact, VolumeFact } from '../../lib/facts.js';
 import { clusterStackName, dataStackName, exportName, volumePath } from '../../lib/plan.js';
 import type { Template, Templates } from '../../lib/resources.js';
@@ -27,9 +27,9 @@ export class Deployment {
     account.deploy(clusterStackName(this), templates.hosts, parameters);
     const stack = account.stack(clusterStackName(this));
     this.parameters = stack.parameters;
-    this.hosts = hostsOf(templates);
-    this.ingress = ingressOf(templates);
-    this.volumes = volumesOf(templates).map((volume) => ({
+    this.hosts = extractHosts(templates);
+    this.ingress = extractIngress(templates);
+    this.volumes = extractVolumes(templates).map((volume) => ({
       ...volume,
       id: account.parameter(volumePath(this, volume.node)),
     }));

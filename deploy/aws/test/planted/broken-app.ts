@@ -3,11 +3,11 @@ import process from 'node:process';
 import { App } from 'aws-cdk-lib';
 import { CfnVolume, Peer, Port, SecurityGroup, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { addChecks, addStacks } from '../../lib/app.js';
-import { planOf } from '../../lib/plan.js';
+import { createPlan } from '../../lib/plan.js';
 import { PROFILES } from '../../lib/profile.js';
 
 const app = new App();
-const { data, hosts } = addStacks(app, planOf('relevo', PROFILES.minimal, 1));
+const { data, hosts } = addStacks(app, createPlan('relevo', PROFILES.minimal, 1));
 if (process.env['PLANTED'] === 'property') {
   const volume = data.node.findChild('Volume-ada');
   if (volume instanceof CfnVolume) volume.addPropertyOverride('Encrypte', true);

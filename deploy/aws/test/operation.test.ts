@@ -29,7 +29,10 @@ const SOURCES = {
   agent: readFileSync(join(INSTANCE, 'amazon-cloudwatch-agent.json'), 'utf8'),
   prometheus: readFileSync(join(INSTANCE, 'prometheus.yaml'), 'utf8'),
   backupScript: readFileSync(join(INSTANCE, 'backup.sh'), 'utf8'),
-  node: readFileSync(join(PACKAGE, '../../services/node/process/node-metrics.ts'), 'utf8'),
+  node: readFileSync(
+    join(PACKAGE, '../../services/node/process/telemetry/node-metrics.ts'),
+    'utf8',
+  ),
 };
 const RUNBOOKS = files(join(PACKAGE, '../../docs/runbooks'))
   .map((file) => readFileSync(file, 'utf8'))

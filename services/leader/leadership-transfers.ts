@@ -96,7 +96,7 @@ export class LeadershipTransfers {
     for (const transfer of [...this.#running]) this.#end(transfer, this.#outcomeAtTimeout());
   }
 
-  /** Returns how the transfer ended; null if it is still running. */
+  /** Returns how the transfer ended, or null if it is still running. */
   #findOutcome({ to, term }: PendingTransfer, reason: string): TransferOutcome | null {
     const { raft } = this.#replica;
     if (raft.role !== 'leader') {

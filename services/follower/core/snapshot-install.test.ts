@@ -13,8 +13,8 @@ function newInstall(program = PROGRAM) {
       config: { name: 'ada', program },
       ports: { report: () => undefined },
       counters: new ReplicaCounters(),
-      driver: { step: ({ type }) => steps.push(type) },
-      snapshots: { replaceState: () => steps.push('state-replaced') },
+      stepRaft: ({ type }) => steps.push(type),
+      applier: { install: () => steps.push('state-replaced') },
     },
     new SnapshotRestorer(),
   );
@@ -23,18 +23,18 @@ function newInstall(program = PROGRAM) {
 
 test('the state is replaced before Raft acknowledges the snapshot', () => {
   const { install, steps } = newInstall();
-  expect(install.install(SNAPSHOT, 0)).toBeNull();
+  expect(install.install(SNAPSHOT)).toBeNull();
   expect(steps).toEqual(['state-replaced', 'snapshot-installed']);
 });
 
 test('a snapshot that needs a newer release is neither installed nor acknowledged', () => {
   const { install, steps } = newInstall({ ...PROGRAM, formatMax: 0 });
-  expect(install.install(SNAPSHOT, 0)).toMatchObject({ code: 'failed' });
+  expect(install.install(SNAPSHOT)).toMatchObject({ code: 'failed' });
   expect(steps).toEqual([]);
 });
 
 test('a damaged snapshot leaves the state as it is', () => {
   const { install, steps } = newInstall();
-  install.reject(SNAPSHOT.index, 'wrong checksum', 0);
+  install.reject(SNAPSHOT.index, 'wrong checksum');
   expect(steps).toEqual(['snapshot-rejected']);
 });

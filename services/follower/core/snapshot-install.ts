@@ -16,8 +16,8 @@ interface InstallDependencies {
   readonly config: Pick<ReplicaConfig, 'name' | 'program'>;
   readonly ports: Pick<Ports, 'report'>;
   readonly counters: ReplicaCounters;
-  readonly driver: { step(event: RaftEvent, now: number): void };
-  readonly snapshots: { replaceState(snapshot: SnapshotMeta, state: SnapshotRestorer): void };
+  readonly stepRaft: (event: RaftEvent) => void;
+  readonly applier: { install(snapshot: SnapshotMeta, state: SnapshotRestorer): void };
 }
 
 export class SnapshotInstall {
@@ -36,22 +36,22 @@ export class SnapshotInstall {
   }
 
   /** Replaces the state, and lets Raft acknowledge the snapshot. Returns a failure if its format needs a newer release. */
-  install(snapshot: SnapshotMeta, now: number): Failure | null {
-    const { config, driver, snapshots, counters, ports } = this.#dependencies;
+  install(snapshot: SnapshotMeta): Failure | null {
+    const { config, stepRaft, applier, counters, ports } = this.#dependencies;
     const failure = checkFormatLevel(config, this.#incoming.formatLevel);
     if (failure !== null) return failure;
     counters.snapshotsInstalled++;
-    snapshots.replaceState(snapshot, this.#incoming);
-    driver.step({ type: 'snapshot-installed', snapshot }, now);
+    applier.install(snapshot, this.#incoming);
+    stepRaft({ type: 'snapshot-installed', snapshot });
     const { index, size: bytes } = snapshot;
     ports.report({ type: 'snapshot', index, bytes, how: 'installed' });
     return null;
   }
 
   /** Rejects a snapshot that arrived damaged, so that the leader sends it again. */
-  reject(index: LogIndex, reason: string, now: number): void {
-    const { driver, ports } = this.#dependencies;
-    driver.step({ type: 'snapshot-rejected', index }, now);
+  reject(index: LogIndex, reason: string): void {
+    const { stepRaft, ports } = this.#dependencies;
+    stepRaft({ type: 'snapshot-rejected', index });
     ports.report({
       type: 'decision',
       phrase: phrase('snapshot-damaged', { index, detail: reason }),

@@ -74,7 +74,7 @@ export class LeaderDuties {
   #checkAt: number;
   readonly #snapshots: SnapshotSchedule;
   readonly #compactions: CompactionSchedule;
-  /** Whether the last check returned expiries. Then `proposalsAccepted` or `proposalsRefused` must follow. */
+  /** Whether the last check returned expiries. Then `onProposalsAccepted` or `onProposalsRefused` must follow. */
   #hasProposedExpiries = false;
   /** A log index at or after the last proposed expiry. */
   #lastExpiryIndex = 0;
@@ -120,20 +120,20 @@ export class LeaderDuties {
   }
 
   /** Call it when Raft has appended the proposals. */
-  proposalsAccepted(): void {
+  onProposalsAccepted(): void {
     if (!this.#hasProposedExpiries) return;
-    this.sessions.proposalsAccepted();
-    this.leases.proposalsAccepted();
-    this.logins.proposalsAccepted();
+    this.sessions.onProposalsAccepted();
+    this.leases.onProposalsAccepted();
+    this.logins.onProposalsAccepted();
   }
 
   /** Call it when Raft has refused the proposals, so that they become due again. */
-  proposalsRefused(): void {
+  onProposalsRefused(): void {
     this.#snapshots.refused();
     this.#compactions.refused();
-    this.sessions.proposalsRefused();
-    this.leases.proposalsRefused();
-    this.logins.proposalsRefused();
+    this.sessions.onProposalsRefused();
+    this.leases.onProposalsRefused();
+    this.logins.onProposalsRefused();
   }
 
   /**

@@ -135,7 +135,7 @@ describe('leases', () => {
     const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
     leases.due(table, 0);
     expect(leases.due(table, 10_000)).toHaveLength(1);
-    leases.proposalsRefused();
+    leases.onProposalsRefused();
     expect(leases.isEnding(7)).toBe(false);
     expect(leases.due(table, 10_999)).toEqual([]);
     expect(leases.due(table, 11_000)).toHaveLength(1);

@@ -143,12 +143,12 @@ export class Expiry<State, Item> {
   }
 
   /** Call it when Raft has appended the commands of the last check. */
-  proposalsAccepted(): void {
+  onProposalsAccepted(): void {
     this.#ending = [];
   }
 
   /** Call it when Raft has refused them. The items can then be renewed again. */
-  proposalsRefused(): void {
+  onProposalsRefused(): void {
     for (const timer of this.#ending) timer.isEnding = false;
     this.#ending = [];
   }

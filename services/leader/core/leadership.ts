@@ -125,18 +125,18 @@ export class Leadership {
   }
 
   /** Call it when Raft has appended the queued proposals to the log, from `firstIndex` on. */
-  proposalsAccepted(firstIndex: number, now: number): void {
+  onProposalsAccepted(firstIndex: number, now: number): void {
     this.#dependencies.writes.proposals.onAppended(firstIndex);
     this.#needsEpoch = false;
-    this.#duties?.proposalsAccepted();
+    this.#duties?.onProposalsAccepted();
     this.#timedEntry ??= { index: firstIndex, appendedAt: now };
   }
 
   /** Call it when Raft has refused the queued proposals. Clients retry theirs, and the leader proposes its own again. */
-  proposalsRefused({ reason, leader }: EffectOf<'proposal-refused'>): void {
+  onProposalsRefused({ reason, leader }: EffectOf<'proposal-refused'>): void {
     const { writes, records } = this.#dependencies;
     writes.onProposalsRefused(reason, leader);
-    this.#duties?.proposalsRefused();
+    this.#duties?.onProposalsRefused();
     records.proposeAgain();
   }
 

@@ -33,7 +33,7 @@ describe('records', () => {
       const body = { kind: 'membership', membership: { voters, learners: [] } } as const;
       return { index: logIndex(3 + at), term: term(1), body };
     });
-    members.appended(steps, 0);
+    members.onAppended(steps, 0);
     records.proposeAgain();
     const membership = { voters: [nodeId(1), TWO], learners: [] };
     const commands = records.takeCommands(membership, new Store());
@@ -61,7 +61,7 @@ describe('records', () => {
     const { members, records } = newLeader(config);
     const store = new Store();
     members.onGreeting(TWO, said, 1);
-    members.disconnected(TWO);
+    members.onDisconnected(TWO);
     records.proposeAgain();
     const proposed = records.takeCommands(all, store);
     expect(proposed).toMatchObject([{ kind: 'member', node: 1 }]);
@@ -99,7 +99,7 @@ describe('the format level', () => {
   test('is not raised while a member is away, which may come back as another release', () => {
     const { members, records } = newLeader({ program });
     members.onGreeting(bob, greeting, 2);
-    members.disconnected(bob);
+    members.onDisconnected(bob);
     expect(raised(records, membership([ada, bob]))).toEqual([]);
   });
 

@@ -19,14 +19,14 @@ export interface SnapshotLimits {
 /** The facts on which the schedule depends. */
 export interface LogGrowth {
   readonly appliedIndex: number;
-  /** The index of the newest marker that was applied; 0 if there is none. */
+  /** The index of the newest marker that was applied, or 0 if there is none. */
   readonly markerIndex: number;
   /** The commands applied since that marker, and their bytes. */
   readonly commandsSinceMarker: number;
   readonly bytesSinceMarker: number;
   /** The number of keys in the state. The size of a snapshot grows with it. */
   readonly keys: number;
-  /** The size of the newest snapshot in bytes; 0 if there is none. */
+  /** The size of the newest snapshot in bytes, or 0 if there is none. */
   readonly snapshotBytes: number;
   /** Whether this node is writing a snapshot. */
   readonly writing: boolean;

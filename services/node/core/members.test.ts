@@ -40,7 +40,7 @@ describe('a wiped disk under a known id', () => {
     const members = newMembers();
     const store = new Store();
     expect(members.checkDirectory(store, TWO, directory('new'))).toBeNull();
-    members.appended([record(3, 2, 'old')], 0);
+    members.onAppended([record(3, 2, 'old')], 0);
     expect(members.checkDirectory(store, TWO, directory('new'))).toContain(
       'joined with the data directory old',
     );
@@ -51,14 +51,14 @@ describe('a wiped disk under a known id', () => {
   test('a peer with a newer record is accepted, and one with an older record is not', () => {
     const members = newMembers();
     const store = new Store();
-    members.appended([record(7, 2, 'second')], 0);
+    members.onAppended([record(7, 2, 'second')], 0);
     expect(members.checkDirectory(store, TWO, directory('third', 9))).toBeNull();
     expect(members.checkDirectory(store, TWO, directory('first', 5))).not.toBeNull();
   });
 
   test('a directory of another cluster with the same id is refused, however new its record is', () => {
     const members = newMembers();
-    members.appended([record(7, 2, 'ours')], 0);
+    members.onAppended([record(7, 2, 'ours')], 0);
     const foreign = {
       storeId: 'theirs',
       recordedAt: 900,
@@ -71,10 +71,10 @@ describe('a wiped disk under a known id', () => {
   test('the first record counts; what is cut from the log does not', () => {
     const members = newMembers();
     const store = new Store();
-    members.appended([record(3, 2, 'old'), record(4, 2, 'new')], 0);
-    members.truncated(logIndex(4));
+    members.onAppended([record(3, 2, 'old'), record(4, 2, 'new')], 0);
+    members.onTruncated(logIndex(4));
     expect(members.checkDirectory(store, TWO, directory('new'))).not.toBeNull();
-    members.truncated(logIndex(3));
+    members.onTruncated(logIndex(3));
     expect(members.checkDirectory(store, TWO, directory('new'))).toBeNull();
   });
 
@@ -92,7 +92,7 @@ describe('a wiped disk under a known id', () => {
         capacity: 0,
       }),
     );
-    members.appended([record(4, 2, 'new')], 1);
+    members.onAppended([record(4, 2, 'new')], 1);
     expect(members.checkDirectory(store, TWO, directory('new'))).not.toBeNull();
     expect(members.checkDirectory(store, TWO, directory('old'))).toBeNull();
   });
@@ -105,19 +105,19 @@ describe('a wiped disk under a known id', () => {
       term: term(1),
       body: { kind: 'membership', membership: { voters: [nodeId(1)], learners: [] } },
     };
-    members.appended([record(3, 2, 'old'), removal], 0);
+    members.onAppended([record(3, 2, 'old'), removal], 0);
     expect(members.checkDirectory(store, TWO, directory('new'))).toBeNull();
-    members.truncated(logIndex(4));
+    members.onTruncated(logIndex(4));
     expect(members.checkDirectory(store, TWO, directory('new'))).not.toBeNull();
-    members.appended([removal, record(5, 2, 'new')], 0);
+    members.onAppended([removal, record(5, 2, 'new')], 0);
     expect(members.checkDirectory(store, TWO, directory('old'))).toContain('member replace 2');
   });
 
   test('a command that is none is no record', () => {
     const members = newMembers();
     const broken = record(2, 2, 'odd');
-    members.appended([{ ...broken, body: { kind: 'command', text: '"member":{"node":-1}' } }], 0);
-    members.appended([record(3, 2, 'old')], 0);
+    members.onAppended([{ ...broken, body: { kind: 'command', text: '"member":{"node":-1}' } }], 0);
+    members.onAppended([record(3, 2, 'old')], 0);
     expect(members.checkDirectory(new Store(), TWO, directory('new'))).toContain('old');
   });
 });
@@ -169,6 +169,6 @@ test.each([
   ['one of the first voters, before its record', '', true, false],
 ])('whether old records may be outdated, for %s', (_who, recorded, takesPart, expected) => {
   const members = newMembers({ nodeId: TWO });
-  members.appended([record(3, 2, recorded)], 0);
+  members.onAppended([record(3, 2, recorded)], 0);
   expect(members.isReplaying(new Store(), takesPart)).toBe(expected);
 });

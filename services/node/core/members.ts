@@ -80,12 +80,12 @@ export class Members {
   }
 
   /** Call it when a stream to or from the peer has broken. */
-  disconnected(peer: NodeId): void {
+  onDisconnected(peer: NodeId): void {
     this.#connected.delete(peer);
   }
 
   /** Call it for all entries that are appended to the log. */
-  appended(entries: readonly Entry[], appliedIndex: number): void {
+  onAppended(entries: readonly Entry[], appliedIndex: number): void {
     if (!entries.some(isAboutMembers)) return;
     this.#entries = this.#entries.filter(({ index }) => index > appliedIndex);
     for (const entry of entries.filter(isAboutMembers)) {
@@ -104,7 +104,7 @@ export class Members {
   }
 
   /** Call it when the entries from `from` on are removed from the log. */
-  truncated(from: LogIndex): void {
+  onTruncated(from: LogIndex): void {
     this.#entries = this.#entries.filter(({ index }) => index < from);
   }
 

@@ -1,7 +1,7 @@
 /**
  * Connects the consensus core to the rest of the node. `Raft.step` does no I/O, and only returns effects. This
  * class carries them out in their order: messages go to the network, entries and votes to the storage, and
- * confirmed reads to the read handler. It is also the place where a node changes its role (`#roleChanged`).
+ * confirmed reads to the read handler. It is also the place where a node changes its role (`#changeRole`).
  * `Replica` steps Raft only through it.
  */
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
@@ -29,8 +29,8 @@ export interface DriverDependencies {
   readonly storage: Storage;
   readonly applier: Pick<Applier, 'store'>;
   readonly requests: Pick<RequestHandler, 'reads' | 'writes' | 'forwarding'>;
-  readonly members: Pick<Members, 'appended' | 'truncated'>;
-  readonly health: Pick<NodeHealth, 'contact' | 'completeness' | 'checkSoon' | 'handOverEnded'>;
+  readonly members: Pick<Members, 'onAppended' | 'onTruncated'>;
+  readonly health: Pick<NodeHealth, 'contact' | 'completeness' | 'checkSoon' | 'onTransferEnded'>;
   readonly leadership: Leadership;
 }
 
@@ -57,7 +57,7 @@ export class RaftDriver {
     counters.proposed += bodies.length;
     const effects = raft.step({ type: 'propose', bodies }, now);
     const first = effects.find((effect) => effect.type === 'append-log')?.entries[0];
-    if (first !== undefined) leadership.proposalsAccepted(first.index, now);
+    if (first !== undefined) leadership.onProposalsAccepted(first.index, now);
     this.#carryOutAll(effects, now);
   }
 
@@ -99,15 +99,15 @@ export class RaftDriver {
       case 'append-log':
         work.countReplicated(effect.entries);
         storage.append(effect.entries);
-        health.completeness.appended(effect.entries);
-        members.appended(effect.entries, this.#dependencies.applier.store.appliedIndex);
+        health.completeness.onAppended(effect.entries);
+        members.onAppended(effect.entries, this.#dependencies.applier.store.appliedIndex);
         return;
       case 'persist-vote':
         storage.saveVote(effect.vote);
         return;
       case 'truncate-log':
         storage.truncate(effect.from);
-        members.truncated(effect.from);
+        members.onTruncated(effect.from);
         return;
       case 'commit':
         storage.noteCommit(effect.index);
@@ -121,7 +121,7 @@ export class RaftDriver {
         else requests.reads.failed(effect.id, effect.reason, raft.leader);
         return;
       case 'proposal-refused':
-        this.#dependencies.leadership.proposalsRefused(effect);
+        this.#dependencies.leadership.onProposalsRefused(effect);
         return;
       case 'send-snapshot':
         this.#snapshotSender.read(effect);
@@ -131,10 +131,10 @@ export class RaftDriver {
         storage.storeSnapshot(effect.snapshot, effect.offset, effect.data);
         return;
       case 'role-changed':
-        this.#roleChanged(effect, now);
+        this.#changeRole(effect, now);
         return;
       case 'transfer-ended':
-        if (raft.transferTarget === null) health.handOverEnded();
+        if (raft.transferTarget === null) health.onTransferEnded();
         return;
       case 'entries-lost':
       case 'decision':
@@ -159,7 +159,7 @@ export class RaftDriver {
       : message;
   }
 
-  #roleChanged({ role, term, leader }: EffectOf<'role-changed'>, now: number): void {
+  #changeRole({ role, term, leader }: EffectOf<'role-changed'>, now: number): void {
     const { requests, counters, health, leadership, ports } = this.#dependencies;
     if (role === 'candidate') counters.elections++;
     if (leader !== health.contact.leader) counters.leaderChanges++;

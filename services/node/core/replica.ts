@@ -33,7 +33,6 @@ import { SnapshotInstall } from '../../follower/core/snapshot-install.js';
 import { Leadership } from '../../leader/core/leadership.js';
 import { MemberRecords } from '../../leader/core/member-records.js';
 import { Applier } from './apply/applier.js';
-import { ApplyLoop } from './apply/apply-loop.js';
 import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
 import { Snapshots } from './apply/snapshots.js';
 import { Completeness } from './health/completeness.js';
@@ -89,7 +88,6 @@ export class Replica {
   readonly #stateCheck: StateCheck;
   readonly #leadership: Leadership;
   readonly #driver: RaftDriver;
-  readonly #applyLoop: ApplyLoop;
   readonly #snapshots: Snapshots;
   readonly #divergenceGuard: DivergenceGuard;
   readonly #memberRecords: MemberRecords;
@@ -107,21 +105,34 @@ export class Replica {
     const { storage, incoming } = restoreStorage(config, recovered, ports.disk);
     const store = restoreStore(config, recovered);
     const raft = restoreRaft(config, recovered);
-    const applier = new Applier(config, storage, store, initialMembership(recovered));
+    const stepRaft = (event: RaftEvent): void => this.#step(event);
+    const base = { config, ports, counters, raft, storage, stepRaft };
     const work = new EventWork(state.work);
     const requests = new RequestHandler(config, ports, counters);
-    const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
-    completeness.appended(entries);
-    const health = new NodeHealth(config, raft, completeness);
-    const stateCheck = new StateCheck(config.nodeId, snapshotHash);
-    const members = new Members(config, identity.storeId);
-    members.appended(entries, store.appliedIndex);
-    const base = { config, ports, counters, raft, storage, applier };
     const { reads, writes } = requests;
+    const stateCheck = new StateCheck(config.nodeId, snapshotHash);
+    const snapshots = new Snapshots({ ...base, stateCheck });
+    const applier = new Applier(
+      { ...base, writes, snapshots },
+      store,
+      initialMembership(recovered),
+    );
+    const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
+    completeness.onAppended(entries);
+    const health = new NodeHealth(config, raft, completeness);
+    const members = new Members(config, identity.storeId);
+    members.onAppended(entries, store.appliedIndex);
     const records = new MemberRecords(config, identity.storeId, members.connected);
-    const leadership = new Leadership({ ...base, records, writes });
-    const driver = new RaftDriver({ ...base, work, requests, members, health, leadership });
-    const snapshots = new Snapshots({ ...base, driver, stateCheck });
+    const leadership = new Leadership({ ...base, applier, records, writes });
+    const driver = new RaftDriver({
+      ...base,
+      applier,
+      work,
+      requests,
+      members,
+      health,
+      leadership,
+    });
 
     this.firstVoters = identity.voters;
     this.raft = raft;
@@ -136,11 +147,10 @@ export class Replica {
     this.#stateCheck = stateCheck;
     this.#leadership = leadership;
     this.#driver = driver;
-    this.#applyLoop = new ApplyLoop({ ...base, writes });
     this.#snapshots = snapshots;
     this.#memberRecords = records;
-    this.#snapshotInstall = new SnapshotInstall({ ...base, driver, snapshots }, incoming);
-    this.#divergenceGuard = new DivergenceGuard({ ports, raft, driver, stateCheck, health, reads });
+    this.#snapshotInstall = new SnapshotInstall({ ...base, applier }, incoming);
+    this.#divergenceGuard = new DivergenceGuard({ ...base, stateCheck, health, reads });
     const asksToLead = config.asksToLead && !identity.askedToLead;
     this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
 
@@ -197,7 +207,7 @@ export class Replica {
       this.storage.deadline(),
       this.#leadership.deadline,
       this.#requests.deadline,
-      this.#applier.deadline,
+      this.#snapshots.deadline,
       this.#health.contact.deadline,
       this.#health.checkAt,
     );
@@ -259,13 +269,13 @@ export class Replica {
     return this.#stateCheck;
   }
 
-  /** Why this node can no longer write; null if it can. */
+  /** Why this node can no longer write, or null if it can. */
   get failure(): string | null {
     return this.#health.failure?.message ?? null;
   }
 
   /**
-   * Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer.
+   * Why this node must reject a peer with this data directory (a wiped or swapped disk), or null if it accepts the peer.
    */
   checkDirectory(peer: NodeId, directory: Directory): string | null {
     const otherOrigin = checkOrigin(this.store, peer, directory);
@@ -324,7 +334,7 @@ export class Replica {
         return;
       }
       case 'connection-closed':
-        this.#backlog.connectionClosed(event.connection);
+        this.#backlog.forget(event.connection);
         this.#requests.onConnectionClosed(event.connection);
         return;
       case 'password':
@@ -341,8 +351,8 @@ export class Replica {
         return;
       case 'peer-broken':
         this.#requests.forwarding.onPeerBroken(event.peer);
-        this.#stateCheck.reconnected(event.peer);
-        this.#members.disconnected(event.peer);
+        this.#stateCheck.resendTo(event.peer);
+        this.#members.onDisconnected(event.peer);
         return;
       case 'peer-lost':
         this.#step({ type: 'connection-lost', peer: event.peer });
@@ -420,7 +430,7 @@ export class Replica {
     const { peer, storeId, name, address, capacity, hasHistory, formatMax } = event;
     this.#members.onGreeting(peer, { storeId, name, address, capacity }, formatMax);
     this.#memberRecords.onGreeting();
-    this.#stateCheck.reconnected(peer);
+    this.#stateCheck.resendTo(peer);
     if (hasHistory && !this.raft.hasHistory) this.#step({ type: 'peer-has-history' });
   }
 
@@ -458,7 +468,7 @@ export class Replica {
     // A node hands over when its storage fails, and not again.
     if (this.#health.failure !== null || this.raft.role !== 'leader') return;
     if (this.raft.membership.voters.length > 1) this.#step({ type: 'transfer', to: null });
-    else this.#health.handOverEnded();
+    else this.#health.onTransferEnded();
   }
 
   #tick(): void {
@@ -498,22 +508,22 @@ export class Replica {
     switch (event.type) {
       case 'log-durable':
         this.#step(event);
-        this.#snapshots.logDurable(this.#now);
+        this.#snapshots.onLogDurable();
         return;
       case 'vote-durable':
       case 'snapshot-stored':
         this.#step(event);
         return;
       case 'snapshot-saved':
-        this.#snapshots.saved(event.snapshot, this.#now);
+        this.#snapshots.onSaved(event.snapshot, this.#now);
         return;
       case 'snapshot-installed': {
-        const failure = this.#snapshotInstall.install(event.snapshot, this.#now);
+        const failure = this.#snapshotInstall.install(event.snapshot);
         if (failure !== null) this.#fail(failure);
         return;
       }
       case 'snapshot-rejected':
-        this.#snapshotInstall.reject(event.index, event.reason, this.#now);
+        this.#snapshotInstall.reject(event.index, event.reason);
         return;
       case 'snapshot-read':
         this.#driver.sendChunk(event, this.#now);
@@ -544,22 +554,24 @@ export class Replica {
     if (this.#firstLeadership?.takeRetry(this.raft, this.#now) === true) this.#askToLead();
     if (this.#requests.writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
     const { origin } = this.store.epochs;
-    const failure = this.#applyLoop.run(this.#leadership.duties);
+    const failure = this.#applier.applyCommitted(this.#leadership.duties);
     // Proxies wait for the origin of a new cluster.
     if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
     if (failure !== null) this.#fail(failure);
     if (this.#requests.writes.hasPostponed)
       this.#requests.resumePostponed(this.#requestContext(), this.#now);
+
     const { store } = this;
     this.#requests.reads.watches.hold(store, this.#now);
     if (this.#snapshotInstall.hasSecondState) store.history.makeRoomForState();
     const isCompacting = store.history.hasWork && store.work(unitsPerSlice(this.#config));
     this.#work.countAs('applied');
+
     if (this.#requests.reads.shares.reads > 0 || !this.#health.contact.isSettled)
       this.#requestReadIndex();
     const isReading = this.#requests.reads.isActive && this.#answerReads();
-    if (this.#now >= this.#applier.deadline) {
-      this.#snapshots.writeSlice(this.#now);
+    if (this.#now >= this.#snapshots.deadline) {
+      this.#snapshots.writeSlice(store.appliedIndex, this.#now);
       this.#work.countAs('saved');
     }
     const isApplying = this.raft.commitIndex > store.appliedIndex;
@@ -583,7 +595,7 @@ export class Replica {
   /** Sends the replies, and the state of this node if it is time. */
   #endEvent(): void {
     if (this.#now >= this.#health.checkAt && this.#health.failure === null) {
-      this.#divergenceGuard.check(this.#now);
+      this.#divergenceGuard.check();
     }
     this.#work.countReplies(this.#requests.replies.units);
     this.#requests.endEvent(this.#now);

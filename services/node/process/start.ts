@@ -137,7 +137,7 @@ async function startLocked(
   // No function below may use `recovered`: it would keep the log in memory.
   const { vote } = recovered;
   const identity = { ...recovered.identity, ...(options.asksAgain && { askedToLead: false }) };
-  const { clusterId, storeId } = identity;
+  const { clusterId } = identity;
   const config = { ...settings, clusterId, capacity: settings.dataBytesMax ?? capacityOfHost() };
 
   // The replica reports while it is constructed, so these three need values before it exists.
@@ -183,7 +183,7 @@ async function startLocked(
 
   const keysFile = new KeysFile(config.dataDirectory, replica, lock, log);
   transfers = new LeadershipTransfers(replica, handle);
-  const peersConfig = { ...config, storeId, incarnation, program };
+  const peersConfig = { ...config, incarnation, program };
   const peers: Peers = new Peers(servers.peers, peersConfig, replica, {
     identity: identities.peerClient,
     names: await openAddressCache(config.dataDirectory, log),
@@ -261,7 +261,6 @@ function endOnFailure(report: Report, fatal: StartOptions['fatal']): void {
 
 interface OperatedNode extends Omit<AdminDependencies, 'operators' | 'identity'> {
   readonly observation: Observation;
-  /** Null if this process allows no fault injection. */
   readonly faultInjector: FaultInjector | null;
 }
 

@@ -1,74 +1,58 @@
 /**
- * Owns the replicated state of a node, and applies the committed entries that `ApplyLoop` passes to it.
- *
- * A marker is an entry at which every node takes a snapshot. The applier captures the state at the marker, and
- * writes it in slices while later entries are applied. So a large snapshot does not stop the node.
+ * Owns the replicated state of a node, applies the entries that Raft has committed, and lets the leader answer the
+ * clients that wait for them. `Replica` runs it after each event. Each run does a limited amount of work, so that
+ * a long backlog delays no heartbeat. At a marker, which is an entry that the leader proposes, every node takes a
+ * snapshot.
  */
 import {
-  SnapshotMalformed,
   Store,
   type Applied,
-  type SnapshotCursor,
   type Command,
   type SnapshotRestorer,
-  type StateRules,
+  CommandMalformed,
+  unitsOf,
 } from '../../../../core/kv/index.js';
 import type { LogGrowth } from '../../../leader/core/snapshot-schedule.js';
-import type {
-  SnapshotMeta,
-  Entry,
-  LogIndex,
-  Membership,
-  Term,
+import {
+  type SnapshotMeta,
+  type Entry,
+  type Membership,
+  logIndex,
+  type Raft,
 } from '../../../../core/raft/index.js';
-import { LineTooLong, type Storage } from '../../../../core/storage/index.js';
+import type { Storage } from '../../../../core/storage/index.js';
 import { entryBytes } from './event-work.js';
 import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
+import type { LeaderDuties } from '../../../leader/core/duties.js';
+import type { Writes } from '../../../leader/core/writes.js';
+import { checkFormatLevel, type Failure } from '../health/problems.js';
+import type { ReplicaCounters } from '../replica-counters.js';
+import { NODE_RULES } from '../rules.js';
+import type { Snapshots } from './snapshots.js';
 
-interface Marker {
-  readonly index: LogIndex;
-  readonly term: Term;
-  readonly membership: Membership;
-}
+/** The most entries that one event applies, however small they are: about 1 ms of work. */
+const ENTRIES_PER_EVENT_MAX = 250;
+/** The newest lines of the log stay in memory up to this size: twice as much as can be in flight to a follower. */
+const CACHED_LOG_BYTES = 16 * 1024 * 1024;
 
-/** The number of snapshot lines written at a time: about 2 ms of work. The pauses in between keep other work fast. */
-const SLICE_LINES = 500;
-const SLICE_EVERY_MS = 4;
-/** For this time after a write, slices are half as long, so that clients keep more of the processor. */
-const BUSY_MS = 100;
-
-/** The index of the newest marker that was applied, and what was applied after it. */
-type SinceMarker = Pick<LogGrowth, 'markerIndex' | 'commandsSinceMarker' | 'bytesSinceMarker'>;
-
-/** A snapshot that was given up, because no node could have read it. */
-export interface SnapshotFailure {
-  readonly index: LogIndex;
-  readonly message: string;
+export interface ApplyDependencies {
+  readonly config: ReplicaConfig;
+  readonly counters: ReplicaCounters;
+  readonly raft: Pick<Raft, 'commitIndex' | 'lastIndex' | 'entriesBetween' | 'releaseEntry'>;
+  readonly storage: Pick<Storage, 'sourceOf' | 'evictLog'>;
+  readonly snapshots: Snapshots;
+  readonly writes: Pick<Writes, 'proposals' | 'onApplied'>;
 }
 
 export class Applier {
-  readonly #storage: Storage;
-  readonly #rules: StateRules | undefined;
-  readonly #sliceUnits: number;
+  readonly #dependencies: ApplyDependencies;
   #store: Store;
-  #deadline = Infinity;
+  /** The membership at the applied index. A snapshot contains it. */
   #membership: Membership;
-  #sinceMarker: { -readonly [Name in keyof SinceMarker]: number };
-  /** When the next lines of any snapshot may be written, in ms. */
-  #sliceAt = 0;
-  /** The applied index at the last slice, and when it last changed. This shows whether clients are writing. */
-  #lastWrite = { index: 0, at: 0 };
-  /** The marker of the snapshot that is being written, or that was written last. */
-  #markerIndex = 0 as LogIndex;
-  /** When the first lines of the snapshot were written, or null before that. */
-  #beganAt: number | null = null;
-  /** A snapshot that waits until the previous one is written. Only the newest one is kept. */
-  #waitingSnapshot: { marker: Marker; cursor: SnapshotCursor } | null = null;
+  #sinceMarker: ReturnType<typeof startCountingAt>;
 
-  constructor(config: ReplicaConfig, storage: Storage, store: Store, membership: Membership) {
-    this.#storage = storage;
-    this.#rules = config.rules?.state;
-    this.#sliceUnits = unitsPerSlice(config);
+  constructor(dependencies: ApplyDependencies, store: Store, membership: Membership) {
+    this.#dependencies = dependencies;
     this.#store = store;
     this.#membership = membership;
     this.#sinceMarker = startCountingAt(store.appliedIndex);
@@ -79,11 +63,6 @@ export class Applier {
     return this.#store;
   }
 
-  /** When the next lines of the snapshot are due, in ms; infinity if none is being written. */
-  get deadline(): number {
-    return this.#deadline;
-  }
-
   /** Returns the facts for the leader's `SnapshotSchedule`. `snapshotBytes` is the size of the newest snapshot. */
   growth(snapshotBytes: number): LogGrowth {
     return {
@@ -91,8 +70,56 @@ export class Applier {
       ...this.#sinceMarker,
       keys: this.#store.keyCount,
       snapshotBytes,
-      writing: this.#isWriting,
+      writing: this.#dependencies.snapshots.isWriting,
     };
+  }
+
+  /**
+   * Applies committed entries, up to the limits for one event. Returns a failure if this node cannot read an entry. It must
+   * then stop writing and applying, because other nodes may have applied that entry.
+   */
+  applyCommitted(duties: LeaderDuties | null): Failure | null {
+    const { config, raft, storage, counters } = this.#dependencies;
+    const store = this.#store;
+    const applied = store.appliedIndex;
+    const committed = (config.rules?.node ?? NODE_RULES).applies(raft.commitIndex, raft.lastIndex);
+    const upTo = Math.min(committed, applied + ENTRIES_PER_EVENT_MAX);
+    if (upTo <= applied) return null;
+    const failure = this.#applySlice(
+      raft.entriesBetween(logIndex(applied), logIndex(upTo)),
+      duties,
+    );
+    storage.evictLog(store.appliedIndex, config.cachedLogBytes ?? CACHED_LOG_BYTES);
+    counters.applied += store.appliedIndex - applied;
+    return failure;
+  }
+
+  #applySlice(entries: readonly Entry[], duties: LeaderDuties | null): Failure | null {
+    const { config, raft, storage, writes } = this.#dependencies;
+    const store = this.#store;
+    let unitsLeft = unitsPerSlice(config);
+    for (const entry of entries) {
+      const workBefore = store.workDone;
+      const proposal = writes.proposals.get(entry.index);
+      let result: Applied | null;
+      try {
+        result = this.apply(entry, proposal?.command ?? null);
+      } catch (error) {
+        if (!(error instanceof CommandMalformed)) throw error;
+        return unreadableEntry(config.name, entry, error);
+      }
+      if (store.appliedIndex === entry.index) {
+        if (proposal !== undefined) writes.onApplied(entry.index, result, duties, store.isRepeat);
+        // The entry leaves the heap. A follower that still needs it gets its line from the storage.
+        if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
+      }
+      // A newer format level may follow, in which this release would misread entries.
+      const failure = checkFormatLevel(config, store.formatLevel);
+      if (failure !== null) return failure;
+      unitsLeft -= store.workDone - workBefore + unitsOf(entryBytes(entry));
+      if (unitsLeft <= 0 || store.isApplying) break;
+    }
+    return null;
   }
 
   /**
@@ -102,19 +129,21 @@ export class Applier {
    */
   apply(entry: Entry, decoded: Command | null): Applied | null {
     const { body, index } = entry;
+    const { config, snapshots } = this.#dependencies;
     if (this.#store.isApplying) return this.#store.continueApply();
     switch (body.kind) {
       case 'command':
         this.#sinceMarker.commandsSinceMarker += 1;
         this.#sinceMarker.bytesSinceMarker += entryBytes(entry);
-        return this.#store.begin(index, body.text, decoded, this.#sliceUnits);
+        return this.#store.begin(index, body.text, decoded, unitsPerSlice(config));
       case 'membership':
         this.#membership = body.membership;
         this.#store.keepMembers(index, [...body.membership.voters, ...body.membership.learners]);
         return null;
       case 'snapshot':
         this.#store.skip(index);
-        this.#takeSnapshot({ index, term: entry.term, membership: this.#membership });
+        this.#sinceMarker = startCountingAt(index);
+        snapshots.take({ index, term: entry.term, membership: this.#membership }, this.#store);
         return null;
       case 'empty':
         this.#store.skip(index);
@@ -122,78 +151,23 @@ export class Applier {
     }
   }
 
-  /** Writes the next lines of the snapshot. Call it at the deadline. Returns null unless it gave the snapshot up. */
-  writeSlice(now: number): SnapshotFailure | null {
-    this.#beganAt ??= now;
-    const index = this.#store.appliedIndex;
-    if (index !== this.#lastWrite.index) this.#lastWrite = { index, at: now };
-    const lines = now < this.#lastWrite.at + BUSY_MS ? SLICE_LINES / 2 : SLICE_LINES;
-    this.#sliceAt = now + SLICE_EVERY_MS;
-    this.#deadline = this.#sliceAt;
-    try {
-      this.#storage.work(Math.min(lines, this.#sliceUnits));
-      return null;
-    } catch (error) {
-      if (!(error instanceof LineTooLong || error instanceof SnapshotMalformed)) throw error;
-      // All nodes have this state, so a stop would end them all. The log still has everything.
-      const message =
-        error instanceof LineTooLong
-          ? error.message
-          : `line ${error.line} of the state ${error.problem}`;
-      const failure = { index: this.#markerIndex, message };
-      this.#storage.abandonSnapshot();
-      this.snapshotEnded(now);
-      return failure;
-    }
-  }
-
-  /**
-   * Call it when the snapshot is on disk or was given up. Starts the waiting one, if any. Returns the duration in
-   * ms.
-   */
-  snapshotEnded(now: number): number {
-    const tookMs = now - (this.#beganAt ?? now);
-    this.#beganAt = null;
-    this.#deadline = Infinity;
-    const next = this.#waitingSnapshot;
-    this.#waitingSnapshot = null;
-    if (next !== null) this.#beginWriting(next.marker, next.cursor);
-    return tookMs;
-  }
-
-  /** Replaces the state with a snapshot from another node. */
+  /** Replaces the state with that of the leader's snapshot. */
   install(snapshot: SnapshotMeta, state: SnapshotRestorer): void {
-    this.#waitingSnapshot?.cursor.close();
-    this.#waitingSnapshot = null;
-    this.#deadline = Infinity;
-    this.#beganAt = null;
-    this.#store = Store.restored(state, snapshot.index, this.#rules);
+    const { config, snapshots } = this.#dependencies;
+    snapshots.onInstalled();
+    this.#store = Store.restored(state, snapshot.index, config.rules?.state);
     this.#membership = snapshot.membership;
     this.#sinceMarker = startCountingAt(snapshot.index);
   }
-
-  get #isWriting(): boolean {
-    return this.#deadline !== Infinity;
-  }
-
-  #takeSnapshot(marker: Marker): void {
-    this.#sinceMarker = startCountingAt(marker.index);
-    const cursor = this.#store.beginSnapshot();
-    if (!this.#isWriting) {
-      this.#beginWriting(marker, cursor);
-      return;
-    }
-    this.#waitingSnapshot?.cursor.close();
-    this.#waitingSnapshot = { marker, cursor };
-  }
-
-  #beginWriting(marker: Marker, cursor: SnapshotCursor): void {
-    this.#deadline = this.#sliceAt;
-    this.#markerIndex = marker.index;
-    this.#storage.beginSnapshot(marker, cursor);
-  }
 }
 
-function startCountingAt(markerIndex: number): SinceMarker {
+function startCountingAt(markerIndex: number) {
   return { markerIndex, commandsSinceMarker: 0, bytesSinceMarker: 0 };
+}
+
+function unreadableEntry(name: string, { index }: Entry, error: CommandMalformed): Failure {
+  const message =
+    `${name} cannot read the committed entry ${index}: ${error.message} It stops, so that its ` +
+    'data cannot differ from that of other nodes. See docs/runbooks/unreadable-entry.md.';
+  return { code: 'unreadable-entry', message };
 }

@@ -1,22 +1,29 @@
 /**
- * Completes the snapshots of this node for `Replica`. When one is on disk, its hash goes to `StateCheck`, and the
- * log entries that it replaces are removed (Raft paper, section 7). Some entries stay, because a follower catches
- * up faster from the log than from a snapshot.
+ * Writes the snapshots of this node, and removes the log entries that they replace (Raft paper, section 7).
+ * `Applier` starts one at each marker, an entry that the leader proposes for this purpose. The lines are written
+ * in slices while later entries are applied, so a large snapshot does not stop the node.
  */
-import type { SnapshotRestorer } from '../../../../core/kv/index.js';
+import { SnapshotMalformed, Store, type SnapshotCursor } from '../../../../core/kv/index.js';
 import {
-  logIndex,
-  type LogIndex,
-  type Raft,
   type SnapshotMeta,
+  type LogIndex,
+  logIndex,
+  type Raft,
+  type RaftEvent,
 } from '../../../../core/raft/index.js';
-import type { Storage } from '../../../../core/storage/index.js';
+import { LineTooLong, type Storage } from '../../../../core/storage/index.js';
+import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
+import type { ReplicaCounters } from '../replica-counters.js';
 import type { StateCheck } from '../health/state-check.js';
 import type { Ports } from '../ports.js';
-import type { RaftDriver } from '../raft-driver.js';
-import type { ReplicaConfig } from '../replica-config.js';
-import type { ReplicaCounters } from '../replica-counters.js';
-import type { Applier } from './applier.js';
+
+type Marker = Pick<SnapshotMeta, 'index' | 'term' | 'membership'>;
+
+/** The number of snapshot lines written at a time: about 2 ms of work. The pauses in between keep other work fast. */
+const SLICE_LINES = 500;
+const SLICE_EVERY_MS = 4;
+/** For this time after a write, slices are half as long, so that clients keep more of the processor. */
+const BUSY_MS = 100;
 
 /** The maximum number of entries that the log keeps for a follower that is still receiving a snapshot. */
 const TRANSFER_ENTRIES_MAX = 200_000;
@@ -31,58 +38,121 @@ export interface SnapshotDependencies {
   readonly ports: Pick<Ports, 'report'>;
   readonly counters: ReplicaCounters;
   readonly raft: Pick<Raft, 'durableIndex' | 'snapshotsInUse'>;
-  readonly driver: Pick<RaftDriver, 'step'>;
+  readonly stepRaft: (event: RaftEvent) => void;
   readonly storage: Storage;
-  readonly applier: Applier;
-  readonly stateCheck: Pick<StateCheck, 'saved' | 'installed'>;
+  readonly stateCheck: Pick<StateCheck, 'onSaved' | 'onInstalled'>;
 }
 
 export class Snapshots {
   readonly #dependencies: SnapshotDependencies;
   /** The newest snapshot, if it was on disk before the entries that it covers. The log keeps them until they are durable. */
   #aheadOfLog: SnapshotMeta | null = null;
+  #deadline = Infinity;
+  /** When the next lines of any snapshot may be written, in ms. */
+  #sliceAt = 0;
+  /** The applied index at the last slice, and when it last changed. This shows whether clients are writing. */
+  #lastWrite = { index: 0, at: 0 };
+  /** The marker of the snapshot that is being written, or that was written last. */
+  #markerIndex = 0 as LogIndex;
+  /** When the first lines of the snapshot were written, or null before that. */
+  #beganAt: number | null = null;
+  /** A snapshot that waits until the previous one is written. Only the newest one is kept. */
+  #waitingSnapshot: { marker: Marker; cursor: SnapshotCursor } | null = null;
 
   constructor(dependencies: SnapshotDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** Writes the next lines of this node's snapshot. Call it at the applier's deadline. */
-  writeSlice(now: number): void {
-    const { applier, counters, ports } = this.#dependencies;
-    const failure = applier.writeSlice(now);
-    if (failure === null) return;
-    counters.snapshotsFailed++;
-    ports.report({ type: 'snapshot-failed', ...failure });
+  /** When the next lines of the snapshot are due, in ms, or Infinity if none is being written. */
+  get deadline(): number {
+    return this.#deadline;
+  }
+
+  get isWriting(): boolean {
+    return this.#deadline !== Infinity;
+  }
+
+  /** Captures the state at this marker. `writeSlice` writes it, after the previous snapshot. */
+  take(marker: Marker, store: Store): void {
+    const cursor = store.beginSnapshot();
+    if (!this.isWriting) {
+      this.#beginWriting(marker, cursor);
+      return;
+    }
+    this.#waitingSnapshot?.cursor.close();
+    this.#waitingSnapshot = { marker, cursor };
+  }
+
+  /** Writes the next lines of the snapshot. Call it at the deadline, with the applied `index`. */
+  writeSlice(index: number, now: number): void {
+    const { config, storage, counters, ports } = this.#dependencies;
+    this.#beganAt ??= now;
+    if (index !== this.#lastWrite.index) this.#lastWrite = { index, at: now };
+    const lines = now < this.#lastWrite.at + BUSY_MS ? SLICE_LINES / 2 : SLICE_LINES;
+    this.#sliceAt = now + SLICE_EVERY_MS;
+    this.#deadline = this.#sliceAt;
+    try {
+      storage.work(Math.min(lines, unitsPerSlice(config)));
+    } catch (error) {
+      if (!(error instanceof LineTooLong || error instanceof SnapshotMalformed)) throw error;
+      // All nodes have this state, so a stop would end them all. The log still has everything.
+      const message =
+        error instanceof LineTooLong
+          ? error.message
+          : `line ${error.line} of the state ${error.problem}`;
+      const failure = { index: this.#markerIndex, message };
+      storage.abandonSnapshot();
+      this.#endWriting();
+      counters.snapshotsFailed++;
+      ports.report({ type: 'snapshot-failed', ...failure });
+    }
   }
 
   /** Call it when this node's own snapshot is on disk. */
-  saved(snapshot: SnapshotMeta, now: number): void {
-    const { applier, counters, storage, stateCheck, ports } = this.#dependencies;
+  onSaved(snapshot: SnapshotMeta, now: number): void {
+    const { counters, storage, stateCheck, ports } = this.#dependencies;
     counters.snapshotsSaved++;
-    if (storage.snapshotHash !== null) stateCheck.saved(storage.snapshotHash);
-    this.#releaseLog(snapshot, now);
-    counters.snapshotMs = applier.snapshotEnded(now);
+    if (storage.snapshotHash !== null) stateCheck.onSaved(storage.snapshotHash);
+    this.#releaseLog(snapshot);
+    counters.snapshotMs = now - (this.#beganAt ?? now);
+    this.#endWriting();
     ports.report({ type: 'snapshot', index: snapshot.index, bytes: snapshot.size, how: 'saved' });
   }
 
-  /** Replaces the state with that of the leader's snapshot, which is now the newest snapshot of this node. */
-  replaceState(snapshot: SnapshotMeta, state: SnapshotRestorer): void {
-    const { applier, storage, stateCheck } = this.#dependencies;
+  /** Call it when the leader's snapshot replaces the state. It makes the unfinished snapshots of this node obsolete. */
+  onInstalled(): void {
+    const { storage, stateCheck } = this.#dependencies;
     this.#aheadOfLog = null;
-    applier.install(snapshot, state);
-    if (storage.snapshotHash !== null) stateCheck.installed(storage.snapshotHash);
+    this.#waitingSnapshot?.cursor.close();
+    this.#waitingSnapshot = null;
+    this.#endWriting();
+    if (storage.snapshotHash !== null) stateCheck.onInstalled(storage.snapshotHash);
   }
 
   /** Call it when more entries are on disk. */
-  logDurable(now: number): void {
-    if (this.#aheadOfLog !== null) this.#releaseLog(this.#aheadOfLog, now);
+  onLogDurable(): void {
+    if (this.#aheadOfLog !== null) this.#releaseLog(this.#aheadOfLog);
+  }
+
+  #beginWriting(marker: Marker, cursor: SnapshotCursor): void {
+    this.#deadline = this.#sliceAt;
+    this.#markerIndex = marker.index;
+    this.#dependencies.storage.beginSnapshot(marker, cursor);
+  }
+
+  #endWriting(): void {
+    const next = this.#waitingSnapshot;
+    this.#waitingSnapshot = null;
+    this.#beganAt = null;
+    this.#deadline = Infinity;
+    if (next !== null) this.#beginWriting(next.marker, next.cursor);
   }
 
   /** Removes the durable entries that the snapshot replaces. */
-  #releaseLog(snapshot: SnapshotMeta, now: number): void {
-    const { raft, driver, storage } = this.#dependencies;
+  #releaseLog(snapshot: SnapshotMeta): void {
+    const { raft, stepRaft, storage } = this.#dependencies;
     const keepAfter = this.#releasableIndex(snapshot);
-    driver.step({ type: 'snapshot-saved', snapshot, keepAfter }, now);
+    stepRaft({ type: 'snapshot-saved', snapshot, keepAfter });
     storage.releaseLog(keepAfter);
     this.#aheadOfLog = raft.durableIndex < keepAfter ? snapshot : null;
   }

@@ -53,7 +53,7 @@ export class Completeness {
     return this.#applier.store.appliedIndex < this.#recoveredIndex;
   }
 
-  /** What the node is doing to complete its state, as a sentence; null if the state is complete. */
+  /** What the node is doing to complete its state, as a sentence, or null if the state is complete. */
   get reason(): string | null {
     if (this.#isComplete) return null;
     if (this.isReplaying) return `it is replaying its log up to entry ${this.#recoveredIndex}.`;
@@ -73,7 +73,7 @@ export class Completeness {
   }
 
   /** Call it for all entries that are appended to the log. They may replace earlier ones. */
-  appended(entries: readonly Entry[]): void {
+  onAppended(entries: readonly Entry[]): void {
     for (const { index, body } of entries) {
       const enables =
         body.kind === 'command' &&

@@ -3,17 +3,16 @@
  * hardware causes such a difference, and it must not reach clients or other nodes. `Replica` runs the guard
  * periodically, and `StateCheck` does the comparison.
  */
-import type { NodeId, Raft } from '../../../../core/raft/index.js';
+import type { NodeId, Raft, RaftEvent } from '../../../../core/raft/index.js';
 import type { NodeHealth } from './node-health.js';
 import type { Ports } from '../ports.js';
-import type { RaftDriver } from '../raft-driver.js';
 import type { ReadHandler } from '../reads/read-handler.js';
 import { describeDifference, type StateCheck } from './state-check.js';
 
 export interface DivergenceDependencies {
   readonly ports: Pick<Ports, 'network' | 'report'>;
   readonly raft: Pick<Raft, 'role' | 'membership' | 'transferTarget' | 'progress'>;
-  readonly driver: Pick<RaftDriver, 'step'>;
+  readonly stepRaft: (event: RaftEvent) => void;
   readonly stateCheck: StateCheck;
   readonly health: Pick<NodeHealth, 'setDivergence'>;
   readonly reads: Pick<ReadHandler, 'abandonAll'>;
@@ -27,7 +26,7 @@ export class DivergenceGuard {
   }
 
   /** Exchanges and compares the hashes of the state, and acts on the result. Call it at each check of the health. */
-  check(now: number): void {
+  check(): void {
     const { stateCheck, raft, health, ports, reads } = this.#dependencies;
     stateCheck.sendHashes(raft.membership, (to, hashes) =>
       ports.network.send(to, { type: 'state-hashes', hashes }),
@@ -46,18 +45,17 @@ export class DivergenceGuard {
     health.setDivergence(difference.isOutvoted ? message : null);
     if (!difference.isOutvoted) return;
     if (isNew) reads.abandonAll(message);
-    if (raft.role === 'leader' && raft.transferTarget === null)
-      this.#handOver(difference.others, now);
+    if (raft.role === 'leader' && raft.transferTarget === null) this.#handOver(difference.others);
   }
 
   /** A leader answers writes from its state, and sends it to other nodes. So one of the majority must lead. */
-  #handOver(majority: readonly NodeId[], now: number): void {
-    const { raft, driver } = this.#dependencies;
+  #handOver(majority: readonly NodeId[]): void {
+    const { raft, stepRaft } = this.#dependencies;
     const { voters } = raft.membership;
     const [lastActive] = raft
       .progress()
       .filter(({ node }) => majority.includes(node) && voters.includes(node))
       .sort((a, b) => b.lastContactAt - a.lastContactAt);
-    driver.step({ type: 'transfer', to: lastActive?.node ?? null }, now);
+    stepRaft({ type: 'transfer', to: lastActive?.node ?? null });
   }
 }

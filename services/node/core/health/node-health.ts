@@ -34,7 +34,7 @@ export class NodeHealth {
   readonly #raft: Raft;
   readonly #self: NodeId;
   readonly #silenceMs: number;
-  /** Why each peer rejected this node's last connection; null if the peer accepted it. */
+  /** Why each peer rejected this node's last connection, or null if the peer accepted it. */
   readonly #admissions = new Map<NodeId, string | null>();
   #failure: Failure | null = null;
   #divergence: Problem | null = null;
@@ -89,7 +89,7 @@ export class NodeHealth {
   }
 
   /**
-   * The most serious problem, as of the last check; null if the node is healthy. Causes come first: a node that its peers
+   * The most serious problem, as of the last check, or null if the node is healthy. Causes come first: a node that its peers
    * refuse also has no leader, so `refused` precedes `no-leader`.
    */
   get problem(): Problem | null {
@@ -163,7 +163,7 @@ export class NodeHealth {
    * Call it when no leadership transfer is in progress any more. A stopping leader then stops, even without a
    * successor.
    */
-  handOverEnded(): void {
+  onTransferEnded(): void {
     if (this.#isStopping) this.#hasHandedOver = true;
   }
 

@@ -17,7 +17,7 @@ const hashesOf = (text: string) =>
 /** The check of node 1, after it has heard from the nodes 2, 3, and so on. */
 function compared(membership: Membership, own: string, ...others: string[]): StateCheck {
   const check = new StateCheck(nodeId(1), null);
-  for (const hash of hashesOf(own).reverse()) check.saved(hash);
+  for (const hash of hashesOf(own).reverse()) check.onSaved(hash);
   for (const [at, text] of others.entries()) check.receiveHashes(nodeId(at + 2), hashesOf(text));
   check.compare(membership);
   return check;
@@ -50,7 +50,7 @@ test('a node stays outvoted without a newer comparison, until it gets the state 
   for (const peer of [2, 3]) check.receiveHashes(nodeId(peer), hashesOf('--c'));
   check.compare(THREE);
   expect(check.difference).toEqual(outvoted(1, [2, 3]));
-  check.installed({ index: 4, hash: 7 });
+  check.onInstalled({ index: 4, hash: 7 });
   check.compare(THREE);
   expect(check.difference).toBeNull();
 });
@@ -70,10 +70,10 @@ test('each member gets the hashes once, and again after a new snapshot or connec
     return sent;
   };
   expect(informed([2, 3])).toEqual([]);
-  check.saved({ index: 1, hash: 1 });
+  check.onSaved({ index: 1, hash: 1 });
   expect([informed([2]), informed([2, 3]), informed([2, 3])]).toEqual([[2], [3], []]);
-  check.reconnected(nodeId(3));
+  check.resendTo(nodeId(3));
   expect(informed([2, 3])).toEqual([3]);
-  check.saved({ index: 2, hash: 1 });
+  check.onSaved({ index: 2, hash: 1 });
   expect(informed([2, 3])).toEqual([2, 3]);
 });

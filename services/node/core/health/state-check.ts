@@ -25,7 +25,7 @@ export class StateCheck {
   readonly #hashes = new Map<NodeId, readonly SnapshotHash[]>();
   /** The peers that were sent the present hashes of this node. */
   readonly #sentTo = new Set<NodeId>();
-  /** The membership of the last comparison; null if there are new hashes. */
+  /** The membership of the last comparison, or null if there are new hashes. */
   #comparedIn: Membership | null = null;
   #difference: Difference | null = null;
   #agreedIndex = 0;
@@ -33,7 +33,7 @@ export class StateCheck {
   /** `snapshot` is the one from which the node starts, if any. */
   constructor(self: NodeId, snapshot: SnapshotHash | null) {
     this.#self = self;
-    if (snapshot !== null) this.saved(snapshot);
+    if (snapshot !== null) this.onSaved(snapshot);
   }
 
   /** The difference that the last comparison found, or null. */
@@ -51,16 +51,16 @@ export class StateCheck {
   }
 
   /** Records the hash of a snapshot that this node has written. */
-  saved(snapshot: SnapshotHash): void {
+  onSaved(snapshot: SnapshotHash): void {
     this.receiveHashes(this.#self, [snapshot, ...this.#own]);
     this.#sentTo.clear();
   }
 
   /** Records the hash of the leader's snapshot. It has replaced the state, so the earlier hashes no longer count. */
-  installed(snapshot: SnapshotHash): void {
+  onInstalled(snapshot: SnapshotHash): void {
     this.#hashes.delete(this.#self);
     this.#difference = null;
-    this.saved(snapshot);
+    this.onSaved(snapshot);
   }
 
   /** Records the hashes of a node, the newest first. */
@@ -70,7 +70,7 @@ export class StateCheck {
   }
 
   /** Makes `sendHashes` send to this peer again, because it may have restarted or missed a message. */
-  reconnected(peer: NodeId): void {
+  resendTo(peer: NodeId): void {
     this.#sentTo.delete(peer);
   }
 

@@ -135,7 +135,7 @@ export class LongRanges {
     }
   }
 
-  /** Cancels the range. Returns its read; null if there is no such range. */
+  /** Cancels the range. Returns its read, or null if there is no such range. */
   cancel(connection: ConnectionId, id: number): WaitingRead | null {
     const [dropped] = this.#drop(this.#queues.get(connection), ({ read }) => read.id === id);
     return dropped ?? null;
@@ -164,7 +164,7 @@ export class LongRanges {
   }
 
   /**
-   * Removes and returns the reads that have timed out, or whose parts could not be sent for too long; all if `now`
+   * Removes and returns the reads that have timed out, or whose parts could not be sent for too long, or all if `now`
    * is Infinity.
    */
   expire(now: number): WaitingRead[] {
@@ -193,7 +193,10 @@ export class LongRanges {
     return [...this.#queues.values()].some(mayContinue) ? now + BLOCKED_RETRY_MS : Infinity;
   }
 
-  /** The next part for this connection, which then moves to the end of the order. Null if it can't have one now. */
+  /**
+   * Returns the next part for this connection, or null if it cannot have one now. After a part, its next turn
+   * comes last.
+   */
   #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
     if (this.#unread(queue.connection) > UNSENT_BYTES_MAX) return null;
     const at = queue.open.findIndex(hasCredit);

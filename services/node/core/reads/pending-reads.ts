@@ -107,7 +107,7 @@ export class PendingReads {
     waiters.set(read, { byRevision, byTime: this.#byTime.add(dueAt, read) });
   }
 
-  /** Removes and returns a read that the state can answer at this index and revision; null if there is none. */
+  /** Removes and returns a read that the state can answer at this index and revision, or null if there is none. */
   next(appliedIndex: number, revision: number): WaitingRead | null {
     const { first } = this.#byRevision;
     if (first !== undefined && first.key <= revision) return this.#takeWaiter(first.item);
@@ -134,7 +134,7 @@ export class PendingReads {
     return null;
   }
 
-  /** Removes and returns the reads that have timed out; all if `now` is Infinity. */
+  /** Removes and returns the reads that have timed out, or all if `now` is Infinity. */
   expire(now: number): WaitingRead[] {
     const expired: WaitingRead[] = [];
     for (const batch of this.#batches()) {

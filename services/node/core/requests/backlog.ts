@@ -41,7 +41,7 @@ export class Backlog {
     this.#bursts.set(burst.connection, { ...burst, requests });
   }
 
-  connectionClosed(connection: ConnectionId): void {
+  forget(connection: ConnectionId): void {
     this.#bursts.delete(connection);
   }
 

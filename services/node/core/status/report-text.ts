@@ -1,4 +1,8 @@
-/** Describes the reports of a replica for the dashboard, logs and traces. Other nodes appear as `#` and their id. */
+/**
+ * Describes the reports of a replica for the dashboard, the log and the simulator's traces, so that all use the
+ * same words. A replica knows other nodes only by id, so they appear as `#` and the id until `named` replaces
+ * that.
+ */
 import { loggedRequestId } from '../../../../core/diagnostics/request-log.js';
 import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';
 import type { Report } from '../ports.js';
@@ -6,6 +10,7 @@ import { describeRole, feedEvent, phrase } from '../../../../core/events/phrase.
 
 export type ReportDescription = Omit<FeedLine, 'atMs' | 'node'>;
 
+/** Returns a line for the feed of events, without its time and node. */
 export function describeReport(report: Report): ReportDescription {
   switch (report.type) {
     case 'role': {

@@ -162,7 +162,7 @@ function atLeader<Request, Response>(
   forwardToLeader(forward, call, { address, identity, lastHop: true }, callback);
 }
 
-/** Where a node answers clients, as `host:port`; empty if that is unknown. */
+/** Where a node answers clients, as `host:port`, or empty if that is unknown. */
 function clientAddress(replica: Replica, node: NodeId): string {
   const address = parseNodeAddress(replica.addressesOf(node)[0] ?? '');
   return address === null ? '' : endpointText(address.host, address.port);
@@ -245,7 +245,7 @@ function isLearner({ raft }: Replica, id: number): boolean {
   return raft.membership.learners.some((learner) => learner === id);
 }
 
-/** Why node `to` can't become leader; null if it can. */
+/** Why node `to` can't become leader, or null if it can. */
 function checkTransferee({ replica }: AdminDependencies, to: number): UnaryError | null {
   const voters = replica.raft.membership.voters.map(Number);
   if (to === 0 || voters.includes(to)) return null;

@@ -44,7 +44,6 @@ export interface Observed {
   readonly replica: Replica;
   readonly disk: NodeDisk;
   readonly peers: Peers;
-  /** Null if this process allows no fault injection. */
   readonly faultInjector: FaultInjector | null;
 }
 

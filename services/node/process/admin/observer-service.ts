@@ -23,7 +23,7 @@ export interface ObserverDependencies {
   readonly operators: Operators;
   readonly dataDirectory: string;
   readonly observation: Observation;
-  /** Null if this process allows no fault injection. */
+  /** It is null in a deployed node, which allows no fault injection. */
   readonly faultInjector: FaultInjector | null;
 }
 

@@ -52,7 +52,6 @@ export interface PeersConfig extends Pick<
   NodeConfig,
   'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes'
 > {
-  readonly storeId: string;
   readonly capacity: number;
   readonly incarnation: string;
   readonly program: Program;
@@ -190,7 +189,7 @@ export class Peers {
     return (this.#links.get(peer)?.connected ?? false) && this.checkPeer(peer) === null;
   }
 
-  /** Why this node rejects the peer; null if it accepts it. */
+  /** Why this node rejects the peer, or null if it accepts it. */
   checkPeer(peer: number): string | null {
     const greeting = this.#greetings.get(nodeId(peer));
     return greeting === undefined ? null : this.#replica.checkDirectory(nodeId(peer), greeting);
@@ -290,9 +289,8 @@ export class Peers {
   }
 
   #createGreeting(toNodeId: number): PeerGreeting {
-    const { nodeId: id, name, clusterId, storeId, incarnation, nodeList } = this.#config;
+    const { nodeId: id, name, clusterId, incarnation, nodeList } = this.#config;
     const { release, protocolMin, protocolMax, formatMax } = this.#config.program;
-    const { recordedAt, recordedStores, origin } = this.#replica.directory;
     return {
       release,
       protocolMin,
@@ -302,10 +300,7 @@ export class Peers {
       clusterId,
       nodeId: id,
       name,
-      storeId,
-      recordedAt,
-      recordedStores,
-      origin,
+      ...this.#replica.directory,
       incarnation,
       // If the log has entries, a peer with an empty directory lost its data, or joined late.
       hasHistory: this.#replica.raft.lastIndex > 0,
@@ -317,7 +312,6 @@ export class Peers {
   }
 
   #receiveGreeting(greeting: PeerGreeting): void {
-    const { storeId, name, address, capacity, hasHistory, formatMax } = greeting;
     const peer = nodeId(greeting.nodeId);
     this.#greetings.set(peer, greeting);
     const refusal = this.#replica.checkDirectory(peer, greeting);
@@ -325,16 +319,7 @@ export class Peers {
       this.#dependencies.log('warn', 'peer has another data directory', { peer, message: refusal });
       return;
     }
-    this.#dependencies.event({
-      type: 'peer-greeted',
-      peer,
-      storeId,
-      name,
-      address,
-      capacity,
-      hasHistory,
-      formatMax,
-    });
+    this.#dependencies.event({ ...greeting, type: 'peer-greeted', peer });
   }
 
   /** Whether the peer has a known id but another data directory. No messages are exchanged with such a peer. */

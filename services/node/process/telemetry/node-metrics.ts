@@ -33,7 +33,7 @@ export function addNodeMetrics(
   addRaftMetrics(metrics, node);
   addTimeoutMetrics(metrics, node);
   addWorkMetrics(metrics, node);
-  addSizeMetrics(metrics, node);
+  addStateMetrics(metrics, node);
   metrics.gauge(
     'relevo_peer_connected',
     '1 while the stream to this peer is up.',
@@ -179,6 +179,21 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
     'The most work that one event did, in units of one key or 256 bytes.',
     () => counters.workOfEventMax,
   );
+  metrics.gauge(
+    'relevo_waiting_reads',
+    'Reads that wait on this node.',
+    () => replica.load.waitingReads,
+  );
+  metrics.gauge(
+    'relevo_open_ranges',
+    'Long ranges that are being read, and hold on to history.',
+    () => replica.load.openRanges,
+  );
+  metrics.gauge('relevo_connections', 'Proxies and clients connected.', () => node.clients.size);
+}
+
+function addStateMetrics(metrics: Metrics, { replica }: RunningNode): void {
+  const { counters } = replica;
   metrics.gauge('relevo_revision', "The state's revision.", () => replica.store.revision);
   metrics.gauge(
     'relevo_data_bytes',
@@ -192,31 +207,16 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
   );
   metrics.gauge('relevo_sessions', 'Open client sessions.', () => replica.store.sessionCount);
   metrics.gauge('relevo_leases', 'Leases that exist.', () => replica.store.leaseCount);
-  metrics.gauge(
-    'relevo_waiting_reads',
-    'Reads that wait on this node.',
-    () => replica.load.waitingReads,
-  );
-  metrics.gauge(
-    'relevo_open_ranges',
-    'Long ranges that are being read, and hold on to history.',
-    () => replica.load.openRanges,
-  );
-  metrics.gauge('relevo_connections', 'Proxies and clients connected.', () => node.clients.size);
-  metrics.gauge(
-    'relevo_snapshot_index',
-    'Index of the newest snapshot.',
-    () => replica.state().snapshotIndex,
-  );
-}
-
-function addSizeMetrics(metrics: Metrics, { replica }: RunningNode): void {
-  const { counters } = replica;
   metrics.gauge('relevo_keys', 'Current keys.', () => replica.store.keyCount);
   metrics.gauge(
     'relevo_history_bytes',
     'Older versions of keys, which a compaction removes.',
     () => replica.store.sizes.historyBytes,
+  );
+  metrics.gauge(
+    'relevo_snapshot_index',
+    'Index of the newest snapshot.',
+    () => replica.state().snapshotIndex,
   );
   metrics.gauge(
     'relevo_snapshot_bytes',
@@ -230,7 +230,7 @@ function addSizeMetrics(metrics: Metrics, { replica }: RunningNode): void {
   );
 }
 
-/** The free bytes on the disk of the directory; -1 if they are unknown. */
+/** The free bytes on the disk of the directory, or -1 if they are unknown. */
 function freeBytes(directory: string): number {
   try {
     const { bavail, bsize } = statfsSync(directory);

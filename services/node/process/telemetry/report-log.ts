@@ -48,7 +48,6 @@ export function logReport(
         why: 'these were also refused or have an unknown outcome; they have no lines of their own',
       });
       return;
-
     case 'disk-full':
       log('error', 'disk full', {
         message: report.message,

@@ -1,4 +1,7 @@
-/** How the library connects to a proxy or node: over the network, or over another transport in a test or a proxy. */
+/**
+ * A transport opens links for `Calls`; a link is one session stream to a proxy or node. Programs use the network
+ * transport below. A proxy, which calls its own router, and the tests have transports in memory.
+ */
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
 import { dialSession, type SessionEvents } from '../../../runtime/rpc/session/dial.js';
@@ -8,7 +11,7 @@ import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
 /** The events of a link: `connected` is the first, `lost` the last. None is called before `dial` has returned. */
 export interface LinkEvents {
   connected(welcome: Welcome): void;
-  /** `rejected`: the other side rejected us, and would do so again. Not called after `close()`. */
+  /** `rejected` means that the other side refused us, and would do so again. This is not called after `close()`. */
   lost(reason: string, rejected: boolean): void;
   replies(replies: readonly Reply[]): void;
   /** A long message is arriving slowly. */
@@ -28,7 +31,7 @@ export interface Transport {
   close?(): void;
 }
 
-/** Session streams over gRPC; `endpoint` is `host:port`. `identity` null: connections without TLS. */
+/** Opens session streams over gRPC to endpoints of the form `host:port`. Without an `identity`, they use no TLS. */
 export function networkTransport(
   name: string,
   clusterId: string,
@@ -38,7 +41,7 @@ export function networkTransport(
   const greeting = { ...greetingVersions(PROGRAM), kind, clusterId, name };
   return {
     dial: (endpoint, events) => {
-      const heard: SessionEvents = {
+      const handlers: SessionEvents = {
         connected: (welcome) => events.connected(welcome),
         lost: (end) => events.lost(end.message, end.rejected),
         replies: (replies) => events.replies(replies),
@@ -46,7 +49,7 @@ export function networkTransport(
         // Nodes send their state only to proxies.
         state: () => undefined,
       };
-      const stream = dialSession(endpoint, greeting, heard, { identity });
+      const stream = dialSession(endpoint, greeting, handlers, { identity });
       return {
         send: (requests) => stream.send(requests),
         close: () => stream.close(),

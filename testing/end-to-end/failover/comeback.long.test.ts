@@ -12,7 +12,7 @@ describe('a node that is started again', () => {
       const [name = ''] = await followersOf(cluster);
       await cluster.kill(name);
       const comeback = await rejoin(cluster, name, () => cluster.start(name), NEVER);
-      expect(comeback).toMatchObject({ type: 'back', role: 'follower' });
+      expect(comeback).toMatchObject({ type: 'rejoined', role: 'follower' });
       expect(describeRejoin(name, cluster, comeback)).toMatch(/is back after \d+ ms .*: follower/);
     });
   });
@@ -67,7 +67,7 @@ describe('a node that is started again', () => {
         interrupt.abort();
       };
       const comeback = await rejoin(cluster, leader, start, interrupt.signal);
-      expect(comeback.type).toBe('unwatched');
+      expect(comeback.type).toBe('interrupted');
       expect(describeRejoin(leader, cluster, comeback)).toContain(`${leader} is still running`);
       expect(cluster.node(leader).process.state).toBe('running');
     });

@@ -14,7 +14,7 @@ function namesIn(files: readonly string[], pattern: RegExp): string[] {
 }
 
 const sourcesIn = (folder: string): string[] =>
-  repositoryFiles().filter((file) => new RegExp(`^${folder}/[\\w-]+\\.ts$`).test(file));
+  repositoryFiles().filter((file) => new RegExp(`^${folder}/[\\w/-]+\\.ts$`).test(file));
 
 /** The first member of each line, from the code that writes it. */
 const lineKinds = (): string[] => [
@@ -33,7 +33,10 @@ const lineKinds = (): string[] => [
 /** The member after the term of each entry. */
 const entryKinds = (): string[] => [
   ...namesIn(['core/storage/log/entry-line.ts'], /^const \w+ = '"([\w-]+)":/gm),
-  ...namesIn(['core/kv/commands/command-encoding.ts'], /`"([\w-]+)":(?:\{|\$\{JSON\.stringify\(\{)/g),
+  ...namesIn(
+    ['core/kv/commands/command-encoding.ts'],
+    /`"([\w-]+)":(?:\{|\$\{JSON\.stringify\(\{)/g,
+  ),
 ];
 
 const WRITE_KINDS = WRITES.map(({ kind }) => kind);

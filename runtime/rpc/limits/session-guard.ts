@@ -74,6 +74,8 @@ export class SessionGuard implements HoldingConnection {
     this.#port = port;
     this.#stalled = new StalledStreams(port);
     this.#slot = findSlot(socket);
+    if (this.#slot !== undefined)
+      this.#slot.close = (reason) => this.#close(constants.NGHTTP2_NO_ERROR, reason);
     // grpc-js has no options for these settings.
     const { headerListBytesMax: maxHeaderListSize, windowBytes, stalledReaderMs } = limits;
     session.settings({ maxHeaderListSize, initialWindowSize: windowBytes });
@@ -170,11 +172,16 @@ export class SessionGuard implements HoldingConnection {
   };
 
   #end(reason: string): void {
-    const session = this.#session;
-    if (this.#isEnding || session.destroyed) return;
-    this.#isEnding = true;
+    if (this.#isEnding || this.#session.destroyed) return;
     this.#port.reportAbuse(reason);
-    session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from(reason, 'utf8'));
+    this.#close(constants.NGHTTP2_ENHANCE_YOUR_CALM, reason);
+  }
+
+  /** Sends the reason in a GOAWAY, and closes the connection. */
+  #close(errorCode: number, reason: string): void {
+    const session = this.#session;
+    this.#isEnding = true;
+    if (!session.destroyed) session.goaway(errorCode, 0, Buffer.from(reason, 'utf8'));
     // The GOAWAY is sent in this turn. Frames of a flood that arrive later are not processed.
     setImmediate(() => {
       session.destroy();

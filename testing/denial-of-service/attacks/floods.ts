@@ -142,6 +142,13 @@ function resetFlood(name: string, endOf: (stream: number) => Buffer): Attack {
       one.send(calls, data(0, Buffer.alloc(1)));
       await one.closed;
       const ms = Math.round(performance.now() - began);
+      if (face === 'peer' && name === 'provoked-resets') {
+        // grpc-js serves this port. It must end the connection at the first such frame, and not reset stream after stream.
+        const resets = one.frames.filter(({ type }) => type === TYPE.rstStream).length;
+        return finding(`closed after ${ms} ms`, one.goAway?.text, {
+          [`the server has reset ${resets} streams`]: resets > 1,
+        });
+      }
       return finding(`${RESETS} calls were read in ${ms} ms`, one.goAway?.text, {
         'the calls were read at full speed': ms < RESETS_MS_MIN,
       });

@@ -1,6 +1,7 @@
 /** Attacks with valid frames whose content our clients would never send. */
 import { status } from '@grpc/grpc-js';
 import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
+import { SERVER_MESSAGE_BYTES_MAX } from '../../../runtime/rpc/transport/channel-options.js';
 import { METHODS } from '../../../core/api/methods.js';
 import { RequestKind } from '../../../core/session/frames.js';
 import { message } from '../wire/frames.js';
@@ -110,7 +111,9 @@ async function ask(target: Target, count: number, kind: number, what: string): P
 
 export const MESSAGES: readonly Attack[] = [
   refusedWith('huge-message', status.RESOURCE_EXHAUSTED, (face) =>
-    message(Buffer.alloc((face === 'peer' ? 16 : 4) * MIB + 1)),
+    face === 'peer'
+      ? message(Buffer.alloc(16 * MIB), SERVER_MESSAGE_BYTES_MAX + 1)
+      : message(Buffer.alloc(4 * MIB + 1)),
   ),
   refusedWith('claimed-length', status.RESOURCE_EXHAUSTED, () =>
     message(Buffer.alloc(100), TWO_GIB_LESS_ONE),

@@ -50,7 +50,7 @@ describe('the data files of all nodes', () => {
     expect((await waitForEqualFiles(nodes, ['a'], 0)).equal).not.toBeNull();
     expect(await waitForEqualFiles(nodes, ['a', 'b'], 0)).toEqual({
       equal: null,
-      found: 'data/0002.jsonl, equal on all, is without b',
+      found: 'data/0002.jsonl, which is equal on all nodes, lacks the key b',
     });
   });
 });

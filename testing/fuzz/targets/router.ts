@@ -37,9 +37,19 @@ type Said =
   | { readonly say: 'pass'; readonly ms: number }
   | { readonly say: 'leave' | 'stop' };
 
+/** The router passes these on unchanged. The decoder refuses them from these values on. */
+const FIELD_LIMITS: Readonly<Record<string, number>> = {
+  credit: 2 ** 32,
+  method: 2 ** 32,
+  outcome: 2 ** 31,
+};
+
 /** What a codec can return: counts are integers, but roles may be any number. */
-const decodable = (value: unknown): boolean =>
-  typeof value !== 'number' || (Number.isSafeInteger(value) && value >= 0);
+function isDecodable([name, value]: [string, unknown]): boolean {
+  if (typeof value !== 'number') return true;
+  if (value >= (FIELD_LIMITS[name] ?? Infinity)) return false;
+  return Number.isSafeInteger(value) && value >= 0;
+}
 
 function some(random: Random): Said {
   const node = random.integer(1, 3);
@@ -47,7 +57,7 @@ function some(random: Random): Said {
   const maybe = <T extends object>(frame: T): T => {
     if (!random.chance(0.4)) return frame;
     const changed = mutateData(random, frame);
-    return Object.values(changed).every(decodable) ? changed : frame;
+    return Object.entries(changed).every(isDecodable) ? changed : frame;
   };
   switch (random.below(13)) {
     case 0:

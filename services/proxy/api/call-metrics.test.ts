@@ -1,7 +1,9 @@
+import { Status } from '../../../core/api/errors.js';
 import { METHODS } from '../../../core/api/methods.js';
+import { LongMessage } from '../../../runtime/rpc/transport/encoded-message.js';
 import { Metrics } from '../../../runtime/telemetry/index.js';
 import { measureEndpoints } from './call-metrics.js';
-import { apiError } from './errors.js';
+import { AdjustedError, apiError } from './errors.js';
 import type { UnaryHandler } from './handler.js';
 import { OpenCall } from './open-call.js';
 
@@ -58,4 +60,26 @@ test('calls count by the version of their client, which causes no series with ot
     '{client_api_version="3.7",type="stream"} 1',
     '{client_api_version="unknown",type="stream"} 2',
   ]);
+});
+
+/** Returns the text of the metrics after one call of this handler. */
+async function measureCall(name: 'Range' | 'Lock', handle: UnaryHandler): Promise<string> {
+  const metrics = new Metrics({ proxy: 'p' });
+  const [endpoint] = measureEndpoints([{ method: METHODS[name], kind: 'unary', handle }], metrics);
+  const call = new OpenCall({ address: 'a' }, Infinity, []);
+  await (endpoint?.handle as UnaryHandler)(new Uint8Array(0), call).catch(() => undefined);
+  return metrics.text();
+}
+
+test('a response in parts counts as one message, with the bytes of all parts', async () => {
+  const response = new LongMessage([new Uint8Array(3), new Uint8Array(4)]);
+  const text = await measureCall('Range', () => Promise.resolve(response));
+  expect(text).toMatch(/^grpc_server_msg_sent_total\{.*\} 1$/m);
+  expect(text).toMatch(/^etcd_network_client_grpc_sent_bytes_total 7$/m);
+});
+
+test('a refused lock counts as Unknown, which is the status that its client gets', async () => {
+  const refusal = new AdjustedError(apiError('permission-denied'), { status: Status.unknown });
+  const text = await measureCall('Lock', () => Promise.reject(refusal));
+  expect(text.match(/grpc_code="\w+"\} [1-9]/g)).toEqual(['grpc_code="Unknown"} 1']);
 });

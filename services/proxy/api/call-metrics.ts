@@ -5,6 +5,10 @@
 import { Status } from '../../../core/api/errors.js';
 import { addDuration, newDurations } from '../../../core/diagnostics/durations.js';
 import { bucketReading } from '../../../runtime/lifecycle/index.js';
+import {
+  LongMessage,
+  type EncodedMessage,
+} from '../../../runtime/rpc/transport/encoded-message.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
 import { BLOCKING_METHODS, intercept, type Endpoint } from './dispatch.js';
 import { statusOfError } from './errors.js';
@@ -69,21 +73,22 @@ class MethodCounters {
     return request;
   }
 
-  countResponse(response: Uint8Array): Uint8Array {
+  countResponse<Response extends EncodedMessage>(response: Response): Response {
     this.messagesSent += 1;
     this.bytesSent += response.length;
     return response;
   }
 
   /** Counts a call now, and again at its end. Returns the same promise, so that the response is not delayed. */
-  count<Result>(call: ApiCall, handled: Promise<Result>): Promise<Result> {
+  count(call: ApiCall, handled: Promise<unknown>): Promise<unknown> {
     const startedAt = performance.now();
     this.started += 1;
     const version = API_VERSIONS.has(call.apiVersion) ? String(call.apiVersion) : 'unknown';
     this.byVersion.set(version, (this.byVersion.get(version) ?? 0) + 1);
     handled.then(
       (response) => {
-        if (response instanceof Uint8Array) this.countResponse(response);
+        if (response instanceof Uint8Array || response instanceof LongMessage)
+          this.countResponse(response);
         this.#countEnd(call, startedAt, OK);
       },
       (error: unknown) => this.#countEnd(call, startedAt, statusOfError(error)),

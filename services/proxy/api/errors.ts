@@ -33,35 +33,20 @@ export function statusError(
   return new RelevoError(`${STATUS_PREFIX}${status}`, outcome, text);
 }
 
-/**
- * The login of a write with a request id has expired, and an earlier attempt may have been applied. The client gets
- * etcd's error, which makes it log in again, but with the outcome "unknown". Its retry is safe because of the request
- * id.
- */
-export class LoginBeforeRetry extends Error {
-  override readonly name = 'LoginBeforeRepeat';
+/** An error that reaches the client with another status or outcome than the table of errors has for it. */
+export class AdjustedError extends Error {
+  override readonly name = 'AdjustedError';
+  readonly failure: ApiFailure;
 
-  constructor(readonly code: 'login-expired' | 'not-authenticated') {
-    super(code);
-  }
-}
-
-/** A refusal that reaches the client with its text and its code, but with the status UNKNOWN. */
-export class WithoutStatus extends Error {
-  override readonly name = 'WithoutStatus';
-
-  constructor(readonly refusal: RelevoError) {
-    super(refusal.message);
+  constructor(error: RelevoError, changes: Partial<ApiFailure>) {
+    super(error.message);
+    this.failure = { ...toApiFailure(error), ...changes };
   }
 }
 
 /** Converts anything that a handler throws to what the client gets. It logs unexpected errors, which are bugs. */
 export function toApiFailure(error: unknown): ApiFailure {
-  if (error instanceof WithoutStatus)
-    return { ...toApiFailure(error.refusal), status: Status.unknown };
-  if (error instanceof LoginBeforeRetry) {
-    return { ...toApiFailure(apiError(error.code)), outcome: 'unknown' };
-  }
+  if (error instanceof AdjustedError) return error.failure;
   const { code: rawCode, outcome, message } = toRelevoError(error);
   // A newer node may send a code that is not a valid value of a header.
   const code = /^[a-z0-9-]{1,64}$/.test(rawCode) ? rawCode : 'unknown';
@@ -86,7 +71,7 @@ export function toApiFailure(error: unknown): ApiFailure {
 
 /** Returns the gRPC status of an error for the metrics. It logs nothing. */
 export function statusOfError(error: unknown): number {
-  const isKnown = [RelevoError, MalformedMessage, AdminFailed, LoginBeforeRetry].some(
+  const isKnown = [RelevoError, MalformedMessage, AdminFailed, AdjustedError].some(
     (kind) => error instanceof kind,
   );
   return isKnown ? toApiFailure(error).status : Status.internal;

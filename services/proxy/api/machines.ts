@@ -3,6 +3,7 @@
  * It turns promises, timers and abort signals into their events, and implements their ports with the back end.
  */
 import { performance } from 'node:perf_hooks';
+import { Status } from '../../../core/api/errors.js';
 import { NO_BYTES } from '../../../core/session/frames.js';
 import { RelevoError, type Done, type OpenWatch } from '../../client/index.js';
 import {
@@ -15,7 +16,7 @@ import {
   type UnreadLimit,
   type WatchConfig,
 } from './core/index.js';
-import { toApiFailure, WithoutStatus } from './errors.js';
+import { AdjustedError, toApiFailure } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 import { CallSignal } from './open-call.js';
 import { ConcurrencyLimit } from './limits/concurrency-limit.js';
@@ -103,7 +104,7 @@ export function createMachineHandlers(
 /** etcd's locks and elections pass on the text of a refusal, but not its status. */
 function withUnknownStatus(error: unknown): never {
   if (!(error instanceof RelevoError) || error.outcome !== 'refused') throw error;
-  throw new WithoutStatus(error);
+  throw new AdjustedError(error, { status: Status.unknown });
 }
 
 /** Makes a unary handler from a state machine that writes one response. */

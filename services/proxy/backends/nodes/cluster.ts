@@ -24,7 +24,7 @@ import {
   type EncodedMessage,
 } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../../client/index.js';
-import { apiError, LoginBeforeRetry } from '../../api/errors.js';
+import { AdjustedError, apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { extractPairs } from '../../api/range-stream.js';
 import {
@@ -219,7 +219,10 @@ function findHeaderEnd(response: Uint8Array): number {
  */
 function explainExpiry(error: unknown): never {
   const code = error instanceof RelevoError ? error.code : '';
-  if (code === 'login-expired' || code === 'not-authenticated') throw new LoginBeforeRetry(code);
+  if (code === 'login-expired' || code === 'not-authenticated') {
+    // etcd's error makes the client log in again and retry. An earlier attempt may have been applied.
+    throw new AdjustedError(apiError(code), { outcome: 'unknown' });
+  }
   if (code !== 'session-expired') throw error;
   const text =
     'the session of this request id has ended, so this request was refused; it is not known whether an earlier one with the ' +

@@ -152,30 +152,24 @@ function wrapEndpoint(endpoint: Endpoint, counters: MethodCounters): Endpoint {
 
 /** Each series is there from the start. Otherwise a rate would miss its first calls. */
 function addCallMetrics(metrics: Metrics, all: readonly MethodCounters[]): void {
-  const byMethod = [
-    ['grpc_server_started_total', 'Calls that have begun.', 'started'],
-    ['grpc_server_msg_received_total', 'Messages from clients.', 'messagesReceived'],
-    ['grpc_server_msg_sent_total', 'Messages to clients.', 'messagesSent'],
-  ] as const;
-  for (const [name, help, field] of byMethod) {
-    metrics.counter(
-      name,
-      help,
-      () => all.map((counters) => ({ labels: counters.labels, value: counters[field] })),
-      LABELS,
-    );
-  }
-  const totals = [
-    [
-      'etcd_network_client_grpc_received_bytes_total',
-      'Bytes of the messages from clients.',
-      'bytesReceived',
-    ],
-    ['etcd_network_client_grpc_sent_bytes_total', 'Bytes of the messages to clients.', 'bytesSent'],
-  ] as const;
-  for (const [name, help, field] of totals) {
-    metrics.counter(name, help, () => all.reduce((sum, counters) => sum + counters[field], 0));
-  }
+  type Count = 'started' | 'messagesReceived' | 'messagesSent';
+  const addByMethod = (name: string, help: string, field: Count): void => {
+    const read = () => all.map((method) => ({ labels: method.labels, value: method[field] }));
+    metrics.counter(name, help, read, LABELS);
+  };
+  addByMethod('grpc_server_started_total', 'Calls that have begun.', 'started');
+  addByMethod('grpc_server_msg_received_total', 'Messages from clients.', 'messagesReceived');
+  addByMethod('grpc_server_msg_sent_total', 'Messages to clients.', 'messagesSent');
+  metrics.counter(
+    'etcd_network_client_grpc_received_bytes_total',
+    'Bytes of the messages from clients.',
+    () => all.reduce((sum, { bytesReceived }) => sum + bytesReceived, 0),
+  );
+  metrics.counter(
+    'etcd_network_client_grpc_sent_bytes_total',
+    'Bytes of the messages to clients.',
+    () => all.reduce((sum, { bytesSent }) => sum + bytesSent, 0),
+  );
   metrics.counter(
     'grpc_server_handled_total',
     'Calls that have ended, by status.',

@@ -11,6 +11,7 @@ import {
   type MessageType,
   type Rpc,
 } from '../../../core/protobuf/index.js';
+import type { WatchConfig } from './core/index.js';
 import type { UnreadResponses } from './limits/unread-responses.js';
 import { apiError } from './errors.js';
 import type {
@@ -36,15 +37,6 @@ export type Endpoint = { readonly method: Method } & (
 /** These calls wait for other clients, so only their single steps count toward the concurrency limit (machines.ts). */
 export const BLOCKING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
 
-/** What a back end gives to the API. */
-export interface Api {
-  readonly cluster: Cluster;
-  /** The methods that the proxy answers itself with this back end, besides those of machines.ts. */
-  readonly handlers: Partial<Handlers<MethodName>>;
-  /** Reads the names of the active alarms for the health checks, without a login. Rejects with a RelevoError. */
-  readonly alarms: (isLinearizable: boolean, call: ApiCall) => Promise<readonly string[]>;
-}
-
 /** Runs around each call of an endpoint. `next` calls the endpoint's handler. A unary call has no `responses`. */
 type Interceptor = (next: AnyHandler) => AnyHandler;
 type AnyHandler = (
@@ -60,14 +52,16 @@ export function intercept(endpoint: Endpoint, interceptor: Interceptor): Endpoin
   return { ...endpoint, handle: interceptor(endpoint.handle as AnyHandler) } as Endpoint;
 }
 
-/** Creates all endpoints. `unread` counts the responses that clients have not read. */
+/** Creates all endpoints. `handlers` are the back end's own. `unread` counts what clients have not read. */
 export function createEndpoints(
-  { cluster, handlers }: Pick<Api, 'cluster' | 'handlers'>,
+  cluster: Cluster,
+  handlers: Partial<Handlers<MethodName>>,
   unread: UnreadResponses,
   watchStreams: WatchStreams,
+  config: WatchConfig,
 ): readonly Endpoint[] {
   const ownHandlers = {
-    ...createMachineHandlers(cluster, unread.events, watchStreams),
+    ...createMachineHandlers(cluster, unread.events, watchStreams, config),
     ...handlers,
   };
   return ALL_METHODS.map((method): Endpoint => {

@@ -59,7 +59,7 @@ export type DuplexHandler = (
 ) => Promise<void>;
 
 /** The kind of handler that a method needs. */
-export type HandlerOf<Name extends MethodName> = (typeof METHODS)[Name] extends {
+type HandlerOf<Name extends MethodName> = (typeof METHODS)[Name] extends {
   readonly requestStream: true;
 }
   ? DuplexHandler
@@ -92,4 +92,6 @@ export interface Cluster extends Headers {
     onMessage: MessageReader,
     position?: Uint8Array,
   ): OpenWatch;
+  /** Reads the names of the active alarms for the health checks, without a login. Rejects with a RelevoError. */
+  alarms(isLinearizable: boolean, call: ApiCall): Promise<readonly string[]>;
 }

@@ -2,7 +2,6 @@
  * Runs the pure state machines of core/ as handlers of the API: watch streams, keep-alive streams, locks and elections.
  * It turns promises, timers and abort signals into their events, and implements their ports with the back end.
  */
-import { performance } from 'node:perf_hooks';
 import { Status } from '../../../core/api/errors.js';
 import { NO_BYTES } from '../../../core/session/frames.js';
 import { RelevoError, type Done, type OpenWatch } from '../../client/index.js';
@@ -37,13 +36,8 @@ const RANGE_LIMIT = new ConcurrencyLimit(RANGES_PER_ADDRESS, 'address');
 
 /** Tracks the open watch streams, so that the proxy can end them when it stops or is cut off. */
 export class WatchStreams {
-  readonly config: WatchConfig;
   /** Each stream has a promise that settles at its end. */
   readonly #open = new Map<RunningCall, Promise<void>>();
-
-  constructor(config: WatchConfig) {
-    this.config = config;
-  }
 
   run(stream: RunningCall, requests: AsyncIterable<Uint8Array>): Promise<void> {
     const ended = stream.run(requests).finally(() => this.#open.delete(stream));
@@ -66,16 +60,11 @@ export function createMachineHandlers(
   cluster: Cluster,
   unread: UnreadLimit,
   watchStreams: WatchStreams,
+  config: WatchConfig,
 ): Handlers<MachineMethodName> {
   const updates = new WatchUpdates((a, b) => Buffer.compare(a, b) === 0);
   const { hasExtensions } = cluster;
-  const dependencies = {
-    config: watchStreams.config,
-    headers: cluster,
-    updates,
-    unread,
-    hasExtensions,
-  };
+  const dependencies = { config, headers: cluster, updates, unread, hasExtensions };
   const factoryFor = (method: MachineMethodName): MachineFactory => {
     return (ports, { caller }) => createMachine(method, ports, dependencies, caller.address);
   };
@@ -162,7 +151,9 @@ class RunningCall implements CallPorts {
     const { signal } = this.#call;
     if (signal.aborted)
       return Promise.reject(new RelevoError('cancelled', 'not-done', 'cancelled'));
-    signal.addEventListener('abort', () => this.#cancel());
+    signal.addEventListener('abort', () => {
+      if (!this.#hasEnded) this.#handle({ type: 'cancelled' });
+    });
     if (requests instanceof Uint8Array) this.#handle({ type: 'request', message: requests });
     else this.#read(requests).catch((error: unknown) => this.#fail(error));
     return this.#ended;
@@ -291,10 +282,6 @@ class RunningCall implements CallPorts {
     const hadEnded = this.#hasEnded;
     this.end(null);
     if (!hadEnded) this.#handle({ type: 'cancelled' });
-  }
-
-  #cancel(): void {
-    if (!this.#hasEnded) this.#handle({ type: 'cancelled' });
   }
 }
 

@@ -2,12 +2,13 @@
  * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (etcd/).
  * process/start.ts creates one of them. The rest of the proxy works in the same way with both.
  */
+import type { MethodName } from '../../../core/api/methods.js';
 import type { ConnectionProblems, Reply, Request } from '../../../core/session/frames.js';
 import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type { ServerReadings } from '../../../runtime/telemetry/etcd-metrics.js';
 import type { Transport } from '../../client/index.js';
-import type { Api } from '../api/dispatch.js';
+import type { Cluster, Handlers } from '../api/handler.js';
 import type { Upstream } from '../api/upstream.js';
 import type { Router, RouterConfig } from '../core/router.js';
 
@@ -46,17 +47,18 @@ export interface ProxyContext {
   readonly upstream: Upstream;
   /** Opens further connections to the router. */
   readonly transport: Transport;
-  /** Whether clients need TLS. */
-  readonly isSecure: boolean;
-  /** Returns the addresses of all proxies, as `host:port`. */
-  readonly endpoints: () => readonly string[];
+  readonly scheme: 'http' | 'https';
+  /** Returns the URLs of all proxies. */
+  readonly clientUrls: () => string[];
   readonly clusterView: () => ClusterView;
   readonly isStopping: () => boolean;
 }
 
 /** What the proxy offers to clients with this back end. */
 export interface BackendServices {
-  readonly api: Api;
+  readonly cluster: Cluster;
+  /** The methods that the proxy answers itself with this back end, besides those of api/machines.ts. */
+  readonly handlers: Partial<Handlers<MethodName>>;
   readonly admin: AdminServer;
   /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
   readonly viewers?: Viewers;

@@ -120,9 +120,8 @@ export class Router {
       watches: this.#clients.watches,
       inFlight: health.nodes.reduce((sum, node) => sum + node.inFlight, 0),
       served: this.#clients.metrics,
-      resends: this.#dispatcher.counters.resends,
+      ...this.#dispatcher.counters,
       overloaded: this.#clients.overloaded,
-      timedOut: this.#dispatcher.counters.timedOut,
       failovers: this.#failovers.count,
       lastFailover: this.#failovers.last,
     };

@@ -9,7 +9,7 @@ import { Outcome } from '../../../core/session/frames.js';
 import type { Metrics, MetricValue } from '../../../runtime/telemetry/index.js';
 import { REQUEST_TYPES } from '../core/requests/request-type.js';
 import { LATENCY_BOUNDS_MS } from '../core/metrics/request-metrics.js';
-import type { RouterNodeView, RouterView } from '../core/types.js';
+import type { RouterView } from '../core/types.js';
 
 /** The metrics that are one field of the router's view: name, field and help. Counters end with `_total`. */
 const ROUTER_METRICS = [
@@ -23,6 +23,25 @@ const ROUTER_METRICS = [
   ['timeouts_total', 'timedOut', 'Number of requests that timed out in the proxy.'],
 ] as const;
 
+/** The metrics that are one field of each node, in the same form. */
+const NODE_METRICS = [
+  ['reads_total', 'reads', 'Number of reads that the node has answered.'],
+  ['writes_total', 'writes', 'Number of writes that the node has answered.'],
+  ['connected', 'connected', '1 if the proxy is connected to the node, otherwise 0.'],
+  [
+    'timeout_seconds',
+    'timeoutMs',
+    'After this silence the proxy sends no more requests to the node.',
+  ],
+  [
+    'in_flight',
+    'inFlight',
+    'Number of requests that were sent to the node and have no answer yet.',
+  ],
+] as const;
+
+const metricKind = (name: string) => (name.endsWith('_total') ? 'counter' : 'gauge');
+
 /** Registers all metrics. `view` and `cluster` return the current state, and `nameOf` the label of a node. */
 export function addProxyMetrics(
   metrics: Metrics,
@@ -30,13 +49,19 @@ export function addProxyMetrics(
   cluster: () => ClusterView,
   nameOf: (node: number) => string,
 ): void {
-  addNodeMetrics(metrics, view, nameOf);
+  for (const [name, field, help] of NODE_METRICS) {
+    const read = (): MetricValue =>
+      view().nodes.map((node) => ({
+        labels: { node: nameOf(node.id), id: node.id },
+        value: field === 'timeoutMs' ? node.timeoutMs / 1_000 : Number(node[field]),
+      }));
+    metrics[metricKind(name)](`relevo_proxy_node_${name}`, help, read, ['node', 'id']);
+  }
   addHealthMetrics(metrics, cluster);
   addRequestMetrics(metrics, view);
   addFailoverMetrics(metrics, view);
   for (const [name, field, help] of ROUTER_METRICS) {
-    const kind = name.endsWith('_total') ? 'counter' : 'gauge';
-    metrics[kind](`relevo_proxy_${name}`, help, () => view()[field]);
+    metrics[metricKind(name)](`relevo_proxy_${name}`, help, () => view()[field]);
   }
   metrics.gauge(
     'relevo_proxy_has_leader',
@@ -125,48 +150,5 @@ function addRequestMetrics(metrics: Metrics, view: () => RouterView): void {
       );
     },
     ['kind', 'outcome'],
-  );
-}
-
-function addNodeMetrics(
-  metrics: Metrics,
-  view: () => RouterView,
-  nameOf: (node: number) => string,
-): void {
-  const readings = (read: (node: RouterNodeView) => number) => (): MetricValue =>
-    view().nodes.map((node) => ({
-      labels: { node: nameOf(node.id), id: node.id },
-      value: read(node),
-    }));
-  const labels = ['node', 'id'];
-  metrics.counter(
-    'relevo_proxy_node_reads_total',
-    'Number of reads that the node has answered.',
-    readings(({ reads }) => reads),
-    labels,
-  );
-  metrics.counter(
-    'relevo_proxy_node_writes_total',
-    'Number of writes that the node has answered.',
-    readings(({ writes }) => writes),
-    labels,
-  );
-  metrics.gauge(
-    'relevo_proxy_node_connected',
-    '1 if the proxy is connected to the node, otherwise 0.',
-    readings(({ connected }) => (connected ? 1 : 0)),
-    labels,
-  );
-  metrics.gauge(
-    'relevo_proxy_node_timeout_seconds',
-    'After this silence the proxy sends no more requests to the node.',
-    readings(({ timeoutMs }) => timeoutMs / 1_000),
-    labels,
-  );
-  metrics.gauge(
-    'relevo_proxy_node_in_flight',
-    'Number of requests that were sent to the node and have no answer yet.',
-    readings(({ inFlight }) => inFlight),
-    labels,
   );
 }

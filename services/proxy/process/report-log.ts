@@ -73,23 +73,16 @@ export class ReportLog {
   }
 
   #logRequest({ requestType, session, sequence, outcome, code, node, ms }: RequestReport): void {
+    // The router reports a successful request only if it was slow.
     const isSlow = outcome === Outcome.ok;
     const request = loggedRequestId(session, sequence);
-    this.line(
-      outcome === Outcome.refused ? 'info' : 'warn',
-      `request ${describeOutcome(outcome)}`,
-      {
-        ...(request !== undefined && { request }),
-        kind: requestType,
-        ...(isSlow ? {} : { code }),
-        ...(node === 0 ? {} : { peer: this.#nameOf(node) }),
-        ms: Math.round(ms),
-      },
-    );
+    const result = isSlow ? 'slow' : outcomeName(outcome).replace('-', ' ');
+    this.line(outcome === Outcome.refused ? 'info' : 'warn', `request ${result}`, {
+      ...(request !== undefined && { request }),
+      kind: requestType,
+      ...(!isSlow && { code }),
+      ...(node !== 0 && { peer: this.#nameOf(node) }),
+      ms: Math.round(ms),
+    });
   }
-}
-
-/** The router reports a successful request only if it was slow. */
-function describeOutcome(outcome: number): string {
-  return outcome === Outcome.ok ? 'slow' : outcomeName(outcome).replace('-', ' ');
 }

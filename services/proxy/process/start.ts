@@ -27,7 +27,6 @@ import {
   GrpcServer,
   PROXY_KEEPALIVE,
   SESSION_LIMITS,
-  type GrpcServerOptions,
 } from '../../../runtime/rpc/session/index.js';
 import { requestShape } from '../../../runtime/rpc/limits/shapes.js';
 import { awaitsReply, type Request, type Welcome } from '../../../core/session/frames.js';
@@ -105,12 +104,9 @@ export class RunningProxy {
   port = 0;
   httpPort = 0;
   readonly #config: ProxyConfig;
-  readonly #log: ReportLog;
+  readonly #log: Log;
   /** The proxy presents the certificate `server` to clients, and `client` to nodes. Each is null without TLS. */
-  readonly #identities: {
-    readonly server: TlsIdentity | null;
-    readonly client: TlsIdentity | null;
-  };
+  readonly #identities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
   /** How many connections each port accepts. */
   readonly #limits: SharedFiles;
   readonly #server: GrpcServer;
@@ -133,7 +129,7 @@ export class RunningProxy {
   /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
   #gateway: HttpServer | null = null;
   readonly #monitoring: MonitoringDependencies;
-  readonly #watchStreams: WatchStreams;
+  readonly #watchStreams = new WatchStreams();
   readonly #setServing: (isServing: boolean) => void;
   #http: HttpPort | null = null;
   readonly #dashboard: DashboardServer;
@@ -142,34 +138,29 @@ export class RunningProxy {
 
   constructor(config: ProxyConfig, log: Log, decorate: Decorate) {
     this.#config = config;
-    this.#watchStreams = new WatchStreams(config);
-    this.#log = new ReportLog(log, (node) => this.#backend.displayName(node));
-    this.#identities = loadIdentities(
-      proxyProfiles(config, config.backend === null),
-      this.#log.line,
-    );
+    const reportLog = new ReportLog(log, this.#nodeName);
+    this.#log = reportLog.line;
+    this.#identities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
     this.#limits = shareOpenFiles({
       clients: config,
       peers: NO_CONNECTIONS,
       http: HTTP_CONNECTIONS,
     });
     const { warning } = this.#limits;
-    if (warning !== null) this.#log.line('warn', 'few open files', { message: warning });
-    const port = {
-      identity: this.#identities.server,
-      http1: (socket: Socket) => this.#serveHttp1(socket),
-      isShortOfMemory: this.#stalledReaders.isShortOfMemory,
-    };
-    this.#server = createClientServer(config, this.#limits, port, this.#log);
+    if (warning !== null) this.#log('warn', 'few open files', { message: warning });
+    this.#server = this.#createServer();
     this.#events = new EventLoop<RouterEvent>(endProcess);
     const handle = this.#events.handle.bind(this.#events);
-    this.#backend = createBackend(config, this.#identities.client, handle, this.#log.line);
+    this.#backend =
+      config.backend === null
+        ? new Nodes(config, this.#identities.client, handle, this.#log)
+        : new OverEtcd(config.backend, handle, this.#log);
     this.#streams = this.#createClientStreams();
     this.#localTransport = new LocalTransport(
       () => ({ ...this.#welcome(), ...LOCAL_VERSIONS }),
       handle,
     );
-    this.#router = this.#createRouter(decorate);
+    this.#router = this.#createRouter(decorate, reportLog);
     this.#events.run(this.#router);
 
     const { requestTimeoutMs } = config;
@@ -184,14 +175,15 @@ export class RunningProxy {
     );
     this.#services = this.#createServices();
 
-    const { api, admin } = this.#services;
+    const { cluster, handlers, admin } = this.#services;
     const metrics = new Metrics({ proxy: config.name });
     const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
-    this.#monitoring = { metrics, alarms: api.alarms, hasLeader };
-    const endpoints = createEndpoints(api, this.#unread, this.#watchStreams).map((endpoint) =>
+    this.#monitoring = { metrics, cluster, hasLeader };
+    const endpoints = createEndpoints(cluster, handlers, this.#unread, this.#watchStreams, config);
+    const guarded = endpoints.map((endpoint) =>
       limitRequestSize(this.#cutOff.guard(endpoint), config.requestBytesMax),
     );
-    this.#endpoints = measureEndpoints(endpoints, metrics);
+    this.#endpoints = measureEndpoints(guarded, metrics);
     this.#dashboard = this.#createDashboard();
     const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
     this.#server.addService(AdminService, admin);
@@ -207,12 +199,7 @@ export class RunningProxy {
     });
     const { metrics } = this.#monitoring;
     addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
-    addProxyMetrics(
-      metrics,
-      () => this.view(),
-      () => this.#clusterView(),
-      (node) => this.#backend.displayName(node),
-    );
+    addProxyMetrics(metrics, () => this.view(), this.#clusterView, this.#nodeName);
     addProcessMetrics(metrics, this.#events.durations, this.#identities);
     try {
       this.#http = await startHttpPort({
@@ -236,10 +223,9 @@ export class RunningProxy {
       () => this.notReady(),
       (reason) => this.#setServing(reason === null),
     );
-    const { port } = this;
-    this.#log.line('info', 'listening', {
+    this.#log('info', 'listening', {
       host,
-      port,
+      port: this.port,
       httpPort: this.httpPort,
       processId: process.pid,
     });
@@ -285,10 +271,26 @@ export class RunningProxy {
     await this.#http?.close();
     this.#identities.server?.close();
     this.#identities.client?.close();
-    this.#log.line('info', 'stopped', {});
+    this.#log('info', 'stopped', {});
   }
 
-  #createRouter(decorate: Decorate): Router {
+  #createServer(): GrpcServer {
+    const { port, requestBytesMax, fastHttp2 } = this.#config;
+    const channelOptions = { ...clientPortOptions(requestBytesMax), ...PROXY_KEEPALIVE };
+    return new GrpcServer(channelOptions, {
+      limits: { ...SESSION_LIMITS, ...this.#limits.clients },
+      identity: this.#identities.server,
+      http1: (socket) => this.#serveHttp1(socket),
+      isShortOfMemory: this.#stalledReaders.isShortOfMemory,
+      fastHttp2,
+      shapeOf: requestShape,
+      explain: (refusal) => explainRefusal(refusal, requestBytesMax),
+      connectionRejected: (report) =>
+        this.#log('warn', 'connections rejected', { port, ...report }),
+    });
+  }
+
+  #createRouter(decorate: Decorate, reportLog: ReportLog): Router {
     const ports: RouterPorts = {
       toNode: (node, requests) => this.#backend.send(node, requests),
       toClient: (connection, replies) => {
@@ -297,7 +299,7 @@ export class RunningProxy {
         else this.#streams.reply(connection, replies);
       },
       report: (report) => {
-        this.#log.report(report);
+        reportLog.report(report);
         this.#cutOff.follow(report);
       },
     };
@@ -315,7 +317,7 @@ export class RunningProxy {
     return new ClientStreams(this.#server, {
       welcome: () => this.#welcome(),
       refused: ({ address, why, count }) =>
-        this.#log.line('warn', 'client refused', { address, message: why, count }),
+        this.#log('warn', 'client refused', { address, message: why, count }),
       opened: (connection, address) =>
         events.handle({ type: 'client-opened', connection, address }),
       requests: (connection, requests) => this.#receiveRequests(connection, requests),
@@ -335,13 +337,15 @@ export class RunningProxy {
   }
 
   #createServices(): BackendServices {
+    const scheme = this.#identities.server === null ? 'http' : 'https';
+    const addresses = () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)];
     return this.#backend.createServices({
       router: this.#router,
       upstream: new Upstream(this.#localCalls, this.#localStreams, this.#unread),
       transport: this.#localTransport,
-      isSecure: this.#identities.server !== null,
-      endpoints: () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)],
-      clusterView: () => this.#clusterView(),
+      scheme,
+      clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
+      clusterView: this.#clusterView,
       isStopping: () => this.#isStopping,
     });
   }
@@ -349,15 +353,15 @@ export class RunningProxy {
   #createDashboard(): DashboardServer {
     return dashboardServer({
       config: this.#config,
-      log: this.#log.line,
-      nameOf: (node) => this.#backend.displayName(node),
+      log: this.#log,
+      nameOf: this.#nodeName,
       transport: this.#localTransport,
       viewers: this.#services.viewers,
       calls: this.#localCalls,
       nodes: () => this.#backend.list,
       identity: this.#identities.client,
       view: () => this.view(),
-      cluster: () => this.#clusterView(),
+      cluster: this.#clusterView,
       hasTls: this.#identities.server !== null,
       clientPort: {
         endpoints: this.#endpoints,
@@ -394,9 +398,10 @@ export class RunningProxy {
     };
   }
 
-  #clusterView(): ClusterView {
-    return clusterView(this.#config, this.#backend, this.view());
-  }
+  readonly #clusterView = (): ClusterView =>
+    clusterView(this.#config.name, this.#backend, this.view());
+
+  readonly #nodeName = (node: number): string => this.#backend.displayName(node);
 }
 
 /**
@@ -407,37 +412,6 @@ function endProcess(error: unknown): void {
   queueMicrotask(() => {
     throw error instanceof Error ? error : new Error(String(error));
   });
-}
-
-function createBackend(
-  config: ProxyConfig,
-  identity: TlsIdentity | null,
-  handle: (event: RouterEvent) => void,
-  log: Log,
-): Backend & BackendStatus {
-  return config.backend === null
-    ? new Nodes(config, identity, handle, log)
-    : new OverEtcd(config.backend, handle, log);
-}
-
-function createClientServer(
-  config: ProxyConfig,
-  { clients }: SharedFiles,
-  options: Pick<GrpcServerOptions, 'identity' | 'http1' | 'isShortOfMemory'>,
-  log: ReportLog,
-): GrpcServer {
-  const { port, requestBytesMax, fastHttp2 } = config;
-  return new GrpcServer(
-    { ...clientPortOptions(requestBytesMax), ...PROXY_KEEPALIVE },
-    {
-      limits: { ...SESSION_LIMITS, ...clients },
-      ...options,
-      fastHttp2,
-      shapeOf: requestShape,
-      explain: (refusal) => explainRefusal(refusal, requestBytesMax),
-      connectionRejected: (report) => log.line('warn', 'connections rejected', { port, ...report }),
-    },
-  );
 }
 
 /** Gives calls in flight a moment to end, then closes the server. */

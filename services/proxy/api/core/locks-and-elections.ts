@@ -160,7 +160,7 @@ function* waitUntilOldest(name: string, key: string, rev: number): Procedure<Hea
   for (;;) {
     const { header, kvs } = yield* readCandidates(name, order);
     const [own, predecessor] = kvs;
-    if (own?.key !== key) failAsExpired();
+    if (own?.key !== key) fail('candidate-expired', 'mutex: session is expired');
     if (predecessor === undefined) return header;
     yield* waitForChange({ key: predecessor.key }, header?.revision);
   }
@@ -231,10 +231,6 @@ function isCreatedAt(key: string, createRevision: number) {
 
 function requireLeader(leader: LeaderKey | undefined): LeaderKey {
   return leader ?? fail('leader-not-given', '"leader" field must be provided');
-}
-
-function failAsExpired(): never {
-  return fail('candidate-expired', 'mutex: session is expired');
 }
 
 function fail(code: ErrorCode, message: string): never {

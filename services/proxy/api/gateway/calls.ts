@@ -127,6 +127,15 @@ function formatResponse({ method }: Endpoint, encoded: Uint8Array): string {
   }
 }
 
+/** Counts the requests of a call toward the memory of the port. `refuse` must end the call. */
+export function createCallMemory(
+  { request: { socket }, endpoint, limits }: Pick<Exchange, 'request' | 'endpoint' | 'limits'>,
+  refuse: (status: CallStatus) => void,
+): CallMemory {
+  const peer = `${socket.remoteAddress}:${socket.remotePort}`;
+  return new CallMemory(limits, endpoint.method.path, peer, refuse);
+}
+
 /** Reads the messages in the body of a request, within the limits of the port. */
 class RequestReader {
   readonly #endpoint: Endpoint;
@@ -141,10 +150,8 @@ class RequestReader {
   #endRequests: (() => void) | null = null;
 
   /** `refuse` ends the call with an error. No message follows it. */
-  constructor(
-    { endpoint, request, body, response, limits, bodyBytesMax }: Exchange,
-    refuse: (failure: Failure) => void,
-  ) {
+  constructor(exchange: Exchange, refuse: (failure: Failure) => void) {
+    const { endpoint, body, response, bodyBytesMax } = exchange;
     this.#endpoint = endpoint;
     this.#bodyBytesMax = bodyBytesMax;
     this.#request = body.setEncoding('latin1');
@@ -152,13 +159,7 @@ class RequestReader {
       this.stop();
       refuse(failure);
     };
-    const { remoteAddress, remotePort } = request.socket;
-    this.#memory = new CallMemory(
-      limits,
-      endpoint.method.path,
-      `${remoteAddress}:${remotePort}`,
-      (status) => this.#refuse(statusToFailure(status)),
-    );
+    this.#memory = createCallMemory(exchange, (status) => this.#refuse(statusToFailure(status)));
     response.once('close', () => this.stop());
   }
 

@@ -10,6 +10,7 @@ import {
   type Field,
   type MessageType,
 } from '../../../../core/protobuf/index.js';
+import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 
 /**
  * Converts a response at once. Names are those of the .proto files, and default values are left out. Throws a
@@ -90,9 +91,7 @@ const isDefault = (value: unknown): boolean =>
 function toJsonValue({ kind, type, values }: Field, value: unknown): unknown {
   if (type !== null) return toJsonObject(type(), value);
   if (values !== null) return Object.keys(values).find((name) => values[name] === value) ?? value;
-  if (value instanceof Uint8Array) {
-    return Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64');
-  }
+  if (value instanceof Uint8Array) return asBuffer(value).toString('base64');
   // ProtoJSON writes 64-bit numbers as strings.
   return kind === 'bool' || kind === 'uint32' ? value : String(value);
 }

@@ -15,15 +15,14 @@ import {
   type Probe,
 } from '../core/health-endpoints.js';
 import { toApiFailure } from '../errors.js';
-import type { ApiCall } from '../handler.js';
+import type { Cluster } from '../handler.js';
 import { OpenCall } from '../open-call.js';
 
 export interface MonitoringDependencies {
   readonly metrics: Metrics;
   /** Whether a node knows a leader, and the proxy is not cut off from it. */
   readonly hasLeader: () => boolean;
-  /** Reads the names of the active alarms. It needs no login. */
-  readonly alarms: (isLinearizable: boolean, call: ApiCall) => Promise<readonly string[]>;
+  readonly cluster: Pick<Cluster, 'alarms'>;
 }
 
 interface Page {
@@ -93,7 +92,7 @@ function findRenderer(
 
 /** Tests whether the cluster answers a read, by reading its alarms. */
 async function probe(
-  { hasLeader, alarms }: MonitoringDependencies,
+  { hasLeader, cluster }: MonitoringDependencies,
   consistency: Consistency,
   { socket }: IncomingMessage,
 ): Promise<Probe> {
@@ -105,7 +104,7 @@ async function probe(
     [],
   );
   try {
-    return { type: 'answered', alarms: await alarms(isLinearizable, call) };
+    return { type: 'answered', alarms: await cluster.alarms(isLinearizable, call) };
   } catch (error) {
     return { type: 'failed', message: toApiFailure(error).message };
   } finally {

@@ -42,12 +42,7 @@ export interface StalledReaders {
 }
 
 /** Where a call writes its responses: an HTTP response, or a WebSocket. */
-export type Output = Pick<
-  GatewayResponse,
-  'refuse' | 'sendInPieces' | 'sendResult' | 'endStream'
-> & {
-  send(text: string): void;
-};
+export type Output = Pick<GatewayResponse, keyof GatewayResponse>;
 
 /** One response. Everything after its end is ignored. */
 export class GatewayResponse {
@@ -86,12 +81,8 @@ export class GatewayResponse {
   }
 
   refuse(failure: Failure): void {
-    const { status: code, message } = failure;
-    this.send(
-      JSON.stringify({ code, message }),
-      toHttpStatus(failure),
-      createErrorHeaders(failure),
-    );
+    const body = JSON.stringify(toErrorBody(failure));
+    this.send(body, toHttpStatus(failure), createErrorHeaders(failure));
   }
 
   /** Sends one message of a stream. The next one must wait for `onSent`. */
@@ -110,8 +101,7 @@ export class GatewayResponse {
     }
     const http = toHttpStatus(failure);
     if (!response.headersSent) response.writeHead(http, createErrorHeaders(failure));
-    const { status: code, message } = failure;
-    this.#end(`${JSON.stringify({ error: { code, message } })}\n`);
+    this.#end(`${JSON.stringify({ error: toErrorBody(failure) })}\n`);
   }
 
   #end(text: string): void {
@@ -172,6 +162,8 @@ export async function writePieces(
   }
   return text;
 }
+
+export const toErrorBody = ({ status: code, message }: Failure): object => ({ code, message });
 
 const toHttpStatus = (failure: Failure): number =>
   failure.http ?? HTTP_STATUS[failure.status] ?? 500;

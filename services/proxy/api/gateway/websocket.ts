@@ -6,13 +6,14 @@ import { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { guardListeners, requestErrors } from '../../../../runtime/rpc/request-errors.js';
-import { CallMemory } from '../../../../runtime/rpc/limits/call-memory.js';
 import { findSlot } from '../../../../runtime/rpc/limits/connection-limit.js';
-import { answerCall, type Exchange } from './calls.js';
-import { writePieces, type Failure, type Output, type StalledReaders } from './responses.js';
+import { answerCall, createCallMemory, type Exchange } from './calls.js';
+import { toErrorBody, writePieces, type Output, type StalledReaders } from './responses.js';
 
 /** The approximate memory that a chunk from the socket takes in addition to its bytes. */
 const CHUNK_BYTES = 256;
+
+type Handshake = Omit<Exchange, 'body' | 'response' | 'output'>;
 
 /**
  * Returns a request class for `createServer` in which only the requests that pass `isWanted` are upgrades. Node.js
@@ -39,10 +40,10 @@ export function restrictUpgrades(
 /** Runs the call of a WebSocket whose handshake is complete. */
 export function answerWebSocket(
   socket: WebSocket,
-  exchange: Omit<Exchange, 'body' | 'response' | 'output'>,
+  handshake: Handshake,
   stalled: StalledReaders,
 ): void {
-  const { endpoint, request } = exchange;
+  const { endpoint, request } = handshake;
   const fail = (error: unknown): void => {
     requestErrors.add('http', 'a WebSocket', error);
     socket.terminate();
@@ -53,7 +54,7 @@ export function answerWebSocket(
   guardListeners(body, fail);
   // The library closes the connection after a frame that is not valid.
   socket.on('error', () => undefined);
-  const onMessageComplete = countUnfinished(socket, exchange);
+  const onMessageComplete = countUnfinished(socket, handshake);
   let isComplete = false;
   socket.on('message', (message: Buffer) => {
     onMessageComplete();
@@ -67,27 +68,18 @@ export function answerWebSocket(
     if (socket.bufferedAmount === 0) socket.pong(data);
   });
   request.headers.authorization ??= readBearerToken(request);
-  answerCall({ ...exchange, body, response: socket, output: createOutput(socket, stalled) });
+  answerCall({ ...handshake, body, response: socket, output: createOutput(socket, stalled) });
 }
 
 /**
  * Counts the bytes of an unfinished message toward the memory of the port. Call the returned function when a message is
  * complete.
  */
-function countUnfinished(
-  socket: WebSocket,
-  { request, endpoint, limits }: Pick<Exchange, 'request' | 'endpoint' | 'limits'>,
-): () => void {
-  const { remoteAddress, remotePort } = request.socket;
-  const memory = new CallMemory(
-    limits,
-    endpoint.method.path,
-    `${remoteAddress}:${remotePort}`,
-    () => socket.terminate(),
-  );
+function countUnfinished(socket: WebSocket, handshake: Handshake): () => void {
+  const memory = createCallMemory(handshake, () => socket.terminate());
   let bytes = 0;
   let lastChunk = 0;
-  request.socket.prependListener('data', ({ length }: Buffer) => {
+  handshake.request.socket.prependListener('data', ({ length }: Buffer) => {
     lastChunk = length + CHUNK_BYTES;
     memory.buffered((bytes += lastChunk));
   });
@@ -112,7 +104,6 @@ function createOutput(socket: WebSocket, stalled: StalledReaders): Output {
     });
   };
   const end = (text: string): void => write(text, () => socket.close());
-  const toErrorBody = ({ status: code, message }: Failure): object => ({ code, message });
   return {
     send: end,
     sendInPieces: (pieces) =>

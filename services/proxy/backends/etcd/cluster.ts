@@ -63,22 +63,23 @@ export class EtcdCluster implements Cluster {
     }
     // The response to a write can't wait for memory, because etcd sends it only once.
     if (upstream.unread.memory.isOverdrawn(call.caller.address)) throw apiError('overloaded');
-    if (route === 'sentOnce') {
-      return upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
-    }
-    const response = this.#upstream.send(envelope, call, this.#recordWrite);
+    const sendOnce = () => upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
+    if (route === 'sentOnce') return sendOnce();
+    const response = upstream.send(envelope, call, this.#recordWrite);
     if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
     // A full etcd refuses the put that makes a retry safe. Deletes must still free space, so they are sent
     // without it.
     return response.catch((error: unknown) => {
       if (!isRefusedForSpace(error)) throw error;
       if (method.name === 'Txn' && hasPut(decodeTxn(request))) throw error;
-      return this.#upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
+      return sendOnce();
     });
   }
 
   readonly watch: Cluster['watch'] = (request, ...others) =>
     this.#upstream.watch(this.revision, hideReservedKeys('Watch', request), ...others);
+
+  readonly alarms: Cluster['alarms'] = (...read) => this.#members.alarms(...read);
 
   /** Records the revision of a write, because a watch that begins after the write must not get its event. */
   readonly #recordWrite = ({ payload }: Done): Uint8Array => {

@@ -7,7 +7,7 @@
  */
 import { Metadata, type Client, type ClientDuplexStream } from '@grpc/grpc-js';
 import { METHODS } from '../../../../core/api/methods.js';
-import { passThrough } from '../../../../runtime/rpc/transport/raw-messages.js';
+import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { HAS_LEADER } from '../../api/open-call.js';
 
 /** The longest election timeout that etcd accepts. */
@@ -26,13 +26,7 @@ export class ElectionWatch {
     if (this.#stream !== null) return;
     const metadata = new Metadata();
     metadata.set(HAS_LEADER, 'true');
-    const { path } = METHODS.Watch;
-    const stream = client.makeBidiStreamRequest<Buffer, Buffer>(
-      path,
-      passThrough,
-      passThrough,
-      metadata,
-    );
+    const stream = client.makeBidiStreamRequest(METHODS.Watch.path, asBuffer, asBuffer, metadata);
     const ended = (): void => {
       if (this.#stream === stream) this.#stream = null;
     };

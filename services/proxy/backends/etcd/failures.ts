@@ -3,7 +3,7 @@
  * etcd have applied the request, and may another member succeed with it?
  */
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { Outcome, type Reply, failure } from '../../../../core/session/frames.js';
+import { emptyReply, failure, Outcome, type Reply } from '../../../../core/session/frames.js';
 import { RelevoError } from '../../../client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { CallResult, Reason } from './core/exactly-once/types.js';
@@ -83,15 +83,8 @@ export function toErrorReply(id: number, error: unknown, isSentOnce: boolean): R
     return failure(id, Outcome.unknown, 'leader-changed', errorText(error));
   }
   const { code, outcome, message } = toClientError(error);
-  const reply = failure(
-    id,
-    outcome === 'refused' ? Outcome.refused : Outcome.unknown,
-    'invalid',
-    message,
-  );
-  // The code carries etcd's gRPC status, and is not one of the codes that `failure` accepts.
-  reply.code = code;
-  return reply;
+  const reply = emptyReply(id, outcome === 'refused' ? Outcome.refused : Outcome.unknown);
+  return { ...reply, code, message };
 }
 
 /** Wraps an error of etcd, so that it reaches the client with its status and text. */

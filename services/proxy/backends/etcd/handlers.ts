@@ -38,8 +38,18 @@ export function createEtcdHandlers(
   members: EtcdMembers,
   clientUrls: () => string[],
 ): Handlers<Exclude<WithoutRoute, MachineMethodName>> & Partial<Handlers<MethodName>> {
-  const withProxyUrls = (method: MemberListMethod): UnaryHandler =>
-    withClientUrls(cluster, method, clientUrls);
+  /** Replaces the members' client URLs by those of the proxies, because clients take their endpoints from this list. */
+  function withProxyUrls(method: MemberListMethod): UnaryHandler {
+    return async (request, call) => {
+      const response = decodeViews(method.response, await cluster.send(method, request, call));
+      for (const member of [response.member, ...response.members]) {
+        // A member that has never started has no client URLs.
+        if (member?.clientURLs.length) member.clientURLs = clientUrls();
+      }
+      return encode(method.response, response);
+    };
+  }
+
   return {
     RangeStream: async (request, call, responses) => {
       checkRangeStream(request);
@@ -71,27 +81,13 @@ interface MemberListMethod extends Method {
   readonly response: MessageType<unknown, { members: Member[]; member?: Member | undefined }>;
 }
 
-/** Replaces the members' client URLs by those of the proxies, because clients take their endpoints from this list. */
-function withClientUrls(
-  cluster: Cluster,
-  method: MemberListMethod,
-  clientUrls: () => string[],
-): UnaryHandler {
-  return async (request, call) => {
-    const response = decodeViews(method.response, await cluster.send(method, request, call));
-    for (const member of [response.member, ...response.members]) {
-      // A member that has never started has no client URLs.
-      if (member?.clientURLs.length) member.clientURLs = clientUrls();
-    }
-    return encode(method.response, response);
-  };
-}
-
 /** Defragments one member at a time, because a member answers nothing meanwhile. The leader comes last. */
 function createDefragmentHandler(members: EtcdMembers): UnaryHandler {
   return async (request, { caller }) => {
+    const { connectedMembers } = members;
+    if (connectedMembers.length === 0) throw apiError('no-leader');
     let response: Uint8Array = NO_BYTES;
-    for (const member of requireMembers(members)) {
+    for (const member of connectedMembers) {
       response = await member
         .invoke('Defragment', request, clientToken(caller), 0)
         .catch((error: unknown) => Promise.reject(toClientError(error)));
@@ -103,7 +99,7 @@ function createDefragmentHandler(members: EtcdMembers): UnaryHandler {
 /** Streams a snapshot. It prefers a follower, which has less load than the leader. */
 function createSnapshotHandler(members: EtcdMembers): ServerStreamHandler {
   return async (request, { caller, signal }, responses) => {
-    const download = requireMembers(members)[0]?.download('Snapshot', request, clientToken(caller));
+    const download = members.connectedMembers[0]?.downloadSnapshot(request, clientToken(caller));
     if (download === undefined) throw apiError('no-leader');
     signal.addEventListener('abort', () => download.cancel());
     try {
@@ -115,9 +111,4 @@ function createSnapshotHandler(members: EtcdMembers): ServerStreamHandler {
       throw toClientError(error);
     }
   };
-}
-
-function requireMembers({ connectedMembers }: EtcdMembers): EtcdMembers['connectedMembers'] {
-  if (connectedMembers.length === 0) throw apiError('no-leader');
-  return connectedMembers;
 }

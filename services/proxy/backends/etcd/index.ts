@@ -11,13 +11,11 @@ import { createEtcdHandlers } from './handlers.js';
 import { EtcdMembers } from './members.js';
 
 export class OverEtcd extends EtcdMembers implements Backend {
-  createServices({ upstream, endpoints, isSecure, clusterView }: ProxyContext): BackendServices {
+  createServices({ upstream, clientUrls, clusterView }: ProxyContext): BackendServices {
     const cluster = new EtcdCluster(upstream, this);
-    const scheme = isSecure ? 'https' : 'http';
-    const clientUrls = (): string[] => endpoints().map((address) => `${scheme}://${address}`);
-    const handlers = createEtcdHandlers(cluster, this, clientUrls);
     return {
-      api: { cluster, handlers, alarms: this.alarms.bind(this) },
+      cluster,
+      handlers: createEtcdHandlers(cluster, this, clientUrls),
       admin: {
         cluster: (_call, respond) => respond(null, clusterView()),
         transferLeadership: refuseAdminCall,

@@ -5,9 +5,8 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { MethodName } from '../../../../core/api/methods.js';
 import type { Caller } from '../../../../core/session/frames.js';
-import type { EtcdBackend } from '../../../../runtime/config/index.js';
 import type { Field } from '../../../../runtime/rpc/http2/hpack.js';
-import { OwnUser, wantsLogin } from './core/own-user.js';
+import { wantsLogin, type OwnUser } from './core/own-user.js';
 
 /** This stands for the token of a client that has not logged in. */
 export const NOBODY = 'nobody';
@@ -42,31 +41,26 @@ export function createAuthMetadata(token: string): Metadata {
   return metadata;
 }
 
-/** Makes the proxy's own calls. It does the I/O for `OwnUser`, which decides when to log in. */
-export class OwnLogin {
-  readonly #user: OwnUser;
-
-  constructor(user: EtcdBackend['user']) {
-    this.#user = new OwnUser(user);
+/** Makes a call with the proxy's own rights. This does the I/O for `user`, which decides when to log in. */
+export async function invokeAsProxy(
+  user: OwnUser,
+  invokeAs: InvokeAs,
+  ...call: Parameters<Invoke>
+): Promise<Uint8Array> {
+  const steps = user.steps();
+  let next = steps.next();
+  while (next.done !== true) {
+    const step = next.value;
+    const pending =
+      step.type === 'request'
+        ? invokeAs(...call, step.token)
+        : invokeAs('Authenticate', step.request, '');
+    next = await pending.then(
+      (response) => steps.next(response),
+      (error: unknown) => steps.throw(error),
+    );
   }
-
-  /** Makes a call as this user, and logs in if etcd asks for it. */
-  async invoke(invokeAs: InvokeAs, ...call: Parameters<Invoke>): Promise<Uint8Array> {
-    const steps = this.#user.steps();
-    let next = steps.next();
-    while (next.done !== true) {
-      const step = next.value;
-      const pending =
-        step.type === 'request'
-          ? invokeAs(...call, step.token)
-          : invokeAs('Authenticate', step.request, '');
-      next = await pending.then(
-        (response) => steps.next(response),
-        (error: unknown) => steps.throw(error),
-      );
-    }
-    return next.value;
-  }
+  return next.value;
 }
 
 /** Returns advice to append to an error of the proxy's own call, or an empty string if there is none. */

@@ -6,7 +6,6 @@ import process from 'node:process';
 import {
   Client,
   connectivityState,
-  type CallOptions,
   type ChannelOptions,
   type ClientReadableStream,
 } from '@grpc/grpc-js';
@@ -37,8 +36,10 @@ import {
   ClientConnection,
   openClient,
   type HostNames,
-  type Security,
 } from '../../../../runtime/rpc/session/index.js';
+import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
+import { dialSecurity } from '../../../../runtime/rpc/transport/client-tls.js';
+import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { apiError } from '../../api/errors.js';
 import type { IncomingResponses } from './core/incoming-responses.js';
@@ -46,13 +47,14 @@ import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
 import { isTimeout, notConnected, toErrorReply, errorText } from './failures.js';
 import type { EtcdHistory } from './core/history.js';
+import type { OwnUser } from './core/own-user.js';
 import {
   createAuthHeaders,
   createAuthMetadata,
   suggestRemedy,
   clientToken,
+  invokeAsProxy,
   type Invoke,
-  type OwnLogin,
 } from './login.js';
 import { MemberWatches } from './member-watches.js';
 import {
@@ -94,10 +96,11 @@ export interface MemberContext {
   readonly fastHttp2: boolean;
   readonly sessions: WriteSessions;
   readonly incoming: IncomingResponses;
-  readonly login: OwnLogin;
+  readonly user: OwnUser;
   readonly history: EtcdHistory;
   readonly voterCount: number;
-  securityFor(address: string): Security;
+  /** The certificate that the proxy presents to etcd, or null without TLS. */
+  readonly identity: TlsIdentity | null;
   displayName(node: number): string;
   /** Translates a member id of etcd to the router's node id. Both are 0 for "no member". */
   toNodeId(memberId: Int64): number;
@@ -160,7 +163,7 @@ export class EtcdMember {
 
   dial(): void {
     if (this.#isClosed) return;
-    const security = this.#cluster.securityFor(this.address);
+    const security = dialSecurity(this.#cluster.identity, this.address);
     const client = openClient(Client, this.address, security, this.#cluster.hostNames, OPTIONS);
     this.#client = client;
     this.#seenBeforeDial = this.#cluster.history.seen;
@@ -209,55 +212,35 @@ export class EtcdMember {
     const { path } = METHODS[method];
     const isFrequent = method === 'LeaseKeepAlive' || path.startsWith('/etcdserverpb.KV/');
     if (this.#cluster.fastHttp2 && isFrequent) {
-      return this.#openFastConnection().call(
-        path,
-        message,
-        createAuthHeaders(token),
-        timeoutMs,
-        mayHold,
-      );
+      const headers = createAuthHeaders(token);
+      return this.#openFastConnection().call(path, message, headers, timeoutMs, mayHold);
     }
-    const options: CallOptions = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs };
+    const metadata = createAuthMetadata(token);
+    const options = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs };
     return new Promise((resolve, reject) => {
-      client.makeUnaryRequest(
-        path,
-        asBuffer,
-        keepEncoded,
-        message,
-        createAuthMetadata(token),
-        options,
-        (error, response) => {
-          if (error === null && response !== undefined) resolve(response);
-          else reject(error ?? new Error('no response'));
-        },
-      );
+      const settle = (error: Error | null, response?: Uint8Array): void => {
+        if (error === null && response !== undefined) resolve(response);
+        else reject(error ?? new Error('no response'));
+      };
+      client.makeUnaryRequest(path, asBuffer, asBuffer, message, metadata, options, settle);
     });
   }
 
   #openFastConnection(): ClientConnection {
     if (this.#fastConnection?.refusal === null) return this.#fastConnection;
     this.#fastConnection = new ClientConnection(this.address, {
-      tls: this.#cluster.securityFor(this.address),
+      tls: dialSecurity(this.#cluster.identity, this.address),
       names: this.#cluster.hostNames,
       messageBytesMax: Infinity,
     });
     return this.#fastConnection;
   }
 
-  /** Starts a call with a stream of responses. Returns undefined if the member is not connected. */
-  download(
-    method: MethodName,
-    message: Uint8Array,
-    token: string,
-  ): ClientReadableStream<Uint8Array> | undefined {
-    const { path } = METHODS[method];
-    return this.#client?.makeServerStreamRequest(
-      path,
-      asBuffer,
-      keepEncoded,
-      message,
-      createAuthMetadata(token),
-    );
+  /** Starts the download of a snapshot. Returns undefined if the member is not connected. */
+  downloadSnapshot(request: Uint8Array, token: string): ClientReadableStream<Buffer> | undefined {
+    const { path } = METHODS.Snapshot;
+    const metadata = createAuthMetadata(token);
+    return this.#client?.makeServerStreamRequest(path, asBuffer, asBuffer, request, metadata);
   }
 
   get isLeader(): boolean {
@@ -268,10 +251,9 @@ export class EtcdMember {
     const { id, kind, payload, session, timeoutMs } = request;
     const method = methodWithNumber(request.method)?.name;
     this.pendingBytes += payload.length;
-    let reply: Reply;
+    let reply = emptyReply(id, Outcome.ok);
+    reply.linearizable = kind !== RequestKind.staleRead;
     try {
-      reply = emptyReply(id, Outcome.ok);
-      reply.linearizable = kind !== RequestKind.staleRead;
       const { sessions } = this.#cluster;
       if (kind === RequestKind.openSession)
         reply.session = await sessions.open(this.asProxy(timeoutMs));
@@ -315,8 +297,9 @@ export class EtcdMember {
 
   /** Returns a function that makes calls with the proxy's own rights. */
   asProxy(timeoutMs: number): Invoke {
-    const { login } = this.#cluster;
-    return (...request) => login.invoke((...call) => this.invoke(...call, timeoutMs), ...request);
+    const { user } = this.#cluster;
+    return (...request) =>
+      invokeAsProxy(user, (...call) => this.invoke(...call, timeoutMs), ...request);
   }
 
   /** Returns the cluster's current revision, from a linearizable read. */
@@ -447,8 +430,7 @@ export class EtcdMember {
       (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
     );
     return {
-      nodeId: this.id,
-      name: this.#cluster.displayName(this.id),
+      ...unknownNodeState(this.id, this.#cluster.displayName(this.id)),
       address: this.address,
       role: isLearner ? NodeRole.learner : voterRole,
       term: raftTerm,
@@ -456,20 +438,10 @@ export class EtcdMember {
       lastIndex: raftIndex,
       commitIndex: raftIndex,
       appliedIndex: raftAppliedIndex,
-      snapshotIndex: 0,
       revision: header?.revision ?? 0,
-      problem: '',
-      problemText: '',
       incarnation: String(header?.memberId ?? ''),
-      dataDirectory: '',
-      processId: 0,
-      members: '',
       voters: this.#cluster.voterCount,
       release: `etcd-${version}`,
-      protocolMin: 0,
-      protocolMax: 0,
-      formatMax: 0,
-      formatLevel: 0,
       dataBytes: status.dbSizeInUse,
       dataLimitBytes: status.dbSizeQuota,
       authEnabled: false,
@@ -485,5 +457,3 @@ function extractCause(text: string): string {
     /Last error: (.*?)(?:\s*\([-\d:.TZ]+\))?\. Resolution note/s.exec(text) ?? [];
   return reason;
 }
-
-const keepEncoded = (message: Buffer): Uint8Array => message;

@@ -27,13 +27,13 @@ import { LoginThrottle } from './core/logins.js';
 import { IncomingResponses } from './core/incoming-responses.js';
 import { toClientError } from './failures.js';
 import { EtcdHistory } from './core/history.js';
-import { OwnLogin, clientToken } from './login.js';
+import { clientToken } from './login.js';
+import { OwnUser } from './core/own-user.js';
 import { EtcdMember, type MemberContext } from './member.js';
 import { checksRightsWithinTransactions } from './core/releases.js';
 import { EtcdViewers } from './viewers.js';
 import { SESSION_TTL_SECONDS, WriteSessions } from './write-sessions.js';
 import { loadIdentity } from '../../../../runtime/lifecycle/index.js';
-import { dialSecurity } from '../../../../runtime/rpc/transport/client-tls.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
 
@@ -48,8 +48,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   readonly #handle: (event: RouterEvent) => void;
   readonly #log: Log;
   readonly hostNames: HostNames;
-  readonly #identity: TlsIdentity | null;
-  readonly login: OwnLogin;
+  readonly identity: TlsIdentity | null;
+  readonly user: OwnUser;
   readonly sessions: WriteSessions;
   readonly incoming = new IncomingResponses();
   #lastId = 0;
@@ -80,8 +80,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     this.#handle = handle;
     this.#log = log;
     this.sessions = new WriteSessions(log);
-    this.#identity = loadIdentity(config.tls, log);
-    this.login = new OwnLogin(config.user);
+    this.identity = loadIdentity(config.tls, log);
+    this.user = new OwnUser(config.user);
     this.hostNames = new HostNames({
       stale: (host, addresses, message) => {
         log('warn', 'name does not resolve', { host, message, dialsInstead: addresses });
@@ -105,7 +105,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   }
 
   get list(): BackendStatus['list'] {
-    return Array.from(this.#nodes.values(), ({ id, address }) => ({ id, address }));
+    return [...this.#nodes.values()];
   }
 
   get clusterId(): string {
@@ -124,7 +124,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   close(): void {
     clearInterval(this.#refreshTimer);
     for (const node of this.#nodes.values()) node.close();
-    this.#identity?.close();
+    this.identity?.close();
   }
 
   send(node: number, requests: Request[]): void {
@@ -146,10 +146,6 @@ export class EtcdMembers implements BackendStatus, MemberContext {
 
   get voterCount(): number {
     return this.#members.filter(({ isLearner }) => !isLearner).length;
-  }
-
-  securityFor(address: string): ReturnType<MemberContext['securityFor']> {
-    return dialSecurity(this.#identity, address);
   }
 
   toNodeId(memberId: Int64): number {
@@ -199,17 +195,13 @@ export class EtcdMembers implements BackendStatus, MemberContext {
 
   /** Calls any connected member directly, without the router. Rejects with a RelevoError. */
   async invokeAny(method: MethodName, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
-    const answer = this.#anyMember().invoke(
-      method,
-      request,
-      clientToken(call.caller),
-      timeLeftMs(call) || CALL_TIMEOUT_MS,
-    );
+    const timeoutMs = timeLeftMs(call) || CALL_TIMEOUT_MS;
+    const answer = this.#anyMember().invoke(method, request, clientToken(call.caller), timeoutMs);
     return answer.catch((error: unknown) => Promise.reject(toClientError(error)));
   }
 
   /**
-   * Implements `Api.alarms`, with the proxy's own rights. The linearizable read is a list of the members, because that
+   * Implements `Cluster.alarms`, with the proxy's own rights. The linearizable read is a list of the members, because that
    * needs a majority, but no right to a key.
    */
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
@@ -244,8 +236,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
 
   #add(address: string): EtcdMember {
     // An id is never used again, because the router may still have requests of a removed member.
-    this.#lastId += 1;
-    const id = this.#lastId;
+    const id = ++this.#lastId;
     const member = new EtcdMember(id, address, this, this.#log);
     this.#nodes.set(id, member);
     return member;

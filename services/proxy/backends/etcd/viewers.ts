@@ -46,11 +46,8 @@ async function isAdmittedBy(member: EtcdMember, token: string): Promise<boolean>
     }
     return true;
   } catch (error) {
-    if (isRefusal(error)) return false;
+    // Some releases give the errors about logins the status UNKNOWN.
+    if (wasRefused(error) || String(error).includes('auth: ')) return false;
     throw error;
   }
 }
-
-/** Some releases give the errors about logins the status UNKNOWN. */
-const isRefusal = (error: unknown): boolean =>
-  wasRefused(error) || String(error).includes('auth: ');

@@ -47,11 +47,13 @@ import {
 const OPERATIONS_MAX = 125;
 
 export class EtcdWriteCodec implements WriteCodec {
-  readonly #records: RecordMessages;
+  readonly #lease: number;
+  /** The cached keys, by the number of their record. */
+  readonly #keys: Uint8Array[] = [];
 
   /** `lease` is the lease to which the session's records are attached. */
   constructor(lease: number) {
-    this.#records = new RecordMessages(lease);
+    this.#lease = lease;
   }
 
   transaction(method: MethodName, message: Uint8Array): Transaction | null {
@@ -60,7 +62,7 @@ export class EtcdWriteCodec implements WriteCodec {
       method === 'Txn' ? decodeTxn(message) : { compare: [], success: [operation], failure: [] };
     const { compare, success, failure } = txn;
     if (Math.max(compare.length, success.length, failure.length) > OPERATIONS_MAX) return null;
-    return new GuardedTransaction(method, txn, this.#records);
+    return new GuardedTransaction(method, txn, this);
   }
 
   create(record: number): Uint8Array {
@@ -68,10 +70,7 @@ export class EtcdWriteCodec implements WriteCodec {
   }
 
   fence(guard: Guard, changesRecord: boolean): Uint8Array {
-    return this.#records.encodeGuarded(
-      guard,
-      changesRecord ? [this.#records.put(guard.record, '')] : [],
-    );
+    return this.encodeGuarded(guard, changesRecord ? [this.putTag(guard.record, '')] : []);
   }
 
   readResult(response: Uint8Array): GuardResult {
@@ -98,19 +97,8 @@ export class EtcdWriteCodec implements WriteCodec {
   keepOnlyHeader(response: Uint8Array): Uint8Array {
     return encode(AnyResponse, decodeViews(AnyResponse, response));
   }
-}
 
-/** The parts of transactions that concern the records of one lease. */
-class RecordMessages {
-  readonly #lease: number;
-  /** The cached keys, by the number of their record. */
-  readonly #keys: Uint8Array[] = [];
-
-  constructor(lease: number) {
-    this.#lease = lease;
-  }
-
-  /** A transaction that carries out `success` if the guard holds, and otherwise reads the record. */
+  /** Builds a transaction that carries out `success` if the guard holds, and otherwise reads the record. */
   encodeGuarded({ record, modRevision }: Guard, success: Operation[]): Uint8Array {
     const key = this.#key(record);
     return encode(TxnRequest, {
@@ -120,7 +108,7 @@ class RecordMessages {
     });
   }
 
-  put(record: number, tag: string): Operation {
+  putTag(record: number, tag: string): Operation {
     const put = { key: this.#key(record), value: tag, lease: this.#lease };
     return { requestPut: encode(PutRequest, put) };
   }
@@ -133,27 +121,27 @@ class RecordMessages {
 class GuardedTransaction implements Transaction {
   readonly #method: MethodName;
   readonly #txn: Txn;
-  readonly #records: RecordMessages;
+  readonly #codec: EtcdWriteCodec;
   /** A write without comparisons and without a failure branch needs no nested transaction. */
   readonly #isFlat: boolean;
 
-  constructor(method: MethodName, txn: Txn, records: RecordMessages) {
+  constructor(method: MethodName, txn: Txn, codec: EtcdWriteCodec) {
     this.#method = method;
     this.#txn = txn;
-    this.#records = records;
+    this.#codec = codec;
     this.#isFlat = txn.compare.length + txn.failure.length === 0;
   }
 
   attempt(guard: Guard, computeTag: (branch: Branch) => string, alwaysTags: boolean): Uint8Array {
     const withTag = (branch: Branch): Operation[] => {
       const operations = this.#txn[branch];
-      const tag = this.#records.put(guard.record, computeTag(branch));
+      const tag = this.#codec.putTag(guard.record, computeTag(branch));
       return [...operations, ...(alwaysTags ? [tag] : onlyIfChanged(operations, tag))];
     };
     const success = withTag('success');
-    if (this.#isFlat) return this.#records.encodeGuarded(guard, success);
+    if (this.#isFlat) return this.#codec.encodeGuarded(guard, success);
     const requestTxn = { compare: this.#txn.compare, success, failure: withTag('failure') };
-    return this.#records.encodeGuarded(guard, [{ requestTxn }]);
+    return this.#codec.encodeGuarded(guard, [{ requestTxn }]);
   }
 
   readResult(message: Uint8Array): AttemptResult {
@@ -198,10 +186,7 @@ function readGuardResult(result: TxnResult): GuardResult {
   if (result.succeeded) return { held: true, revision: requireHeader(result).revision };
   const range = result.responses[0]?.responseRange;
   if (range === undefined) throw new Error('etcd did not read the record');
-  const [pair] = decode(RangeResponse, range).kvs;
-  if (pair === undefined) return { held: false, record: null };
-  const { createRevision, modRevision, version, value } = pair;
-  return { held: false, record: { createRevision, modRevision, version, value } };
+  return { held: false, record: decode(RangeResponse, range).kvs[0] ?? null };
 }
 
 function requireHeader({ header }: Pick<TxnResult, 'header'>): ResponseHeader {

@@ -23,7 +23,7 @@ interface Connection {
   /** The callbacks of the requests without a reply, by request id. */
   readonly waiting: Map<number, (reply: Reply) => void>;
   lastId: number;
-  idleTimer: NodeJS.Timeout | undefined;
+  readonly idleTimer: NodeJS.Timeout;
 }
 
 export class ClientSessions {
@@ -42,10 +42,8 @@ export class ClientSessions {
   open(caller: KnownCaller, timeoutMs: number): Promise<number> {
     const { address } = caller;
     const connection = this.#connections.get(address) ?? this.#connect(address);
-    connection.lastId += 1;
-    const id = connection.lastId;
-    clearTimeout(connection.idleTimer);
-    connection.idleTimer = setTimeout(() => this.#close(address), IDLE_MS).unref();
+    const id = ++connection.lastId;
+    connection.idleTimer.refresh();
     return new Promise((resolve, reject) => {
       connection.waiting.set(id, ({ outcome, code, message, session }) => {
         const result = outcomeName(outcome);
@@ -73,7 +71,8 @@ export class ClientSessions {
         }
       },
     });
-    const connection: Connection = { link, waiting, lastId: 0, idleTimer: undefined };
+    const idleTimer = setTimeout(() => this.#close(address), IDLE_MS).unref();
+    const connection = { link, waiting, lastId: 0, idleTimer };
     this.#connections.set(address, connection);
     const [oldest = address] = this.#connections.keys();
     if (this.#connections.size > ADDRESSES_MAX) this.#close(oldest);

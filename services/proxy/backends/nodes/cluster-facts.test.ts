@@ -1,3 +1,4 @@
+import { KnownRevisions } from '../../api/core/known-revisions.js';
 import { nodeState } from '../../testing/bench.js';
 import { ClusterFacts } from './cluster-facts.js';
 
@@ -15,8 +16,17 @@ function factsOf(cluster: { id: string; terms: readonly (number | null)[] }): Cl
       state: term === null ? null : nodeState(id, { term }),
     }));
   return new ClusterFacts(
-    () => ({ nodes: nodes() }),
-    () => cluster.id,
+    {
+      get nodes() {
+        return nodes();
+      },
+    },
+    {
+      get fullId() {
+        return cluster.id;
+      },
+      revisions: new KnownRevisions(),
+    },
   );
 }
 

@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { NodeRole, type NodeState } from '../../../../core/session/frames.js';
 import type { ResponseHeader } from '../../../../proto/generated/messages.js';
-import { KnownRevisions } from '../../api/core/known-revisions.js';
 import type { RouterView } from '../../core/types.js';
+import type { ClusterIdentity } from './core/cluster-identity.js';
 
 /** The size of the numeric cluster id. With 48 bits it fits a number, which is faster to encode than a bigint. */
 const ID_BYTES = 6;
@@ -16,26 +16,23 @@ function hashClusterId(clusterId: string): number {
   return createHash('sha256').update(clusterId, 'utf8').digest().readUIntBE(0, ID_BYTES);
 }
 
+type Router = Pick<RouterView, 'nodes'>;
+type Identity = Pick<ClusterIdentity, 'fullId' | 'revisions'>;
+
 export class ClusterFacts {
-  readonly #view: () => Pick<RouterView, 'nodes'>;
-  readonly #clusterId: () => string;
-  readonly revisions: KnownRevisions;
+  readonly #router: Router;
+  readonly identity: Identity;
   /** The numeric id is cached, because each response contains it. */
   #cluster = { id: '', number: 0, term: 0 };
 
-  constructor(
-    view: () => Pick<RouterView, 'nodes'>,
-    clusterId: () => string,
-    revisions = new KnownRevisions(),
-  ) {
-    this.revisions = revisions;
-    this.#view = view;
-    this.#clusterId = clusterId;
+  constructor(router: Router, identity: Identity) {
+    this.#router = router;
+    this.identity = identity;
   }
 
   /** Builds the header for a response of the node `member`, and records its revision. */
   header(member: number, revision: number): ResponseHeader {
-    this.revisions.add(revision);
+    this.identity.revisions.add(revision);
     const raftTerm = this.term;
     return { clusterId: this.#cluster.number, memberId: member, revision, raftTerm };
   }
@@ -45,50 +42,37 @@ export class ClusterFacts {
    * such as Patroni take a lower term for a sign of stale data.
    */
   get term(): number {
-    const id = this.#clusterId();
+    const id = this.identity.fullId;
     if (this.#cluster.id !== id) this.#cluster = { id, number: hashClusterId(id), term: 0 };
     const cluster = this.#cluster;
-    for (const { state } of this.#view().nodes) {
+    for (const { state } of this.#router.nodes) {
       cluster.term = Math.max(cluster.term, state?.term ?? 0);
     }
     return cluster.term;
   }
 
   /** Builds the header for a response that the proxy makes itself. It looks as if the leader had answered. */
-  ownHeader(): ResponseHeader {
-    return this.header(this.representative?.nodeId ?? 0, this.revision);
+  ownHeader(revision = this.revision): ResponseHeader {
+    return this.header(this.representative?.nodeId ?? 0, revision);
   }
 
-  get states(): readonly NodeState[] {
-    return this.#view()
-      .nodes.map(({ state }) => state)
-      .filter((state) => state !== null);
+  get states(): NodeState[] {
+    return this.#router.nodes.map(({ state }) => state).filter((state) => state !== null);
   }
 
   /** The leader of the newest term, or null if no connected node leads. */
   get leader(): NodeState | null {
     const leaders = this.states.filter(({ role }) => role === NodeRole.leader);
-    return leaders.reduce<NodeState | null>(
-      (newest, state) => (newest === null || state.term > newest.term ? state : newest),
-      null,
-    );
+    return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
   }
 
   /** The node whose state stands for the cluster: the leader, or else the node that has applied the most entries. */
   get representative(): NodeState | null {
-    const [first, ...others] = this.states;
-    if (first === undefined) return null;
-    return (
-      this.leader ??
-      others.reduce(
-        (furthest, state) => (state.appliedIndex > furthest.appliedIndex ? state : furthest),
-        first,
-      )
-    );
+    return this.leader ?? this.states.sort((a, b) => b.appliedIndex - a.appliedIndex)[0] ?? null;
   }
 
   /** The newest revision that this proxy knows. Writes through other proxies may be missing for 100 ms. */
   get revision(): number {
-    return Math.max(this.revisions.newest, ...this.states.map(({ revision }) => revision));
+    return Math.max(this.identity.revisions.newest, ...this.states.map(({ revision }) => revision));
   }
 }

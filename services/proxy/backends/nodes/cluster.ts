@@ -47,7 +47,7 @@ const ONE_BYTE_LENGTH_MAX = 0x7f;
 const STREAM_BYTES = 8 * 1024 * 1024;
 
 /** A `best-effort` read is linearizable while the cluster has a leader. Otherwise any node answers it. */
-type Freshness = 'linearizable' | 'best-effort';
+export type Freshness = 'linearizable' | 'best-effort';
 /** How long a best-effort read waits for a majority. */
 const BEST_EFFORT_TIMEOUT_MS = 1_000;
 
@@ -70,11 +70,11 @@ export class NodeCluster implements Cluster {
   }
 
   get highestRevision(): number {
-    return this.facts.revisions.highest;
+    return this.facts.identity.revisions.highest;
   }
 
   header(revision: number): ResponseHeader {
-    return this.facts.header(this.facts.representative?.nodeId ?? 0, revision);
+    return this.facts.ownHeader(revision);
   }
 
   answer(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
@@ -120,23 +120,18 @@ export class NodeCluster implements Cluster {
     const { leader } = this.facts;
     const mayBeStale = leader === null || leader.authEnabled === false || leader.problem !== '';
     const request = encode(CheckRightsRequest, { purpose });
-    const envelope = createEnvelope(
-      METHODS.CheckRights,
-      mayBeStale ? 'staleRead' : 'read',
-      request,
+    const route = mayBeStale ? 'staleRead' : 'read';
+    await this.#upstream.send(
+      createEnvelope(METHODS.CheckRights, route, request),
+      call,
+      () => null,
     );
-    await this.#upstream.send(envelope, call, () => undefined);
   }
 
   /** Reads the members, the alarms and the sizes. If the cluster has users, the caller needs a login. */
   async describe(freshness: Freshness, call: ApiCall): Promise<DescribeClusterResponse> {
-    const read = async (route: Route, readCall: ApiCall) => {
-      const envelope = createEnvelope(METHODS.DescribeCluster, route, NO_BYTES);
-      return decode(
-        DescribeClusterResponse,
-        await this.#upstream.send(envelope, readCall, this.#toResponse),
-      );
-    };
+    const read = async (route: Route, readCall: ApiCall) =>
+      decode(DescribeClusterResponse, await this.#query(METHODS.DescribeCluster, route, readCall));
     if (freshness === 'linearizable') return read('read', call);
     if (this.facts.leader?.problem !== '') return read('staleRead', call);
     // The majority may be lost although the leader does not know it yet.
@@ -147,15 +142,15 @@ export class NodeCluster implements Cluster {
     });
   }
 
-  /** See `Api.alarms`. */
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
-    const envelope = createEnvelope(
-      METHODS.ListAlarms,
-      isLinearizable ? 'read' : 'staleRead',
-      NO_BYTES,
-    );
-    const response = await this.#upstream.send(envelope, call, this.#toResponse);
+    const route = isLinearizable ? 'read' : 'staleRead';
+    const response = await this.#query(METHODS.ListAlarms, route, call);
     return decode(AlarmResponse, response).alarms.map(({ alarm }) => alarmName(alarm));
+  }
+
+  /** Calls a method whose request is empty. */
+  #query(method: Method, route: Route, call: ApiCall): Promise<Uint8Array> {
+    return this.#upstream.send(createEnvelope(method, route, NO_BYTES), call, this.#toResponse);
   }
 
   #readRange(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {

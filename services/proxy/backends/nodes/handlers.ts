@@ -15,33 +15,28 @@ import { apiError } from '../../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';
 import { timeLeftMs } from '../../api/open-call.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
-import type { Upstream } from '../../api/upstream.js';
+import type { ProxyContext } from '../backend.js';
 import type { CallLeader } from './leader-calls.js';
 import type { MachineMethodName } from '../../api/core/index.js';
 import type { ClientSessions } from './client-sessions.js';
 import type { NodeCluster } from './cluster.js';
 import { createMaintenanceHandlers } from './maintenance.js';
-import { createMemberHandlers, type Addresses } from './members.js';
+import { createMemberHandlers } from './members.js';
 import { createSnapshotHandler } from './snapshot.js';
 
-export interface HandlerDependencies extends Addresses {
-  readonly callLeader: CallLeader;
-  readonly upstream: Upstream;
-  readonly sessions: ClientSessions;
-  /** How long a session without writes lives. */
-  readonly sessionTimeoutMs: () => number;
-}
-
+/** `sessionTimeoutMs` returns how long a session without writes lives. */
 export function createNodeHandlers(
   cluster: NodeCluster,
-  dependencies: HandlerDependencies,
+  proxy: ProxyContext,
+  callLeader: CallLeader,
+  sessions: ClientSessions,
+  sessionTimeoutMs: () => number,
 ): Handlers<Exclude<ProxyMethodName, MachineMethodName> | 'Snapshot'> {
-  const { callLeader, sessions, sessionTimeoutMs } = dependencies;
   return {
-    ...createMemberHandlers(cluster, dependencies, callLeader),
+    ...createMemberHandlers(cluster, proxy, callLeader),
     ...createMaintenanceHandlers(cluster, callLeader),
     RangeStream: createRangeStreamHandler(cluster),
-    Snapshot: createSnapshotHandler(dependencies.upstream),
+    Snapshot: createSnapshotHandler(proxy.upstream),
     LeaseLeases: createLeaseListHandler(cluster),
     OpenSession: withDecoding(METHODS.OpenSession, async (_request, call) => ({
       session: await sessions.open(call.caller, timeLeftMs(call)),

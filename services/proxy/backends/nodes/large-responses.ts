@@ -62,12 +62,7 @@ export class LargeResponses {
       // If its revision is compacted before all pairs are read, the transaction starts again.
       for (;;) {
         const done = await this.#sendRead(request, call);
-        const response = await this.#fillInPairs(
-          'Txn',
-          request,
-          done,
-          this.#createReader(call, reserve),
-        );
+        const response = await this.#fillInPairs('Txn', request, done, call, reserve);
         if (response !== null) return response;
       }
     });
@@ -122,12 +117,7 @@ export class LargeResponses {
     const original = first.readGone ? [] : [first];
     const attempt = async (reserve: ReserveMemory): Promise<Uint8Array> => {
       const done = original.pop() ?? stripped;
-      const response = await this.#fillInPairs(
-        name,
-        request,
-        done,
-        this.#createReader(call, reserve),
-      );
+      const response = await this.#fillInPairs(name, request, done, call, reserve);
       return response ?? Promise.reject(readGone());
     };
     return this.#upstream.unread.read(call, attempt).catch(failAfterWrite);
@@ -138,9 +128,11 @@ export class LargeResponses {
     name: PairsMethod,
     request: EncodedRequest,
     done: Done,
-    read: Read,
+    call: ApiCall,
+    reserve: ReserveMemory,
   ): Promise<Uint8Array | null> {
     if (!done.readGone) return this.#respond(done);
+    const read = this.#createReader(call, reserve);
     const payload = await completeResponse(name, request.payload, done, read);
     return payload && this.#respond({ ...done, payload });
   }

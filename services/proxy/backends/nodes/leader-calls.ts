@@ -24,6 +24,11 @@ export type CallLeader = <Response>(
   call: ApiCall,
 ) => Promise<Response>;
 
+/** Builds the call that transfers the leadership to a node. With 0, the leader chooses a follower. */
+export function transferTo(to: number): AdminCall<unknown> {
+  return (leader, ...rest) => leader.transferLeadership({ to }, ...rest);
+}
+
 interface LeaderAccess {
   /** Returns the leader's `host:port`, or an empty string if there is no leader. */
   readonly address: () => string;

@@ -26,7 +26,7 @@ import { AdminFailed } from '../../../../runtime/rpc/admin/admin.js';
 import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { CallLeader } from './leader-calls.js';
+import { transferTo, type CallLeader } from './leader-calls.js';
 import { extractPairs } from '../../api/range-stream.js';
 import type { NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';
@@ -51,11 +51,7 @@ export function createMaintenanceHandlers(cluster: NodeCluster, callLeader: Call
       // The id 0 must not pass, because a node reads it as "any follower".
       if (!isNodeId(to)) throw apiError('bad-transferee');
       try {
-        await callLeader(
-          'change',
-          (leader, ...rest) => leader.transferLeadership({ to }, ...rest),
-          call,
-        );
+        await callLeader('change', transferTo(to), call);
       } catch (error) {
         const status: number | null = error instanceof AdminFailed ? error.code : null;
         throw status === Status.invalidArgument ? apiError('bad-transferee') : error;

@@ -15,19 +15,13 @@ import { normalizePeerUrls, listPeerUrls } from '../../../../runtime/config/peer
 import { AdminFailed, type AdminCall } from '../../../../runtime/rpc/admin/admin.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import { UINT32_MAX } from '../../../../runtime/rpc/transport/generated-codecs.js';
-import { RelevoError } from '../../../client/index.js';
+import { hasCode } from '../../../client/index.js';
 import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { CallLeader } from './leader-calls.js';
-import type { NodeCluster } from './cluster.js';
-
-export interface Addresses {
-  /** Returns the addresses of all proxies, as `host:port`. */
-  readonly endpoints: () => readonly string[];
-  /** Whether clients need TLS. */
-  readonly isSecure: boolean;
-}
+import type { ProxyContext } from '../backend.js';
+import { transferTo, type CallLeader } from './leader-calls.js';
+import type { Freshness, NodeCluster } from './cluster.js';
 
 const {
   MEMBER_CHANGE_TYPE_ADD: ADD,
@@ -38,22 +32,20 @@ const {
 
 export function createMemberHandlers(
   cluster: NodeCluster,
-  addresses: Addresses,
+  proxy: ProxyContext,
   callLeader: CallLeader,
 ) {
-  const list = async (isLinearizable: boolean, call: ApiCall) => {
-    const { members } = await cluster.describe(
-      isLinearizable ? 'linearizable' : 'best-effort',
-      call,
-    );
+  const list = async (freshness: Freshness, call: ApiCall) => {
+    const { members } = await cluster.describe(freshness, call);
     // As in etcd, these headers have no revision.
     return {
       header: cluster.header(0),
-      members: members.map((member) => toEtcdMember(member, addresses)),
+      members: members.map((member) => toEtcdMember(member, proxy)),
     };
   };
   // The change has been applied, so its response must not fail if there is no leader now.
-  const listAfterChange = (call: ApiCall) => list(true, call).catch(() => list(false, call));
+  const listAfterChange = (call: ApiCall) =>
+    list('linearizable', call).catch(() => list('best-effort', call));
   const change = async (id: Int64, request: Pick<MemberChange, 'type' | 'etcd'>, call: ApiCall) => {
     // The leader checks the rights too, but etcd's clients log in again only after etcd's own errors.
     await cluster.checkRights('change member', call);
@@ -63,7 +55,7 @@ export function createMemberHandlers(
   };
   return {
     MemberList: withDecoding(METHODS.MemberList, ({ linearizable }, call) =>
-      list(linearizable, call),
+      list(linearizable ? 'linearizable' : 'best-effort', call),
     ),
     MemberAdd: withDecoding(METHODS.MemberAdd, async ({ peerURLs, isLearner }, call) => {
       const peerUrls = normalizePeerUrls(peerURLs);
@@ -92,10 +84,9 @@ export function isNodeId(id: Int64): id is number {
 }
 
 /** As in etcd, a member that has never started has no name and no client URLs. */
-function toEtcdMember(member: MemberDescription, { endpoints, isSecure }: Addresses): Member {
+function toEtcdMember(member: MemberDescription, { clientUrls, scheme }: ProxyContext): Member {
   const { id, name, isLearner } = member;
-  const scheme = isSecure ? 'https' : 'http';
-  const clientURLs = name === '' ? [] : endpoints().map((address) => `${scheme}://${address}`);
+  const clientURLs = name === '' ? [] : clientUrls();
   return { ID: id, name, isLearner, peerURLs: listPeerUrls(member, scheme), clientURLs };
 }
 
@@ -114,13 +105,9 @@ async function changeAtLeader(
   try {
     return await attempt();
   } catch (error) {
-    if (!(error instanceof RelevoError) || error.code !== 'member-leads') throw error;
+    if (!hasCode(error, 'member-leads')) throw error;
   }
-  await callLeader(
-    'change',
-    (leader, ...rest) => leader.transferLeadership({ to: 0 }, ...rest),
-    call,
-  );
+  await callLeader('change', transferTo(0), call);
   return attempt();
 }
 

@@ -10,10 +10,10 @@ import {
   type SessionEvents,
 } from '../../../../runtime/rpc/session/index.js';
 import { dialFastStream } from '../../../../runtime/rpc/http2/dial-fast-stream.js';
-import type { NodeState, Reply, Welcome } from '../../../../core/session/frames.js';
+import type { NodeState, Welcome } from '../../../../core/session/frames.js';
 import type { DialFailure } from '../../../../core/diagnostics/outage.js';
 import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
-import { shortenNodeList } from '../../../../runtime/config/index.js';
+import { shortenNodeList, type ProxyConfig } from '../../../../runtime/config/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 
@@ -22,27 +22,16 @@ const BACKOFF_MS_MAX = 250;
 /** The delay after a rejection is long, because its cause, such as a wrong setting, does not go away quickly. */
 const REJECTED_DELAY_MS = 2_000;
 
-/** What the dialer reports about its node. */
-interface NodeEvents {
-  readonly connected: (welcome: Welcome) => void;
-  readonly lost: () => void;
-  readonly state: (state: NodeState) => void;
-  readonly replies: (replies: Reply[]) => void;
-  /** A long message is arriving slowly. */
-  readonly receiving: () => void;
-}
+/** The events of the stream, from the time when the expected node has answered. */
+type NodeEvents = Required<SessionEvents> & { readonly lost: () => void };
 
 export interface DialOptions {
-  /** The name of this proxy. */
-  readonly name: string;
+  readonly config: Pick<ProxyConfig, 'name' | 'nodeList' | 'fastHttp2'>;
   /** The id or the name of the cluster that the node must belong to. */
   readonly clusterId: () => string;
   /** The certificate that the proxy presents to the node, or null without TLS. */
   readonly identity: TlsIdentity | null;
   readonly names: HostNames;
-  readonly fastHttp2: boolean;
-  /** The setting NODES of this proxy, for error messages. */
-  readonly nodeList: string;
   /** Where the node may answer, as `host:port`. Attempts try them in turn. */
   readonly addresses: () => readonly string[];
 }
@@ -56,8 +45,6 @@ export class NodeDialer {
   /** The current stream. It is null between two attempts. */
   stream: DialedSession | null = null;
   #timer: NodeJS.Timeout | undefined;
-  /** The number of failures since the last successful connection. */
-  #failures = 0;
   #rejection = '';
   /**
    * The id of an unexpected node that has answered. The error waits for its first state, which has its list of nodes.
@@ -89,19 +76,19 @@ export class NodeDialer {
   dial(): void {
     if (this.#isClosed) return;
     const events: SessionEvents = {
+      ...this.#events,
       connected: (welcome) => this.#onWelcome(welcome),
       lost: (end) => this.#onLost(end.message, end.rejected),
       state: (state) => this.#onState(state),
-      replies: this.#events.replies,
-      receiving: this.#events.receiving,
     };
-    const { name, addresses, fastHttp2, ...options } = this.#options;
+    const { config, addresses, clusterId, identity, names } = this.#options;
+    const { name, fastHttp2 } = config;
     const candidates = addresses();
-    this.#address = candidates[this.#failures % candidates.length] ?? '';
+    this.#address = candidates[(this.#failure?.count ?? 0) % candidates.length] ?? '';
     const kind = PeerKind.PEER_KIND_PROXY;
-    const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: options.clusterId() };
+    const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: clusterId() };
     const dial = fastHttp2 ? dialFastStream : undefined;
-    this.stream = dialSession(this.#address, greeting, events, { ...options, dial });
+    this.stream = dialSession(this.#address, greeting, events, { identity, names, dial });
   }
 
   close(): void {
@@ -127,7 +114,6 @@ export class NodeDialer {
       this.#unexpectedNode = welcome.nodeId;
       return;
     }
-    this.#failures = 0;
     this.#failure = null;
     this.#rejection = '';
     this.isUp = true;
@@ -141,7 +127,7 @@ export class NodeDialer {
       return;
     }
     this.reject(
-      `${this.#address} is node ${this.#unexpectedNode}, not node ${this.#id}; NODES is ${shortenNodeList(this.#options.nodeList)} on the ` +
+      `${this.#address} is node ${this.#unexpectedNode}, not node ${this.#id}; NODES is ${shortenNodeList(this.#options.config.nodeList)} on the ` +
         `proxy, but ${shortenNodeList(state.members)} on that node. Use the same list, in the same order, on all hosts`,
     );
   }
@@ -158,10 +144,10 @@ export class NodeDialer {
       this.#rejection = message;
       this.#log('warn', 'node unreachable', { id: this.#id, address: this.#address, message });
     }
-    this.#failures += 1;
+    const count = (this.#failure?.count ?? 0) + 1;
     this.failuresTotal += 1;
-    this.#failure = { message, isRejection: rejected, count: this.#failures };
-    const delayMs = rejected ? REJECTED_DELAY_MS : backoffMs(this.#failures);
+    this.#failure = { message, isRejection: rejected, count };
+    const delayMs = rejected ? REJECTED_DELAY_MS : backoffMs(count);
     this.#timer = setTimeout(() => this.dial(), delayMs);
   }
 }

@@ -158,26 +158,15 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   createServices(context: ProxyContext): BackendServices {
-    const { router, upstream, endpoints, isSecure, isStopping } = context;
-    const facts = new ClusterFacts(
-      () => router,
-      () => this.#cluster.fullId,
-      this.#cluster.revisions,
-    );
-    const cluster = new NodeCluster(upstream, facts);
+    const { router, upstream, isStopping } = context;
+    const cluster = new NodeCluster(upstream, new ClusterFacts(router, this.#cluster));
     const sessions = new ClientSessions(context.transport);
     const address = (): string => this.#firstAddress(router.view().leader);
     const callLeader = createLeaderCaller({ address, isStopping, identity: this.#identity });
-    const handlers = createNodeHandlers(cluster, {
-      upstream,
-      endpoints,
-      isSecure,
-      callLeader,
-      sessions,
-      sessionTimeoutMs: () => this.sessionTimeoutMs,
-    });
+    const sessionTimeoutMs = (): number => this.sessionTimeoutMs;
     return {
-      api: { cluster, handlers, alarms: cluster.alarms.bind(cluster) },
+      cluster,
+      handlers: createNodeHandlers(cluster, context, callLeader, sessions, sessionTimeoutMs),
       admin: createAdminService(context.clusterView, callLeader, this.#identity),
       close: () => sessions.close(),
     };
@@ -263,12 +252,10 @@ export class Nodes implements Backend, BackendStatus {
     return new NodeDialer(
       id,
       {
-        name: this.#config.name,
-        nodeList: this.#config.nodeList,
+        config: this.#config,
         clusterId: () => (this.#cluster.isChosen ? this.clusterId : this.#config.clusterName),
         identity: this.#identity,
         names: this.#hosts,
-        fastHttp2: this.#config.fastHttp2,
         addresses: () => this.#listAddresses(id),
       },
       {

@@ -15,24 +15,12 @@ import {
   type Request,
 } from '../../../../core/session/frames.js';
 import { OpenSessions } from '../../../../core/session/open-sessions.js';
-import {
-  overloadedConnection,
-  stopping,
-  tooLarge,
-  tooManyLongWatches,
-  tooManySessions,
-  tooManyWatches,
-} from './error-replies.js';
+import * as replies from './error-replies.js';
 import { FairShare } from './fair-share.js';
 import { ClientLink, hasCredit, readdress, type PendingRequest } from './pending-request.js';
 import type { RequestType } from './request-type.js';
 import { RequestLog } from '../../../../core/diagnostics/request-log.js';
-import {
-  countOutcome,
-  countSettled,
-  noMetrics,
-  type RequestMetrics,
-} from '../metrics/request-metrics.js';
+import { countOutcome, countSettled, noMetrics } from '../metrics/request-metrics.js';
 import type { RequestReport, RouterConfig, RouterPorts, RouterWork } from '../types.js';
 
 /** Requests that take longer are logged, even if they succeed. */
@@ -42,7 +30,7 @@ export class ClientCalls {
   /** The open connections by their id. */
   readonly links = new Map<number, ClientLink>();
   readonly shares = new FairShare();
-  readonly metrics: RequestMetrics = noMetrics();
+  readonly metrics = noMetrics();
   /** How many requests were rejected as `overloaded`. */
   overloaded = 0;
   /** How many watches all clients have open. */
@@ -94,42 +82,45 @@ export class ClientCalls {
         ? config.requestBytesMax
         : receivedBytesMax(config.requestBytesMax);
     if (payload.length > bytesMax || (position?.length ?? 0) > bytesMax) {
-      return tooLarge(request, config);
+      return replies.tooLarge(request, config);
     }
-    if (this.isStopping) return stopping(id);
+    if (this.isStopping) return replies.stopping(id);
     if (request.kind === RequestKind.watch) {
       const fits = this.#longWatchBytes < LONG_WATCHES_BYTES_MAX || measureLongWatch(request) === 0;
       if (fits && this.watches < config.watchesMax) return null;
-      return fits ? tooManyWatches(id, this.watches, config) : tooManyLongWatches(id);
+      return fits
+        ? replies.tooManyWatches(id, this.watches, config)
+        : replies.tooManyLongWatches(id);
     }
     if (
       client.requests >= config.requestsPerConnection ||
       (client.requests > 0 &&
         client.bytes + countedRequestBytes(request) > config.bytesPerConnection)
     ) {
-      return overloadedConnection(id, config);
+      return replies.overloadedConnection(id, config);
     }
     const { sessionsPerConnection } = config;
     const excess = this.#sessions.refusal(client.sessions, request, sessionsPerConnection, now);
-    return excess === null ? null : tooManySessions(id, excess);
+    return excess === null ? null : replies.tooManySessions(id, excess);
   }
 
   /** Counts a call that was accepted, until it is settled. */
   accept(pending: PendingRequest): void {
     const { client, request, type } = pending;
-    if (pending.isWatch) this.#countWatch(pending, 1);
-    else {
-      client.requests += 1;
-      client.bytes += pending.bytes;
-    }
+    this.#count(pending, 1);
     if (pending.isPromptWrite) this.shares.addWrite(client);
     else if (type !== 'write') client.reads.set(request.id, pending);
   }
 
-  #countWatch(pending: PendingRequest, change: 1 | -1): void {
-    pending.client.watches += change;
-    this.watches += change;
-    this.#setLongBytes(pending, change > 0 ? measureLongWatch(pending.request) : 0);
+  #count(pending: PendingRequest, change: 1 | -1): void {
+    if (pending.isWatch) {
+      pending.client.watches += change;
+      this.watches += change;
+      this.#setLongBytes(pending, change > 0 ? measureLongWatch(pending.request) : 0);
+    } else {
+      pending.client.requests += change;
+      pending.client.bytes += change * pending.bytes;
+    }
   }
 
   #setLongBytes(pending: PendingRequest, bytes: number): void {
@@ -172,11 +163,7 @@ export class ClientCalls {
     if (!pending.isAwaited) return;
     pending.isSettled = true;
     const ms = now - pending.arrivedAt;
-    if (pending.isWatch) this.#countWatch(pending, -1);
-    else {
-      client.requests -= 1;
-      client.bytes -= pending.bytes;
-    }
+    this.#count(pending, -1);
     if (type === 'write') {
       if (pending.isPromptWrite) this.shares.finishWrite(client, now);
       if (request.kind !== RequestKind.write) this.#sessions.answered(client.sessions, reply);
@@ -228,7 +215,7 @@ export class ClientCalls {
     this.#replies = new Map();
     this.#lastConnection = null;
     this.#lastBatch = [];
-    for (const [connection, replies] of batches) this.#ports.toClient(connection, replies);
+    for (const [connection, batch] of batches) this.#ports.toClient(connection, batch);
   }
 }
 

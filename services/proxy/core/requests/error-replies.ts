@@ -15,31 +15,33 @@ import type { PendingRequest } from './pending-request.js';
 import { isSafeToRetry } from './request-type.js';
 import type { RouterConfig } from '../types.js';
 
+const RETRIABLE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
+  'not-leader',
+  'no-leader',
+  'leader-changed',
+  'stopping',
+  'connection-lost',
+]);
+
 /**
  * Whether another node may succeed where this one has failed. `hasSuccessor` tells whether another node could take over
  * the leadership.
  */
 export function isRetriable(reply: Reply, hasSuccessor: boolean): boolean {
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
-  switch (reply.code as ErrorCode) {
-    case 'not-leader':
-    case 'no-leader':
-    case 'leader-changed':
-    case 'stopping':
-    case 'connection-lost':
-      return true;
-    // Other nodes may have free disk space, and a leader with a full disk gives up the leadership.
-    case 'disk-full':
-      return hasSuccessor;
-    default:
-      return false;
-  }
+  // Other nodes may have free disk space, and a leader with a full disk gives up the leadership.
+  return reply.code === 'disk-full' ? hasSuccessor : RETRIABLE_CODES.has(reply.code);
 }
 
 /** A request without a reply is "not done" if it was never sent or is safe to retry. Otherwise it is "unknown". */
-function outcomeWithoutReply(pending: PendingRequest): number {
-  const sent = pending.node !== null || pending.mayHaveHappened;
-  return sent && !isSafeToRetry(pending.request.kind) ? Outcome.unknown : Outcome.notDone;
+function unanswered(pending: PendingRequest, code: ErrorCode, cause: string): Reply {
+  const { id, kind } = pending.request;
+  const wasSent = pending.node !== null || pending.mayHaveHappened;
+  if (!wasSent || isSafeToRetry(kind)) {
+    return failure(id, Outcome.notDone, code, `${cause}; nothing happened: try again`);
+  }
+  const text = `${cause}; it may have happened: repeat it with the same session and sequence`;
+  return failure(id, Outcome.unknown, code, text);
 }
 
 /** The reply to a ping. An error makes the client try another proxy. */
@@ -51,40 +53,25 @@ export function pong(id: number, isCutOff: boolean): Reply {
 
 /** The reply to a request that has timed out. It says what the request was waiting for. */
 export function timedOut(pending: PendingRequest, hasLeader: boolean, config: RouterConfig): Reply {
-  const outcome = outcomeWithoutReply(pending);
-  const { request, type } = pending;
-  const { id } = request;
-  if (pending.node !== null) {
-    const text = `node ${pending.node.id} did not answer before the request timed out; `;
-    return failure(id, outcome, 'timeout', text + retryAdvice(outcome));
+  const { node, type } = pending;
+  if (node !== null) {
+    const cause = `node ${node.id} did not answer before the request timed out`;
+    return unanswered(pending, 'timeout', cause);
   }
   if (type === 'write' && hasLeader) {
-    return failure(
-      id,
-      outcome,
-      'timeout',
-      `the leader was overloaded until the request timed out; ${retryAdvice(outcome)}`,
-    );
+    return unanswered(pending, 'timeout', 'the leader was overloaded until the request timed out');
   }
   if (type === 'read' && hasLeader && !config.readFromLeader) {
-    const text = 'no follower could be read from, and READ_FROM_LEADER is off; ';
-    return failure(id, outcome, 'no-follower', text + retryAdvice(outcome));
+    const cause = 'no follower could be read from, and READ_FROM_LEADER is off';
+    return unanswered(pending, 'no-follower', cause);
   }
-  if (type === 'stale') {
-    return failure(
-      id,
-      outcome,
-      'timeout',
-      `no node was reachable in time; ${retryAdvice(outcome)}`,
-    );
-  }
-  return failure(id, outcome, 'no-leader', `no leader was found in time; ${retryAdvice(outcome)}`);
+  if (type === 'stale') return unanswered(pending, 'timeout', 'no node was reachable in time');
+  return unanswered(pending, 'no-leader', 'no leader was found in time');
 }
 
 export function connectionLost(pending: PendingRequest, node: number): Reply {
-  const outcome = outcomeWithoutReply(pending);
-  const text = `the connection to node ${node} broke before its answer was complete; `;
-  return failure(pending.request.id, outcome, 'connection-lost', text + retryAdvice(outcome));
+  const cause = `the connection to node ${node} broke before its answer was complete`;
+  return unanswered(pending, 'connection-lost', cause);
 }
 
 /**
@@ -148,10 +135,4 @@ export function tooLarge(request: Request, config: RouterConfig): Reply {
 export function unknownKind(id: number, kind: number): Reply {
   const text = `request kind ${kind} is unknown here; use a client of this version`;
   return failure(id, Outcome.refused, 'unimplemented', text);
-}
-
-function retryAdvice(outcome: number): string {
-  return outcome === Outcome.unknown
-    ? 'it may have happened: repeat it with the same session and sequence'
-    : 'nothing happened: try again';
 }

@@ -96,12 +96,7 @@ export class WatchProgress {
     const newest = headers.revision;
     const started = [...watches.values()].filter(({ request }) => request.startRevision <= newest);
     this.#isStopping = true;
-    this.#round = new ProgressRound(
-      started,
-      newest,
-      now + LAST_ROUND_MS_MAX,
-      this.#requestProgress,
-    );
+    this.#startRound(started, now + LAST_ROUND_MS_MAX);
     release();
   }
 
@@ -122,13 +117,12 @@ export class WatchProgress {
     const { watches, headers } = this.#dependencies;
     this.#requestsInRound = this.#requestsWaiting;
     this.#requestsWaiting = 0;
-    if (!this.#mayReport(headers.revision)) return;
-    this.#round = new ProgressRound(
-      watches.values(),
-      headers.revision,
-      now + ROUND_MS_MAX,
-      this.#requestProgress,
-    );
+    if (this.#mayReport(headers.revision)) this.#startRound(watches.values(), now + ROUND_MS_MAX);
+  }
+
+  #startRound(watches: Iterable<ServedWatch>, endsAt: number): void {
+    const newest = this.#dependencies.headers.revision;
+    this.#round = new ProgressRound(watches, newest, endsAt, this.#requestProgress);
   }
 
   #continueRound(round: ProgressRound, now: number): void {

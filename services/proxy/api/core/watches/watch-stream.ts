@@ -223,7 +223,7 @@ export class WatchStream implements CallMachine {
     const [first, ...later] = events as [BackendEvent, ...BackendEvent[]];
     this.#creations.delete(first.id);
     // The back end checks the rights, which etcd does before it looks at the range and the id.
-    const isRefused = first.type === 'result' && !isReplaced(first.result);
+    const isRefused = first.type === 'result' && !hasFailedWith(first.result, 'cluster-replaced');
     const refusal = isRefused ? readCancelReason(first.result) : this.#validate(request);
     if (isRefused || refusal !== '') {
       this.#ports.cancel(first.id);
@@ -275,12 +275,8 @@ export class WatchStream implements CallMachine {
 
   #receiveFromBackend(event: BackendEvent, now: number): void {
     const watch = this.#byCallId.get(event.id);
-    if (
-      event.type === 'result' &&
-      event.result.outcome !== 'ok' &&
-      event.result.code === 'closed'
-    ) {
-      this.#interrupt(event.result.message);
+    if (event.type === 'result' && hasFailedWith(event.result, 'closed')) {
+      this.#interrupt(readCancelReason(event.result));
     } else if (watch === undefined) this.#creations.get(event.id)?.events.push(event);
     else if (event.type === 'result') this.#receiveResult(watch, event.result, now);
     else {
@@ -385,7 +381,7 @@ export class WatchStream implements CallMachine {
    * other reasons.
    */
   #compactRevisionFor(result: Result): number {
-    return isReplaced(result) ? Math.max(1, this.#headers.revision) : 0;
+    return hasFailedWith(result, 'cluster-replaced') ? Math.max(1, this.#headers.revision) : 0;
   }
 
   #remove(watch: ServedWatch): void {
@@ -421,8 +417,8 @@ export class WatchStream implements CallMachine {
   }
 }
 
-const isReplaced = (result: Result): boolean =>
-  result.outcome !== 'ok' && result.code === 'cluster-replaced';
+const hasFailedWith = (result: Result, code: string): boolean =>
+  result.outcome !== 'ok' && result.code === code;
 
 function readCancelReason(result: Result): string {
   return result.outcome === 'ok'

@@ -1,6 +1,6 @@
 /**
  * Keeps the proxy logged in to etcd as BACKEND_USER, for its own calls, such as status polls. It holds the token, and
- * decides when to get a new one. It is pure code: `OwnLogin` and the simulator make the calls.
+ * decides when to get a new one. It is pure code: ../login.ts and the simulator make the calls.
  */
 import { decode, encode } from '../../../../../core/protobuf/index.js';
 import {

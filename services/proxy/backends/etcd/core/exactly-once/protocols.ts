@@ -79,12 +79,7 @@ function* sendUntilDone(
   if (result.type === 'response' || !wasLost) return result;
   if (result.reason !== alreadyDone) return UNKNOWN;
   // The lost response had only a header, so the header of any cheap call can replace it.
-  const step: EtcdCall = {
-    method: 'LeaseTimeToLive',
-    token: call.token,
-    message: codec.encodeTimeToLive(0),
-  };
-  const { result: probe } = yield* repeat(step);
+  const { result: probe } = yield* readTimeToLive(0, call.token, codec);
   if (probe.type === 'refused') return UNKNOWN;
   return { type: 'response', message: codec.keepOnlyHeader(probe.message) };
 }
@@ -101,15 +96,14 @@ function* grantLease(call: EtcdCall, ports: OncePorts): Protocol<WriteResult> {
     const lease = FIRST_RANDOM_LEASE + ports.random(RANDOM_LEASES);
     const result = yield { method, token, message: codec.withLeaseId(call.message, lease) };
     if (result.type !== 'lost') return result;
-    const step: EtcdCall = {
-      method: 'LeaseTimeToLive',
-      token,
-      message: codec.encodeTimeToLive(lease),
-    };
-    const { result: found } = yield* repeat(step);
+    const { result: found } = yield* readTimeToLive(lease, token, codec);
     const message = found.type === 'response' ? codec.toGrantResponse(found.message) : null;
     if (message !== null) return { type: 'response', message };
   }
+}
+
+function readTimeToLive(lease: Int64, token: string, codec: OncePorts['codec']) {
+  return repeat({ method: 'LeaseTimeToLive', token, message: codec.encodeTimeToLive(lease) });
 }
 
 function isRandomLease(id: Int64): boolean {

@@ -13,6 +13,7 @@ import {
   RangeResponse,
   TxnRequest,
 } from '../../../../proto/generated/messages.js';
+import type { RebuildPlan } from './core/exactly-once/types.js';
 import type { Keys } from './reserved-keys.js';
 import {
   AnyResponse,
@@ -32,34 +33,32 @@ type SimpleOperation =
  */
 type HistoryRead = Uint8Array | 'nothing' | 'impossible';
 
-export interface HistoryReadPlan {
-  /** A transaction that reads the history. It is null if nothing has to be read, or nothing can be. */
-  readonly reads: Uint8Array | null;
-  /** Builds the responses from the response to `reads`, if any. A response that can't be rebuilt is empty. */
-  responses(read: Uint8Array | null): OperationResult[];
-}
-
-/** Plans the reads for operations that were applied at `revision`. */
+/**
+ * Plans the reads for operations that were applied at `revision`. `respond` builds the client's response from their
+ * results. A result that can't be rebuilt is empty.
+ */
 export function planHistoryReads(
   operations: readonly Operation[],
   revision: number,
-): HistoryReadPlan {
+  respond: (results: OperationResult[]) => Uint8Array | null,
+): RebuildPlan {
   const simple = operations.flatMap((operation) => decodeSimple(operation) ?? []);
   // The proxy does not know which branch a nested transaction took.
   if (simple.length < operations.length) {
-    return { reads: null, responses: () => operations.map(() => ({})) };
+    return { reads: null, response: () => respond(operations.map(() => ({}))) };
   }
   const plans = simple.map((operation, index) => planRead(operation, revision, simple, index));
   const success = plans.flatMap((plan) => (typeof plan === 'string' ? [] : { requestRange: plan }));
   return {
     reads: success.length === 0 ? null : encode(TxnRequest, { success }),
-    responses: (read) => {
+    response: (read) => {
       const ranges = read === null ? [] : [...decodeTxnResult(read).responses];
-      return simple.map(({ kind }, index) => {
+      const results = simple.map(({ kind }, index) => {
         if (plans[index] === 'impossible') return {};
         const range = plans[index] === 'nothing' ? NO_BYTES : ranges.shift()?.responseRange;
         return range === undefined ? {} : buildResponse(kind, range, revision);
       });
+      return respond(results);
     },
   };
 }

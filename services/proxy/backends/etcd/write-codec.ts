@@ -160,11 +160,9 @@ class GuardedTransaction implements Transaction {
 
   planRebuild(branch: Branch, revision: number, laterResponse: Uint8Array): RebuildPlan {
     const header = { ...requireHeader(decodeViews(AnyResponse, laterResponse)), revision };
-    const plan = planHistoryReads(this.#txn[branch], revision);
-    return {
-      reads: plan.reads,
-      response: (read) => this.#clientResponse(header, branch === 'success', plan.responses(read)),
-    };
+    return planHistoryReads(this.#txn[branch], revision, (results) =>
+      this.#clientResponse(header, branch === 'success', results),
+    );
   }
 
   /** Builds the response that the client expects. Returns null if one of `responses` could not be rebuilt. */

@@ -12,7 +12,7 @@ import {
   failure,
 } from '../../../../core/session/frames.js';
 import type { PendingRequest } from './pending-request.js';
-import { isSafeToRetry } from './request-type.js';
+import { IDEMPOTENT_KINDS } from './request-type.js';
 import type { RouterConfig } from '../types.js';
 
 const RETRIABLE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
@@ -37,7 +37,7 @@ export function isRetriable(reply: Reply, hasSuccessor: boolean): boolean {
 function unanswered(pending: PendingRequest, code: ErrorCode, cause: string): Reply {
   const { id, kind } = pending.request;
   const wasSent = pending.node !== null || pending.mayHaveHappened;
-  if (!wasSent || isSafeToRetry(kind)) {
+  if (!wasSent || IDEMPOTENT_KINDS.has(kind)) {
     return failure(id, Outcome.notDone, code, `${cause}; nothing happened: try again`);
   }
   const text = `${cause}; it may have happened: repeat it with the same session and sequence`;
@@ -79,7 +79,7 @@ export function connectionLost(pending: PendingRequest, node: number): Reply {
  * the client library would retry a watch after "not done".
  */
 export function nodesFailed({ request, losses }: PendingRequest): Reply {
-  const isHarmless = isSafeToRetry(request.kind);
+  const isHarmless = IDEMPOTENT_KINDS.has(request.kind);
   const text =
     `${losses?.length} times, a node or its connection failed while the node had this request, so it is not sent again; ` +
     `${isHarmless ? 'nothing happened' : 'it may have happened'}. Look for the cause in the logs of the nodes`;

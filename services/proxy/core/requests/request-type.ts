@@ -35,17 +35,12 @@ export function classifyRequest(kind: number): RequestType | null {
   }
 }
 
-/** Whether a request of this kind does no harm if it is executed several times. */
-export function isSafeToRetry(kind: number): boolean {
-  switch (kind) {
-    case RequestKind.read:
-    case RequestKind.staleRead:
-    case RequestKind.keepAlive:
-    case RequestKind.leaderRead:
-    case RequestKind.login:
-    case RequestKind.watch:
-      return true;
-    default:
-      return false;
-  }
-}
+/** Requests of these kinds do no harm if they are executed several times. */
+export const IDEMPOTENT_KINDS: ReadonlySet<number> = new Set([
+  RequestKind.read,
+  RequestKind.staleRead,
+  RequestKind.keepAlive,
+  RequestKind.leaderRead,
+  RequestKind.login,
+  RequestKind.watch,
+]);

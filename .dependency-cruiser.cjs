@@ -194,11 +194,11 @@ module.exports = {
       to: { path: '^runtime/rpc/http2/', reachable: true },
     },
     {
-      name: 'dashboard-server-through-its-index',
+      name: 'dashboard-server-through-its-entry',
       comment: 'The proxy starts the server of the dashboard, and knows nothing of its parts.',
       severity: 'error',
       from: { path: '^services/', pathNot: TEST },
-      to: { path: '^dashboard/server/(?!index[.]ts$)' },
+      to: { path: '^dashboard/server/(?!server[.]ts$)' },
     },
     {
       name: 'nothing-imports-main',

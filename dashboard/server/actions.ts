@@ -109,13 +109,6 @@ function dispatch(
       return client.withClient(action.via, (relevo) =>
         sendKeyRequest(action, relevo, client.access.nameOf),
       );
-    case 'kill':
-    case 'stop':
-    case 'start':
-    case 'pause':
-    case 'resume':
-    case 'remove-node':
-      return controlProcess(action.type, action.node, client);
     case 'add-node':
       return controlProcess(action.type, 0, client);
     case 'transfer':
@@ -133,6 +126,8 @@ function dispatch(
     }
     case 'disk':
       return inflict(client, action.node, { $case: 'breakDisk', value: { how: action.how } });
+    default:
+      return controlProcess(action.type, action.node, client);
   }
 }
 
@@ -143,26 +138,23 @@ async function sendKeyRequest(
   relevo: Relevo,
   nameOf: (node: number) => string,
 ): Promise<ActionAnswer> {
+  const { key } = action;
   switch (action.type) {
     case 'set': {
-      const { revision, servedBy } = await relevo.put(action.key, action.value, {
-        once: action.once,
-      });
+      const { revision, servedBy } = await relevo.put(key, action.value, { once: action.once });
       return { ok: true, revision, servedBy: nameOf(servedBy) };
     }
     case 'get': {
       const consistency = action.stale ? 'stale' : 'linearizable';
-      const { pair, revision, servedBy } = await relevo.getWithMeta(action.key, { consistency });
+      const { pair, revision, servedBy } = await relevo.getWithMeta(key, { consistency });
       return { ok: true, revision, servedBy: nameOf(servedBy), value: pair?.text ?? null };
     }
     case 'delete': {
-      const { revision, servedBy, deleted } = await relevo.delete(action.key, {
-        once: action.once,
-      });
+      const { revision, servedBy, deleted } = await relevo.delete(key, { once: action.once });
       return { ok: true, revision, servedBy: nameOf(servedBy), succeeded: deleted > 0 };
     }
     case 'cas': {
-      const { key, expected, value } = action;
+      const { expected, value } = action;
       const compare: Compare =
         expected === null
           ? { key, result: 'equal', target: 'version', number: 0 }

@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MethodName } from '../../core/api/methods.js';
 import { decode } from '../../core/protobuf/index.js';
-import { AlarmRequest } from '../../proto/generated/messages.js';
+import { AlarmAction, AlarmRequest } from '../../proto/generated/messages.js';
 import type { Endpoint } from '../../services/proxy/api/dispatch.js';
 import { apiError } from '../../services/proxy/api/errors.js';
 import { answerCall, type Exchange } from '../../services/proxy/api/gateway/calls.js';
@@ -31,8 +31,6 @@ const READ_METHODS: ReadonlySet<MethodName> = new Set([
   'Alarm',
 ]);
 const WRITE_METHODS: ReadonlySet<MethodName> = new Set(['Txn']);
-/** The value GET of `AlarmRequest.action`. */
-const LIST_ALARMS = 0;
 
 /** The methods and the limits of the port for clients. */
 export interface ClientPort extends Pick<Exchange, 'limits' | 'bodyBytesMax'> {
@@ -74,7 +72,8 @@ export class DataApi {
 function withoutAlarmChanges(endpoint: Endpoint): Endpoint {
   if (endpoint.method.name !== 'Alarm' || endpoint.kind !== 'unary') return endpoint;
   const handle: UnaryHandler = async (request, call) => {
-    if (decode(AlarmRequest, request).action === LIST_ALARMS) return endpoint.handle(request, call);
+    const { action } = decode(AlarmRequest, request);
+    if (action === AlarmAction.GET) return endpoint.handle(request, call);
     throw apiError('invalid', 'the dashboard only lists alarms; use etcdctl alarm');
   };
   return { ...endpoint, handle };

@@ -31,9 +31,9 @@ export class Guard {
 
   /** Checks the host name and the origin. Every request to the dashboard must pass this. */
   checkOrigin(request: IncomingMessage): Denial | null {
-    const headerValue = parseHost(request.headers.host ?? '');
-    if (!this.#isAllowedHost(headerValue)) {
-      const text = `the dashboard is not available under the name ${headerValue.slice(0, 80) || '(none)'}; add the name to DASHBOARD_HOSTS`;
+    const name = parseHost(request.headers.host ?? '');
+    if (!this.#isAllowedHost(name)) {
+      const text = `the dashboard is not available under the name ${name.slice(0, 80) || '(none)'}; add the name to DASHBOARD_HOSTS`;
       return { status: 421, text };
     }
     return this.#checkCrossSite(request);

@@ -1,6 +1,6 @@
 /**
- * Routes the HTTP requests of browsers: it serves the dashboard's files and its API. The proxy passes it each request
- * that is not for health or metrics. guard.ts and login.ts decide which requests are allowed.
+ * The dashboard's server, which serves its files and its API to browsers. It runs inside the proxy, which passes it each
+ * request that is not for health or metrics. guard.ts and login.ts decide which requests are allowed.
  *
  *   GET  /                       the dashboard and its files
  *   GET  /api/about              what this viewer may see and do, and the names of cluster, proxy and nodes
@@ -13,12 +13,12 @@
  *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { performance } from 'node:perf_hooks';
 import { phrase } from '../../core/events/phrase.js';
 import type { ProxyConfig } from '../../runtime/config/index.js';
 import { readBeginning } from '../../runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
-import type { Transport } from '../../services/client/index.js';
+import type { Calls, Transport } from '../../services/client/index.js';
+import type { Viewers } from '../../services/proxy/backends/backend.js';
 import { ONLY_ETCD } from '../../services/proxy/backends/etcd/failures.js';
 import {
   describeAction,
@@ -28,13 +28,14 @@ import {
   type LiveAction,
 } from './actions.js';
 import { ClusterClient } from './cluster-client.js';
-import { DATA_PATH, type DataApi } from './data-api.js';
+import { DATA_PATH, DataApi, type ClientPort } from './data-api.js';
 import { Guard, type Denial } from './guard.js';
 import { IdempotencyCache } from './idempotency-cache.js';
-import type { DashboardLogin } from './login.js';
+import { DashboardLogin } from './login.js';
 import { readBuiltDashboard } from './static-files.js';
-import type { ClusterAccess, ClusterWatch } from './status/cluster-watch.js';
+import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
+import { Supervisor, type ProcessListener } from './supervisor.js';
 
 /** `URL` needs a base to parse a path. Nothing connects to this one. */
 const BASE_URL = 'http://dashboard.invalid';
@@ -57,15 +58,17 @@ const SECURITY_HEADERS: Readonly<Record<string, string>> = {
   'cross-origin-resource-policy': 'same-origin',
 };
 
-export interface DashboardDependencies {
+interface DashboardOptions extends Omit<ClusterAccess, 'supervisor'> {
   readonly config: ProxyConfig;
   readonly log: Log;
-  readonly access: ClusterAccess;
-  /** Connects a client of the library to this proxy. */
+  /** Connects a client of the library to this proxy, without the network. */
   readonly transport: Transport;
-  readonly watch: ClusterWatch;
-  readonly data: DataApi;
-  readonly login: DashboardLogin;
+  /** Sends single calls to this proxy. The dashboard checks logins with them. */
+  readonly calls: Calls;
+  /** In front of etcd, this decides who may see the cluster. */
+  readonly viewers: Viewers | undefined;
+  readonly clientPort: ClientPort;
+  /** Whether the port for clients has TLS. */
   readonly hasTls: boolean;
 }
 
@@ -77,7 +80,11 @@ interface Exchange {
 }
 
 export class DashboardServer {
-  readonly #dependencies: DashboardDependencies;
+  readonly #proxy: DashboardOptions & ClusterAccess;
+  readonly #isOverEtcd: boolean;
+  readonly #login: DashboardLogin;
+  readonly #data: DataApi;
+  readonly #watch: ClusterWatch;
   readonly #guard: Guard;
   readonly #streams: EventStreams;
   /** The static files, or null if the dashboard was not built. */
@@ -85,19 +92,31 @@ export class DashboardServer {
   readonly #idempotency = new IdempotencyCache<ActionAnswer>();
   #nodeRequests = 0;
 
-  constructor(dependencies: DashboardDependencies) {
-    this.#dependencies = dependencies;
-    this.#guard = new Guard(
-      dependencies.config.dashboard,
-      dependencies.config.host,
-      dependencies.hasTls,
-    );
-    this.#streams = new EventStreams(dependencies.watch, () => dependencies.login.isRequired());
+  /** The server contacts no node until a browser sends a request. */
+  constructor(options: DashboardOptions) {
+    const { config } = options;
+    const { supervisorSocket } = config.dashboard;
+    const onChange: ProcessListener = (node, state) =>
+      this.#watch.addEvent(node, 'process', phrase(`process-${state}`));
+    const supervisor =
+      supervisorSocket === null ? null : new Supervisor(supervisorSocket, onChange);
+    this.#proxy = { ...options, supervisor };
+    this.#isOverEtcd = config.backend !== null;
+    this.#guard = new Guard(config.dashboard, config.host, options.hasTls);
+    this.#login = new DashboardLogin(options.calls, options.viewers, options.view);
+    this.#data = new DataApi(options.clientPort);
+    this.#watch = new ClusterWatch({
+      ...this.#proxy,
+      token: () => this.#login.token,
+      proxyName: config.name,
+      isOverEtcd: this.#isOverEtcd,
+    });
+    this.#streams = new EventStreams(this.#watch, () => this.#login.isRequired());
   }
 
   /** Answers a request. Returns false, without answering, if the dashboard is turned off. */
   answer(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): boolean {
-    if (!this.#dependencies.config.dashboard.isEnabled) return false;
+    if (!this.#proxy.config.dashboard.isEnabled) return false;
     for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value);
     const { url: target = '/' } = request;
     if (!URL.canParse(target, BASE_URL)) {
@@ -110,33 +129,26 @@ export class DashboardServer {
     if (denial !== null) deny(response, denial);
     else if (!url.pathname.startsWith('/api/')) this.#answerFile(exchange);
     else if (url.pathname.startsWith(DATA_PATH)) this.#answerData(exchange);
-    else if (this.#dependencies.login.isRequired()) this.#answerAfterLogin(exchange);
-    else this.#answerApi(exchange);
+    else if (!this.#login.isRequired()) this.#answerApi(exchange);
+    else this.#answerAfterLogin(exchange).catch(failResponse(response, DASHBOARD));
     return true;
   }
 
-  get #isOverEtcd(): boolean {
-    return this.#dependencies.config.backend !== null;
-  }
-
-  #answerAfterLogin(exchange: Exchange): void {
+  async #answerAfterLogin(exchange: Exchange): Promise<void> {
     const { request, response, url } = exchange;
-    this.#dependencies.login
-      .admits(request.socket.remoteAddress ?? '', request.headers.authorization)
-      .then(
-        (isAdmitted) => {
-          if (response.destroyed) return;
-          if (isAdmitted) this.#answerApi(exchange);
-          else if (url.pathname === '/api/about')
-            sendJson(response, JSON.stringify(this.#publicAbout()));
-          else {
-            const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
-            deny(response, { status: 401, text: `this needs the login of a user ${who}` });
-          }
-        },
-        (error: unknown) => sendText(response, 503, String(error)),
-      )
-      .catch(failResponse(response, DASHBOARD));
+    const address = request.socket.remoteAddress ?? '';
+    let isAdmitted: boolean;
+    try {
+      isAdmitted = await this.#login.admits(address, request.headers.authorization);
+    } catch (error) {
+      sendText(response, 503, String(error));
+      return;
+    }
+    if (response.destroyed) return;
+    const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
+    if (isAdmitted) this.#answerApi(exchange);
+    else if (url.pathname === '/api/about') sendJson(response, JSON.stringify(this.#publicAbout()));
+    else deny(response, { status: 401, text: `this needs the login of a user ${who}` });
   }
 
   #answerData({ request, response, url, keepOpen }: Exchange): void {
@@ -144,7 +156,7 @@ export class DashboardServer {
     if (request.method !== 'POST') {
       response.setHeader('allow', 'POST');
       sendText(response, 405, "etcd's API accepts only POST requests");
-    } else if (!this.#dependencies.data.answer(url.pathname, request, response)) {
+    } else if (!this.#data.answer(url.pathname, request, response)) {
       sendText(response, 404, 'the dashboard does not offer this method; use the port for clients');
     }
   }
@@ -158,7 +170,7 @@ export class DashboardServer {
     if (!pathname.startsWith('/api/') || pathname === '/api/about') return null;
     const [, , route = ''] = pathname.split('/');
     if (this.#isOverEtcd && NODE_ROUTES.has(route)) return { status: 403, text: ONLY_ETCD };
-    const changes = route === 'action' || this.#dependencies.data.changes(pathname);
+    const changes = route === 'action' || this.#data.changes(pathname);
     if (changes) return this.#guard.checkWrite(request);
     return this.#guard.checkRead(request, searchParams);
   }
@@ -219,19 +231,19 @@ export class DashboardServer {
 
   /** Returns the part of `/api/about` that a viewer gets without a login. */
   #publicAbout() {
-    const { control } = this.#dependencies.config.dashboard;
+    const { control } = this.#proxy.config.dashboard;
     return { control, seesCluster: false, ...(this.#isOverEtcd && { overEtcd: true }) };
   }
 
   #about() {
-    const { config, access } = this.#dependencies;
+    const { config, supervisor, nodes, nameOf } = this.#proxy;
     return {
       ...this.#publicAbout(),
       seesCluster: true,
       cluster: config.clusterName,
       proxy: config.name,
-      processes: config.dashboard.control && access.supervisor !== null,
-      nodes: access.nodes().map(({ id }) => ({ id, name: access.nameOf(id) })),
+      processes: config.dashboard.control && supervisor !== null,
+      nodes: nodes().map(({ id }) => ({ id, name: nameOf(id) })),
     };
   }
 
@@ -271,26 +283,23 @@ export class DashboardServer {
       return;
     }
     const key = request.headers['idempotency-key'];
-    sendJson(
-      response,
-      JSON.stringify(await this.#idempotency.answer(key, () => this.#perform(action, request))),
-    );
+    const answer = await this.#idempotency.answer(key, () => this.#perform(action, request));
+    sendJson(response, JSON.stringify(answer));
   }
 
   #createClient({ headers }: IncomingMessage): ClusterClient {
-    const { access, transport, login } = this.#dependencies;
-    return new ClusterClient(access, transport, login.admittedToken(headers.authorization));
+    const token = this.#login.admittedToken(headers.authorization);
+    return new ClusterClient(this.#proxy, this.#proxy.transport, token);
   }
 
   async #perform(action: LiveAction, request: IncomingMessage) {
-    const { watch, log } = this.#dependencies;
     const startedAt = performance.now();
-    const answer = await perform(action, this.#createClient(request), watch);
+    const answer = await perform(action, this.#createClient(request), this.#watch);
     const { ok, reason: detail = '' } = answer;
     const node = 'node' in action ? action.node : undefined;
     const ms = Math.round(performance.now() - startedAt);
     // The log must not contain keys or values.
-    log('info', 'dashboard action', {
+    this.#proxy.log('info', 'dashboard action', {
       type: action.type,
       node: 'from' in action ? action.from : node,
       ok,
@@ -298,7 +307,7 @@ export class DashboardServer {
     });
     const code = ok ? 'dashboard-action' : 'dashboard-action-failed';
     const event = phrase(code, { Action: describeAction(action), detail });
-    watch.addEvent(node ?? 0, 'via' in action ? 'call' : 'action', event);
+    this.#watch.addEvent(node ?? 0, 'via' in action ? 'call' : 'action', event);
     return answer;
   }
 
@@ -310,10 +319,10 @@ export class DashboardServer {
 
   /** Lists the files of a node, or reads the beginning of one. The supervisor does it for a node that does not run. */
   async #readFiles(request: IncomingMessage, node: number, path: string) {
-    const { supervisor } = this.#dependencies.access;
+    const { supervisor } = this.#proxy;
     const state = supervisor?.processState(node) ?? null;
     if (supervisor !== null && (state === 'down' || state === 'paused')) {
-      if (this.#dependencies.login.knowsAuthState) return supervisor.files(node, path);
+      if (this.#login.knowsAuthState) return supervisor.files(node, path);
       throw new Error('no node has answered since this proxy started, so your rights are unknown');
     }
     return this.#createClient(request).withObserver(node, async (observer) => {

@@ -9,6 +9,7 @@ const POLL_INTERVAL_MS = 250;
 const TIMEOUT_MS = 15_000;
 /** The limit of an answer, in characters. The longest answer is the beginning of a file, encoded as JSON. */
 const ANSWER_LENGTH_MAX = 4 * 1024 * 1024;
+const UNREACHABLE = 'cannot reach the program that started the processes (npm start)';
 
 /** `GET /processes` returns an array of these. */
 export interface SupervisedProcess {
@@ -21,17 +22,16 @@ export interface SupervisedProcess {
 export const PROCESS_ACTIONS = ['kill', 'stop', 'start', 'pause', 'resume', 'remove-node'] as const;
 export type ProcessAction = (typeof PROCESS_ACTIONS)[number] | 'add-node';
 
+/** Gets each change in the state of a node's process. */
+export type ProcessListener = (node: number, state: SupervisedProcess['state']) => void;
+
 export class Supervisor {
   readonly #socketPath: string;
-  readonly #onChange: (node: number, state: SupervisedProcess['state']) => void;
+  readonly #onChange: ProcessListener;
   #processes: readonly SupervisedProcess[] = [];
   #timer: NodeJS.Timeout | null = null;
 
-  /** `onChange` is called when the state of a node's process has changed. */
-  constructor(
-    socketPath: string,
-    onChange: (node: number, state: SupervisedProcess['state']) => void,
-  ) {
+  constructor(socketPath: string, onChange: ProcessListener) {
     this.#socketPath = socketPath;
     this.#onChange = onChange;
   }
@@ -93,38 +93,21 @@ export class Supervisor {
     }
   }
 
-  #request(
-    method: string,
-    path: string,
-    body?: string,
-  ): Promise<{ readonly status: number; readonly text: string }> {
-    return new Promise((resolve, reject) => {
-      const outgoing = request(
-        { socketPath: this.#socketPath, method, path, timeout: TIMEOUT_MS },
-        (response) => {
-          let text = '';
-          response.setEncoding('utf8');
-          response.on('data', (chunk: string) => {
-            text += chunk;
-            if (text.length > ANSWER_LENGTH_MAX)
-              outgoing.destroy(new Error(`its answer exceeds ${ANSWER_LENGTH_MAX} characters`));
-          });
-          response.on('end', () =>
-            resolve({ status: response.statusCode ?? 0, text: text.trim() }),
-          );
-          response.on('error', reject);
-        },
-      );
-      outgoing.on('timeout', () =>
-        outgoing.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)),
-      );
-      outgoing.on('error', (error) =>
-        reject(
-          new Error(
-            `cannot reach the program that started the processes (npm start): ${error.message}`,
-          ),
-        ),
-      );
+  async #request(method: string, path: string, body?: string) {
+    const outgoing = request({ socketPath: this.#socketPath, method, path, timeout: TIMEOUT_MS });
+    outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)));
+    return new Promise<{ status: number; text: string }>((resolve, reject) => {
+      outgoing.on('response', (response) => {
+        let text = '';
+        response.setEncoding('utf8').on('data', (chunk: string) => {
+          text += chunk;
+          if (text.length > ANSWER_LENGTH_MAX)
+            outgoing.destroy(new Error(`its answer exceeds ${ANSWER_LENGTH_MAX} characters`));
+        });
+        response.on('end', () => resolve({ status: response.statusCode ?? 0, text: text.trim() }));
+        response.on('error', reject);
+      });
+      outgoing.on('error', ({ message }) => reject(new Error(`${UNREACHABLE}: ${message}`)));
       outgoing.end(body);
     });
   }

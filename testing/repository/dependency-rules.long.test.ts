@@ -14,7 +14,7 @@ const PLANTS: readonly Plant[] = [
   {
     file: 'services/proxy/guarded.ts',
     text: "import '../../dashboard/server/guard.js';",
-    rule: 'dashboard-server-through-its-index',
+    rule: 'dashboard-server-through-its-entry',
   },
   { file: 'core/raft/a.ts', text: "import '../kv/index.js';", rule: 'core-raft-imports' },
   {

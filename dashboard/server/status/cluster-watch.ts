@@ -117,21 +117,10 @@ export class ClusterWatch {
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
     const { health, nodes: nodeViews, lastFailover, clockMs } = cluster();
     const { leader, queued, nodes } = view();
-    const sum = (count: (node: (typeof nodes)[number]) => number): number =>
-      nodes.reduce((total, node) => total + count(node), 0);
     return {
       atMs: this.#now(),
       clockMs,
-      members: this.#watches.map((watch) => {
-        const known = nodeViews.find(({ state }) => state?.nodeId === watch.id);
-        return {
-          ...this.#memberStatus(watch),
-          problem: known?.problemText ?? '',
-          address: known?.address,
-          dataBytes: known?.state?.dataBytes,
-          quotaBytes: known?.state?.dataLimitBytes,
-        };
-      }),
+      members: this.#watches.map((watch) => this.#memberStatus(watch, nodeViews)),
       health,
       links: isOverEtcd ? [] : this.#linkStatuses(),
       flights: [],
@@ -141,8 +130,8 @@ export class ClusterWatch {
           up: true,
           leader,
           queued,
-          reads: sum(({ reads }) => reads),
-          writes: sum(({ writes }) => writes),
+          reads: nodes.reduce((sum, { reads }) => sum + reads, 0),
+          writes: nodes.reduce((sum, { writes }) => sum + writes, 0),
           ...(lastFailover && { lastFailover }),
         },
       ],
@@ -176,7 +165,9 @@ export class ClusterWatch {
     if (this.#feed.length > LINES_KEPT) this.#feed.shift();
   }
 
-  #memberStatus({ id, report, silentMs, isSilent }: NodeReports): Omit<MemberStatus, 'problem'> {
+  #memberStatus(watch: NodeReports, nodeViews: ClusterView['nodes']): MemberStatus {
+    const { id, report, silentMs, isSilent } = watch;
+    const known = nodeViews.find(({ state }) => state?.nodeId === id);
     const { supervisor, nameOf } = this.#options;
     const supervisedState = supervisor?.processState(id) ?? null;
     // The supervisor knows that the process runs, but not whether the node answers.
@@ -189,6 +180,10 @@ export class ClusterWatch {
       status: report?.status,
       seenMsAgo: report === null ? 0 : silentMs,
       counters: report?.counters,
+      problem: known?.problemText ?? '',
+      address: known?.address,
+      dataBytes: known?.state?.dataBytes,
+      quotaBytes: known?.state?.dataLimitBytes,
     };
   }
 

@@ -36,7 +36,7 @@ interface Viewer {
 
 export class EventStreams {
   readonly #watch: ClusterWatch;
-  readonly #needsUser: () => boolean;
+  readonly #requiresLogin: () => boolean;
   /** Identifies this process, because another process has other lines. */
   readonly #epoch = randomBytes(4).toString('hex');
   readonly #viewers = new Set<Viewer>();
@@ -49,7 +49,7 @@ export class EventStreams {
   /** `requiresLogin` returns whether authentication is enabled. */
   constructor(watch: ClusterWatch, requiresLogin: () => boolean) {
     this.#watch = watch;
-    this.#needsUser = requiresLogin;
+    this.#requiresLogin = requiresLogin;
   }
 
   get size(): number {
@@ -58,7 +58,7 @@ export class EventStreams {
 
   /** Starts a stream. `lastId` is the id of the last event that this dashboard has received, or empty. */
   add(response: ServerResponse, lastId: string): void {
-    const admittedUntil = this.#needsUser() ? performance.now() + LOGIN_VALID_MS : -Infinity;
+    const admittedUntil = this.#requiresLogin() ? performance.now() + LOGIN_VALID_MS : -Infinity;
     const viewer: Viewer = {
       response,
       admittedUntil,
@@ -131,7 +131,7 @@ export class EventStreams {
     this.#history.record(() => this.#watch.status(), performance.now());
     // Nearly all viewers need the same text, because they have received the same lines.
     const texts = new Map<number, string>();
-    const requiresLogin = this.#needsUser();
+    const requiresLogin = this.#requiresLogin();
     for (const viewer of this.#viewers) {
       if (viewer.response.writableEnded) continue;
       if (requiresLogin && performance.now() >= viewer.admittedUntil) viewer.response.end(RENEW);

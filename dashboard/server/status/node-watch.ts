@@ -3,7 +3,6 @@
  * `ClusterWatch` has one for each member while a dashboard is open.
  */
 import type { ClientReadableStream } from '@grpc/grpc-js';
-import { performance } from 'node:perf_hooks';
 import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
 import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
@@ -33,7 +32,7 @@ export class NodeWatch {
   #observer: NodeObserver | null = null;
   readonly #onReport: (report: NodeReport) => void;
   #call: ClientReadableStream<NodeReport> | null = null;
-  #redial: NodeJS.Timeout | null = null;
+  #redial: NodeJS.Timeout | undefined;
   #isClosed = false;
   /** The newest report, or null before the first one. */
   report: NodeReport | null = null;
@@ -62,13 +61,12 @@ export class NodeWatch {
 
   close(): void {
     this.#isClosed = true;
-    if (this.#redial !== null) clearTimeout(this.#redial);
+    clearTimeout(this.#redial);
     this.#call?.cancel();
     this.#observer?.close();
   }
 
   #dial(): void {
-    this.#redial = null;
     // Each attempt uses a new channel, because gRPC's backoff would delay the reconnection of the old one.
     this.#observer?.close();
     this.#observer = new NodeObserver(this.#address, this.#access.identity, this.#access.token());

@@ -42,16 +42,12 @@ export class SafetyChecker {
 
   check(status: NodeStatus): void {
     this.examined += 1;
-    this.broken ??= this.#findViolation(status) ?? undefined;
-  }
-
-  #findViolation(status: NodeStatus): Phrase | null {
-    return (
+    this.broken ??=
       this.#checkTerm(status) ??
       this.#checkLeader(status) ??
       this.#checkLog(status) ??
-      this.#checkState(status)
-    );
+      this.#checkState(status) ??
+      undefined;
   }
 
   /**
@@ -61,12 +57,9 @@ export class SafetyChecker {
   #checkTerm({ node, incarnation, term }: NodeStatus): Phrase | null {
     const known = this.#terms.get(incarnation) ?? 0;
     this.#terms.set(incarnation, term);
-    return term >= known
-      ? null
-      : describeViolation(
-          'terms must never decrease',
-          `#${node} was in term ${known}, and is now in term ${term}`,
-        );
+    if (term >= known) return null;
+    const detail = `#${node} was in term ${known}, and is now in term ${term}`;
+    return describeViolation('terms must never decrease', detail);
   }
 
   #checkLeader({ node, term, role }: NodeStatus): Phrase | null {

@@ -59,7 +59,7 @@ import { Nodes } from '../backends/nodes/nodes.js';
 import { OverEtcd } from '../backends/etcd/index.js';
 import { LocalTransport } from './local-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
-import { dashboardServer, type DashboardServer } from '../../../dashboard/server/index.js';
+import { DashboardServer } from '../../../dashboard/server/server.js';
 import { ReportLog } from './report-log.js';
 import { Router } from '../core/router.js';
 import {
@@ -351,7 +351,7 @@ export class RunningProxy {
   }
 
   #createDashboard(): DashboardServer {
-    return dashboardServer({
+    return new DashboardServer({
       config: this.#config,
       log: this.#log,
       nameOf: this.#nodeName,

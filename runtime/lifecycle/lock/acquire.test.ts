@@ -230,6 +230,7 @@ posixTest(
     expect(first.isValid()).toBe(false);
     expect(lost[0]?.message).toContain('lock.json was removed');
     await next.release();
+    await first.release();
   },
 );
 

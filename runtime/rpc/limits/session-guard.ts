@@ -106,7 +106,14 @@ export class SessionGuard implements HoldingConnection {
   #trackStream(stream: ServerHttp2Stream, headers: object): void {
     const heldBytes = GRPC_JS_CALL_BYTES + JSON.stringify(headers).length;
     if (this.#streams.size === 0) this.#slot?.setIdle(false);
-    this.#streams.set(stream, { heldBytes, unreadBytes: 0, sinceMs: 0 });
+    const state: OpenStream = { heldBytes, unreadBytes: 0, sinceMs: 0 };
+    this.#streams.set(stream, state);
+    // grpc-js writes only after its last write has completed. So a write is progress, even if it has the same size.
+    const write = stream.write.bind(stream) as (...values: unknown[]) => boolean;
+    stream.write = (...values: unknown[]): boolean => {
+      state.unreadBytes = 0;
+      return write(...values);
+    };
     this.#heldBytes += heldBytes;
     this.#reportMemory();
     // A stream that was opened and reset in the same packet is already closed here.

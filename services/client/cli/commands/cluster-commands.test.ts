@@ -312,6 +312,37 @@ describe('transfer', () => {
 });
 
 describe('rolling', () => {
+  function setCluster(followerName: string, address: string, leaderName = 'ada'): void {
+    const nodes = [
+      view(6787, leaderName, NodeRole.NODE_ROLE_LEADER, 12),
+      { ...view(6788, followerName, NodeRole.NODE_ROLE_FOLLOWER, 12), address },
+      view(6789, 'cy', NodeRole.NODE_ROLE_FOLLOWER, 12),
+    ];
+    world.cluster = { ...threeNodes(), nodes };
+  }
+
+  test.each(['a;true', '$(true)', '`true`', 'a b', "a'", 'a\ntrue', '-oProxyCommand', '{id}'])(
+    'runs nothing if the name or the host of any node is %j',
+    async (word) => {
+      setCluster('bob', 'b:1', word);
+      const byName = await world.run('rolling', '--run', 'false {name}');
+      setCluster('bob', `${word}:1`);
+      const byHost = await world.run('rolling', '--run', 'false {host}');
+
+      expect([byName.exit, byName.out, byHost.exit, byHost.out]).toEqual([2, '', 2, '']);
+      expect(byName.err).toMatch(/node 6787 has the name .* not safe in a shell command/s);
+      expect(byHost.err).toMatch(/node 6788 has the host .* not safe in a shell command/s);
+    },
+  );
+
+  test.each(['10.0.0.2', 'db-2.example.org', '[fd00::2]'])('fills in the host %s', async (host) => {
+    setCluster('zoë_2', `${host}:6788`);
+
+    const { out } = await world.run('rolling', '--run', 'false {name} {id} {host}');
+
+    expect(out).toBe(`zoë_2: false zoë_2 6788 ${host}\n`);
+  });
+
   test('R50 stops before the leader if it keeps the leadership', async () => {
     const ada = view(6787, 'ada', NodeRole.NODE_ROLE_LEADER, 12);
     const alone = { ...ada, state: ada.state && { ...ada.state, voters: 1 } };

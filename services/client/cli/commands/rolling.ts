@@ -20,6 +20,12 @@ const POLL_MS = 100;
 /** How long the proxy may take to notice a new process. */
 const RESTART_DETECTION_MS = 3_000;
 
+/**
+ * A name, a host, or an IPv6 address in brackets, which can neither start a shell command nor be taken for an option.
+ * Quoting would not be enough: the placeholder may stand inside quotes, and ssh passes it to a second shell.
+ */
+const SAFE_WORD = /^(?:(?!-)[\p{L}\p{N}._:-]+|\[[\da-f:.]+\])$/iu;
+
 const LEADER = NodeRole.NODE_ROLE_LEADER;
 
 export const rolling: Command = {
@@ -55,6 +61,8 @@ export const rolling: Command = {
     };
     await waitUntilHealthy(invocation, limits, 'before the first node');
     await refuseIncompatible(invocation);
+    // An unsafe name or host is refused before the first node is changed.
+    for (const node of await readStates(invocation)) expandTemplate(template, node);
     const done = new Set<number>();
     for (;;) {
       const node = await chooseNextNode(invocation, done);
@@ -107,8 +115,8 @@ async function restartNode(
   const { print } = invocation;
   const { name } = node;
   const startedMs = performance.now();
-  if (node.role === LEADER) await transferLeadership(invocation, node);
   const shellCommand = expandTemplate(template, node);
+  if (node.role === LEADER) await transferLeadership(invocation, node);
   print.line(`${name}: ${shellCommand}`);
   const exit = await runShell(invocation, shellCommand);
   if (exit !== 0) {
@@ -169,12 +177,16 @@ async function transferAway(invocation: Invocation, from: number): Promise<numbe
   }
 }
 
+/** Fills in the placeholders. Their values come from the cluster, so an unsafe one causes a PreconditionFailed. */
 function expandTemplate(template: string, { name, nodeId, address }: NodeState): string {
-  const host = address.replace(/:\d+$/, '');
-  return template
-    .replaceAll('{name}', name)
-    .replaceAll('{id}', String(nodeId))
-    .replaceAll('{host}', host);
+  const values = { name, id: String(nodeId), host: address.replace(/:\d+$/, '') };
+  return template.replace(/\{(name|id|host)\}/g, (placeholder, field: keyof typeof values) => {
+    if (SAFE_WORD.test(values[field])) return values[field];
+    throw new PreconditionFailed(
+      `node ${nodeId} has the ${field} "${values[field]}", which is not safe in a shell command; ` +
+        `correct it, or use --run without ${placeholder}`,
+    );
+  });
 }
 
 /** Returns the exit status. The output goes to standard error, so that it is not mistaken for that of this command. */

@@ -13,7 +13,8 @@ export {
   type OpenWatch,
 } from './library/calls.js';
 export { ONCE } from './core/session-types.js';
-export { completeResponse, hasCode, keysOfLease, type Read } from './library/large-responses.js';
+export { hasCode } from './library/error.js';
+export { completeResponse, keysOfLease, type Read } from './library/large-responses.js';
 export { parseRequestId, type Done } from './library/results.js';
 export { endOfPrefix } from './library/requests.js';
 export {

@@ -6,8 +6,6 @@ import {
   ExitCode,
   PreconditionFailed,
   findLeader,
-  optionalArgument,
-  requiredArgument,
   COMMANDS,
   clusterCommand,
   type Invocation,
@@ -112,8 +110,7 @@ function startCommand(cluster: Cluster): Command {
   return {
     ...singleNodeCommand,
     run: async (invocation, args, options) => {
-      if (optionalArgument(args, 0) !== undefined)
-        return singleNodeCommand.run(invocation, args, options);
+      if (args[0] !== undefined) return singleNodeCommand.run(invocation, args, options);
       const stopped = listNodeNames(cluster, spec.states, false);
       if (stopped.length === 0) throw new PreconditionFailed('all nodes are running; see: cluster');
       let exit: ExitCode = ExitCode.ok;
@@ -141,7 +138,6 @@ function addNodeCommand(cluster: Cluster): Command {
     name: 'add-node',
     usage: '',
     summary: 'start one more node: a learner first, and a voter when it has the log',
-    completes: 'none',
     run: async (invocation) => {
       const name = await addMember(cluster);
       print(invocation, `${name} is a learner`);
@@ -210,8 +206,7 @@ function filesCommand(cluster: Cluster, files: Command): Command {
     ...files,
     example: ['files leader', 'list the data files of the leader, which are text'],
     nodes: () => listNodeNames(cluster, ['running', 'paused', 'stopped'], true),
-    run: async (invocation, args, options) => {
-      const name = requiredArgument(args, 0);
+    run: async (invocation, [name]: [string], options) => {
       const directory = /[/\\]/.test(name)
         ? name
         : await translateErrors(
@@ -237,10 +232,8 @@ function nodeCommand(
     ...description,
     completes: 'node',
     nodes: () => listNodeNames(cluster, states, description.usage.includes('leader')),
-    run: (invocation, args) =>
-      translateErrors(async () =>
-        work(invocation, await resolveNodeName(cluster, requiredArgument(args, 0))),
-      ),
+    run: (invocation, [name]: [string]) =>
+      translateErrors(async () => work(invocation, await resolveNodeName(cluster, name))),
   };
 }
 

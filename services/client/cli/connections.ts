@@ -44,10 +44,10 @@ export class Connections {
     return client;
   }
 
-  /** Returns the client for status and admin requests. */
+  /** Returns the client for admin requests. Throws a `StatusUnavailable` if the settings show that no cluster runs. */
   status(settings: Settings): StatusReader {
     const { endpoints, clusterId, unreachableReason, tls } = settings;
-    if (unreachableReason !== null) return unavailableClient(unreachableReason);
+    if (unreachableReason !== null) throw new StatusUnavailable(unreachableReason);
     const name = cacheKey(settings);
     const status = this.#statusClients.get(name) ?? this.#cli.openStatus(endpoints, tls, clusterId);
     this.#statusClients.set(name, status);
@@ -79,17 +79,4 @@ export class Connections {
 
 function cacheKey({ endpoints, clusterId, tls, plaintext, user }: Settings): string {
   return JSON.stringify([endpoints, clusterId, tls, plaintext, user]);
-}
-
-/** Returns a client whose requests all fail, for the case that the settings already show that no cluster runs. */
-function unavailableClient(reason: string): StatusReader {
-  const refuse = (): Promise<never> => Promise.reject(new StatusUnavailable(reason));
-  return {
-    read: refuse,
-    transfer: refuse,
-    hashKeys: refuse,
-    members: refuse,
-    changeMember: refuse,
-    close: () => undefined,
-  };
 }

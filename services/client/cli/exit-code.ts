@@ -41,10 +41,7 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 /**
  * Returns the exit code of `relevo cluster` and `relevo doctor` for this health. Codes 5 to 7 have no other meaning.
  */
-export function exitCodeForHealth({
-  nodes,
-  health,
-}: Pick<EvaluatedCluster, 'nodes' | 'health'>): ExitCode {
+export function exitCodeForHealth({ nodes, health }: EvaluatedCluster): ExitCode {
   if (!health.serves) return ExitCode.notServing;
   if (nodes.every(({ problem }) => problem === '')) return ExitCode.ok;
   return health.failuresTolerated > 0 ? ExitCode.degraded : ExitCode.noFaultTolerance;

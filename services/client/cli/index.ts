@@ -12,6 +12,6 @@ export { ExitCode, exitCodeForError, PreconditionFailed } from './exit-code.js';
 export { terminalEnvironment } from './terminal.js';
 export { Prompt } from './prompt/prompt.js';
 export { settingsForEndpoints } from './settings.js';
-export { optionalArgument, requiredArgument, type Command } from './command.js';
+export type { Command } from './command.js';
 export { clusterCommand } from './commands/cluster.js';
 export { COMMANDS } from './commands/index.js';

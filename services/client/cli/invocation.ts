@@ -125,9 +125,10 @@ export class Invocation {
   ): Promise<Value> {
     if (this.signal.aborted) return Promise.reject(new Interrupted());
     return new Promise((resolve, reject) => {
+      const status = this.#connections.status(this.settings);
       const interrupt = (): void => reject(new Interrupted());
       this.signal.addEventListener('abort', interrupt, { once: true });
-      work(this.#connections.status(this.settings), this.settings.timeoutMs)
+      work(status, this.settings.timeoutMs)
         .then(resolve, reject)
         .finally(() => this.signal.removeEventListener('abort', interrupt));
     });

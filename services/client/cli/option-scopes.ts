@@ -4,7 +4,7 @@
  * effect.
  */
 import { UsageError } from './exit-code.js';
-import type { Options } from './command.js';
+import type { Options } from './settings.js';
 
 /**
  * `usedBy` lists the users of each option, as `command` or `command action`. `owner` is the command that declares it; a

@@ -19,7 +19,7 @@ import { refuseUnusedOptions } from './option-scopes.js';
 import { OutageMonitor } from './cluster/outage-monitor.js';
 import { addGlobalOptions, loadSettings, type OutputFormat } from './settings.js';
 import { mayHavePassword, shellQuote } from './prompt/shell-words.js';
-import { formatExamples, optionalArgument, findCommand, type Command } from './command.js';
+import { formatExamples, findCommand, type Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {
@@ -61,15 +61,17 @@ export async function runCommand(
     context.cli.stdout.write(formatOverview(context));
     return ExitCode.ok;
   }
-  const result: { exit: ExitCode } = { exit: ExitCode.ok };
-  const program = buildProgram(words, context, (exit) => {
-    result.exit = exit;
-  });
-  try {
-    await program.parseAsync([...normalizeHelpArguments(words, context.commands)], {
-      from: 'user',
+  let exit: ExitCode = ExitCode.ok;
+  const program = buildProgram(words, context);
+  for (const command of context.commands) {
+    const parser = addCommand(program, command);
+    parser.action(async () => {
+      exit = await invoke(command, parser, context);
     });
-    return result.exit;
+  }
+  try {
+    await program.parseAsync(normalizeHelpArguments(words, context.commands), { from: 'user' });
+    return exit;
   } catch (error) {
     return reportError(error, words, context);
   }
@@ -105,11 +107,7 @@ function normalizeHelpArguments(
   return findCommand(commands, name) === undefined ? [name] : words;
 }
 
-function buildProgram(
-  words: readonly string[],
-  context: CommandContext,
-  onExit: (exit: ExitCode) => void,
-): Parser {
+function buildProgram(words: readonly string[], context: CommandContext): Parser {
   const { cli } = context;
   const program = new Parser('relevo')
     .description(context.summary)
@@ -124,9 +122,7 @@ function buildProgram(
     })
     .showHelpAfterError('(see: help COMMAND)')
     .addHelpText('after', EXIT_CODES_HELP);
-  addGlobalOptions(program, context.format);
-  for (const command of context.commands) addCommand(program, command, context, onExit);
-  return program;
+  return addGlobalOptions(program, context.format);
 }
 
 /** Commander repeats a word that it does not know. That may be a password: `--user root secret`, or `--pasword=secret`. */
@@ -137,12 +133,7 @@ function withoutPasswords(error: string, words: readonly string[]): string {
   });
 }
 
-function addCommand(
-  program: Parser,
-  command: Command,
-  context: CommandContext,
-  onExit: (exit: ExitCode) => void,
-): void {
+function addCommand(program: Parser, command: Command): Parser {
   const parser = program
     .command(`${command.name} ${command.usage}`.trim())
     .description(command.summary);
@@ -157,19 +148,19 @@ function addCommand(
       if (++count > 1) throw new UsageError(`--${option.name()} can be given only once`);
     });
   }
-  parser.action(async (...received: unknown[]) => {
-    // Commander passes the arguments, then the options, then the command.
-    const args = received.slice(0, -2) as (string | string[] | undefined)[];
-    const flags = parser.optsWithGlobals<Record<string, unknown>>();
-    refuseUnusedOptions(flags, command.name, optionalArgument(args, 0));
-    const settings = loadSettings(flags, context.cli);
-    const monitor = new OutageMonitor(settings, context.cli, command.failsFast === true);
-    const exit = await monitor.run(context.signal, (signal) => {
-      const { cli, connections } = context;
-      const invocation = new Invocation(settings, cli, connections, signal, monitor.onConnecting);
-      return command.run(invocation, args, flags);
-    });
-    onExit(exit);
+  return parser;
+}
+
+/** Runs the command with the arguments and options that `parser` has read. */
+function invoke(command: Command, parser: Parser, context: CommandContext): Promise<ExitCode> {
+  const { cli, connections } = context;
+  const options = parser.optsWithGlobals();
+  refuseUnusedOptions(options, command.name, parser.args[0]);
+  const settings = loadSettings(options, cli);
+  const monitor = new OutageMonitor(settings, cli, command.failsFast === true);
+  return monitor.run(context.signal, (signal) => {
+    const invocation = new Invocation(settings, cli, connections, signal, monitor.onConnecting);
+    return command.run(invocation, parser.processedArgs, options);
   });
 }
 

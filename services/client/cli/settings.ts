@@ -10,7 +10,8 @@ import type { CliEnvironment } from './environment.js';
 export const OUTPUT_FORMATS = ['table', 'json', 'ndjson', 'raw'] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
-type Options = Readonly<Record<string, unknown>>;
+/** The options as commander has parsed them. */
+export type Options = Readonly<Record<string, unknown>>;
 
 const DEFAULT_HOST = '127.0.0.1';
 
@@ -120,6 +121,8 @@ export function settingsForEndpoints(
   cli: CliEnvironment,
   tlsDirectory?: string,
 ): Settings {
-  const tls = tlsDirectory === undefined ? {} : { tlsDir: tlsDirectory };
-  return loadSettings({ endpoints: endpoints.join(','), ...tls, output: 'table' }, cli);
+  return loadSettings(
+    { endpoints: endpoints.join(','), tlsDir: tlsDirectory, output: 'table' },
+    cli,
+  );
 }

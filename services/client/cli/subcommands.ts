@@ -6,14 +6,7 @@
 import type { Command as Parser } from 'commander';
 import type { Invocation } from './invocation.js';
 import { UsageError, type ExitCode } from './exit-code.js';
-import { variadicArgument, requiredArgument, type Options, type Command } from './command.js';
-
-/** What the user has typed after the action. */
-export interface ActionInput {
-  readonly invocation: Invocation;
-  readonly words: readonly string[];
-  readonly options: Options;
-}
+import type { Command } from './command.js';
 
 /** Maps the name of each action to its usage, such as `NAME [HOST]`, and to the function that runs it. */
 export type Actions<Run> = Readonly<Record<string, readonly [usage: string, run: Run]>>;
@@ -24,13 +17,18 @@ interface ParserSetup {
 }
 
 /** Creates the command `name`. `dispatch` gets the chosen action after the number of its arguments was checked. */
-export function withSubcommands<Run>(
+export function withSubcommands<Run, Options>(
   name: string,
   summary: string,
   actions: Actions<Run>,
-  dispatch: (run: Run, input: ActionInput) => Promise<ExitCode>,
+  dispatch: (
+    run: Run,
+    invocation: Invocation,
+    words: string[],
+    options: Options,
+  ) => Promise<ExitCode>,
   { help, options }: ParserSetup,
-): Command {
+): Command<[string, string[]], Options> {
   const usages = Object.entries(actions)
     .map(([action, [usage]]) => `${action} ${usage}`.trim())
     .join(', ');
@@ -38,24 +36,21 @@ export function withSubcommands<Run>(
     name,
     usage: '<action> [args...]',
     summary: `${summary}: ${usages}`,
-    completes: 'none',
     options(parser) {
       options?.(parser);
       parser.addHelpText('after', help);
     },
-    run(invocation, args, input) {
-      const action = requiredArgument(args, 0);
+    run(invocation, [action, words], given) {
       const entry = Object.hasOwn(actions, action) ? actions[action] : undefined;
       if (entry === undefined)
         throw new UsageError(`there is no "${name} ${action}"; use ${usages}`);
       const [usage, run] = entry;
-      const words = variadicArgument(args, 1);
       const expected = usage.split(' ').filter((word) => word !== '');
       const requiredCount = expected.filter((word) => !word.startsWith('[')).length;
       if (words.length < requiredCount || words.length > expected.length) {
         throw new UsageError(`expected ${`${name} ${action} ${usage}`.trim()}`);
       }
-      return dispatch(run, { invocation, words, options: input });
+      return dispatch(run, invocation, words, given);
     },
   };
 }

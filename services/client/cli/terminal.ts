@@ -5,6 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { arrayBuffer } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { settingsDirectory, invocationDirectory } from '../../../runtime/config/index.js';
 import { Relevo } from '../index.js';
@@ -38,11 +39,7 @@ export function terminalEnvironment(): ProcessEnvironment {
     userDirectory: invocationDirectory(process.env, process.cwd()),
     stdout,
     stderr,
-    readInput: async () => {
-      const chunks: Buffer[] = [];
-      for await (const chunk of process.stdin as AsyncIterable<Buffer>) chunks.push(chunk);
-      return new Uint8Array(Buffer.concat(chunks));
-    },
+    readInput: async () => new Uint8Array(await arrayBuffer(process.stdin)),
     connect: (endpoints, options) => Relevo.connect(endpoints, options),
     openStatus: (endpoints, tls, clusterId) => new StatusClient(endpoints, tls, clusterId),
     now: () => performance.now(),

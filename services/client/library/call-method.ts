@@ -10,24 +10,17 @@ import type { MessageType, ViewsOf } from '../../../core/protobuf/index.js';
 import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
 import { encodeRequest } from '../core/encoded-request.js';
 import { ONCE } from '../core/session-types.js';
-import { completeResponse, hasCode, type Read } from './large-responses.js';
+import { hasCode } from './error.js';
+import { completeResponse, type Read } from './large-responses.js';
 import {
   decodeResponse,
   parseRequestId,
   toWritten,
   type Done,
+  type MethodResult,
   type WithHeader,
 } from './results.js';
-import type { TxnOptions, Written } from './types.js';
-
-export interface MethodResult<Response> {
-  /** Its bytes are views of a larger message. Copy those that you return. */
-  readonly response: Response;
-  /** The revision, the node that answered, and the request id. The result of each write has these. */
-  readonly written: Written;
-  /** For a long range: the encoded responses before the last one. */
-  readonly messages: readonly Uint8Array[];
-}
+import type { TxnOptions } from './types.js';
 
 /**
  * Calls the method with the user's `options`, which `settings` can override. Rejects with a `RelevoError`. A wrong
@@ -40,12 +33,7 @@ export function callMethod<Name extends NodeMethodName>(
   options: TxnOptions,
   settings?: Partial<CallSettings>,
 ): Promise<MethodResult<ViewsOf<(typeof METHODS)[Name]['response']>>> {
-  const type: MessageType<unknown, WithHeader> = METHODS[name].response;
-  const read = (done: Done) => {
-    const response = decodeResponse(type, done.payload);
-    return { response, written: toWritten(done, response), messages: done.messages };
-  };
-  return callAndRead(calls, name, request, options, read, settings);
+  return callAndRead(calls, name, request, options, (done) => decodeResult(name, done), settings);
 }
 
 /**
@@ -61,8 +49,7 @@ export function callAndRead<Name extends NodeMethodName, Result>(
   settings?: Partial<CallSettings>,
 ): Promise<Result> {
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
-  const defaults =
-    encoded.kind === RequestKind.write ? writeSettings(options) : readSettings(options);
+  const defaults = toCallSettings(encoded.kind, options);
   return calls.call(
     encoded,
     settings === undefined ? defaults : { ...defaults, ...settings },
@@ -82,10 +69,8 @@ export async function callWithPairs<Name extends PairsMethod>(
 ): Promise<MethodResult<ViewsOf<(typeof METHODS)[Name]['response']>>> {
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
   const isWrite = encoded.kind === RequestKind.write;
-  const send = (kind: RequestKind): Promise<Done> => {
-    const settings = kind === RequestKind.write ? writeSettings(options) : readSettings(options);
-    return calls.call({ ...encoded, kind }, settings, (done) => done);
-  };
+  const send = (kind: RequestKind): Promise<Done> =>
+    calls.call({ ...encoded, kind }, toCallSettings(kind, options), (done) => done);
   let done = await send(encoded.kind).catch((error: unknown) => {
     // A node spreads very large compares over several steps only for a write, so the read is retried as one.
     if (!isWrite && hasCode(error, 'response-too-large')) return send(RequestKind.write);
@@ -98,6 +83,10 @@ export async function callWithPairs<Name extends PairsMethod>(
     if (payload !== null) done = { ...done, payload, readGone: false };
     else if (!isWrite) return callWithPairs(calls, name, request, options);
   }
+  return decodeResult(name, done);
+}
+
+function decodeResult(name: NodeMethodName, done: Done): MethodResult<WithHeader> {
   const type: MessageType<unknown, WithHeader> = METHODS[name].response;
   const response = decodeResponse(type, done.payload);
   return { response, written: toWritten(done, response), messages: done.messages };
@@ -106,23 +95,18 @@ export async function callWithPairs<Name extends PairsMethod>(
 /** Returns a function that sends a read, and joins all its messages into one encoded response. */
 export function createReader(calls: Calls, options: TxnOptions): Read {
   return (request) =>
-    calls.call(request, readSettings(options), ({ messages, payload }) =>
+    calls.call(request, toCallSettings(request.kind, options), ({ messages, payload }) =>
       Buffer.concat([...messages, payload]),
     );
 }
 
-function writeSettings({ timeoutMs, signal, requestId, once }: TxnOptions): CallSettings {
-  if ((timeoutMs ?? signal ?? requestId ?? once) === undefined) return DEFAULT_CALL;
+/** A request id applies only to a write, and `minRevision` only to a read. */
+function toCallSettings(kind: number, options: TxnOptions): CallSettings {
+  const { timeoutMs, signal, requestId, once, minRevision } = options;
+  if ((timeoutMs ?? signal ?? requestId ?? once ?? minRevision) === undefined) return DEFAULT_CALL;
+  if (kind !== RequestKind.write) {
+    return { timeoutMs: timeoutMs ?? 0, minRevision: minRevision ?? 0, requestId: null, signal };
+  }
   const id = requestId === undefined ? null : parseRequestId(requestId);
-  return {
-    timeoutMs: timeoutMs ?? 0,
-    minRevision: 0,
-    requestId: once === true ? ONCE : id,
-    signal,
-  };
-}
-
-function readSettings({ timeoutMs, signal, minRevision }: TxnOptions): CallSettings {
-  if ((timeoutMs ?? signal ?? minRevision) === undefined) return DEFAULT_CALL;
-  return { timeoutMs: timeoutMs ?? 0, minRevision: minRevision ?? 0, requestId: null, signal };
+  return { timeoutMs: timeoutMs ?? 0, minRevision: 0, requestId: once ? ONCE : id, signal };
 }

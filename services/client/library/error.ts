@@ -29,3 +29,7 @@ export class RelevoError extends Error {
     if (requestId !== undefined) this.requestId = requestId;
   }
 }
+
+/** @internal */
+export const hasCode = (error: unknown, code: string): error is RelevoError =>
+  error instanceof RelevoError && error.code === code;

@@ -8,14 +8,11 @@ import { RequestKind } from '../../../core/session/frames.js';
 import { decodeViews, encode, type Int64 } from '../../../core/protobuf/index.js';
 import { ListLeaseKeysRequest, ListLeaseKeysResponse } from '../../../proto/generated/messages.js';
 import type { EncodedRequest } from '../core/session-types.js';
-import { RelevoError } from './error.js';
+import { hasCode } from './error.js';
 import type { Done } from './results.js';
 
 /** Sends a read. Resolves with the whole encoded response. */
 export type Read = (request: EncodedRequest) => Promise<Uint8Array>;
-
-export const hasCode = (error: unknown, code: string): error is RelevoError =>
-  error instanceof RelevoError && error.code === code;
 
 /**
  * Completes an outline, which is a response without its pairs. Resolves with the encoded response, or with null if the

@@ -6,7 +6,7 @@ import { ANONYMOUS } from '../../../core/session/frames.js';
 import { callMethod } from './call-method.js';
 import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
 import type { RequestId } from '../core/session-types.js';
-import { RelevoError } from './error.js';
+import { hasCode, RelevoError } from './error.js';
 import { parseRequestId } from './results.js';
 import type { User } from './types.js';
 
@@ -20,7 +20,7 @@ async function logIn(calls: Calls, user: User): Promise<string | undefined> {
   try {
     return (await callMethod(calls, 'Authenticate', user, {}, WITHOUT_LOGIN)).response.token;
   } catch (error) {
-    if (error instanceof RelevoError && error.code === 'auth-disabled') return undefined;
+    if (hasCode(error, 'auth-disabled')) return undefined;
     throw error;
   }
 }

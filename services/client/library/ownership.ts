@@ -6,7 +6,7 @@
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '../../../core/api/errors.js';
 import { checkArguments } from './argument-checks.js';
-import { RelevoError } from './error.js';
+import { hasCode, RelevoError } from './error.js';
 import type { Leases } from './leases.js';
 import { OWNERSHIP_SIGNATURES } from './signatures.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
@@ -89,7 +89,7 @@ export async function waitForChange(
       if (changes.length > 0) return;
     }
   } catch (error) {
-    if (!(error instanceof RelevoError) || error.code !== 'revision-compacted') throw error;
+    if (!hasCode(error, 'revision-compacted')) throw error;
   }
 }
 
@@ -179,7 +179,7 @@ class Candidate implements Ownership {
     try {
       await this.#candidacy.leases.revoke(this.lease, options);
     } catch (error) {
-      if (!(error instanceof RelevoError) || error.code !== 'lease-not-found') throw error;
+      if (!hasCode(error, 'lease-not-found')) throw error;
     }
   }
 

@@ -230,12 +230,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 
   /** Reads the changes of one key that are not compacted yet. */
   history(key: Data, options: HistoryOptions = {}): Promise<KeyHistory> {
-    const { timeoutMs, signal } = options;
-    const settings = {
-      ...(timeoutMs === undefined ? {} : { timeoutMs }),
-      ...(signal === undefined ? {} : { signal }),
-    };
-    return readHistory(this.#calls, key, () => this.getWithMeta(key, settings), options);
+    const { from: _from, limit: _limit, ...callOptions } = options;
+    return readHistory(this.#calls, key, () => this.getWithMeta(key, callOptions), options);
   }
 
   /**

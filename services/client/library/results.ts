@@ -28,6 +28,15 @@ import type {
 /** The result of a successful call, with its response still encoded. */
 export type Done = Extract<Settlement, { outcome: 'ok' }>;
 
+export interface MethodResult<Response> {
+  /** Its bytes are views of a larger message. Copy those that you return. */
+  readonly response: Response;
+  /** The revision, the node that answered, and the request id. The result of each write has these. */
+  readonly written: Written;
+  /** For a long range: the encoded responses before the last one. */
+  readonly messages: readonly Uint8Array[];
+}
+
 export function formatRequestId(id: RequestId | null): string {
   return id === null ? '' : `${id.session}:${id.sequence}`;
 }
@@ -177,16 +186,9 @@ export function putResult(done: Done): PutResult {
   return toWritten(done, decodeResponse(PutResponse, done.payload));
 }
 
-export function putWithPrevious({
-  response,
-  written,
-}: {
-  response: PutResponse<Uint8Array>;
-  written: Written;
-}): PutResult {
-  return response.prevKv === undefined
-    ? written
-    : { ...written, previous: toPair(response.prevKv) };
+export function putWithPrevious(result: MethodResult<PutResponse<Uint8Array>>): PutResult {
+  const { prevKv } = result.response;
+  return prevKv === undefined ? result.written : { ...result.written, previous: toPair(prevKv) };
 }
 
 export function getResult(done: Done): Pair | null {
@@ -211,12 +213,8 @@ export function collectPairs(
   before: readonly Uint8Array[],
   last: RangeResponse<Uint8Array>,
 ): Pair[] {
-  const pairs: Pair[] = [];
-  for (const message of before) {
-    for (const pair of decodeResponse(RangeResponse, message).kvs) pairs.push(toPair(pair));
-  }
-  for (const pair of last.kvs) pairs.push(toPair(pair));
-  return pairs;
+  const earlier = before.flatMap((part) => decodeResponse(RangeResponse, part).kvs.map(toPair));
+  return earlier.concat(last.kvs.map(toPair));
 }
 
 export function toDeleteResult({ deleted, prevKvs }: DeleteRangeResponse<Uint8Array>) {

@@ -49,11 +49,7 @@ export function networkTransport(
         // Nodes send their state only to proxies.
         state: () => undefined,
       };
-      const stream = dialSession(endpoint, greeting, handlers, { identity });
-      return {
-        send: (requests) => stream.send(requests),
-        close: () => stream.close(),
-      };
+      return dialSession(endpoint, greeting, handlers, { identity });
     },
     close: () => identity?.close(),
   };

@@ -354,18 +354,9 @@ export interface Txn {
 
 export type TxnOperationResult =
   | { readonly kind: 'put'; readonly previous?: Pair }
-  | {
-      readonly kind: 'range';
-      readonly pairs: readonly Pair[];
-      readonly more: boolean;
-      readonly count: number;
-    }
-  | { readonly kind: 'delete'; readonly deleted: number; readonly previous: readonly Pair[] }
-  | {
-      readonly kind: 'txn';
-      readonly succeeded: boolean;
-      readonly results: readonly TxnOperationResult[];
-    };
+  | ({ readonly kind: 'range' } & Omit<RangeResult, keyof Served>)
+  | ({ readonly kind: 'delete' } & Omit<DeleteResult, keyof Written>)
+  | ({ readonly kind: 'txn' } & Omit<TxnResult, keyof Written>);
 
 /** `consistency` and `minRevision` apply only to a read-only transaction. */
 export interface TxnOptions extends WriteOptions {

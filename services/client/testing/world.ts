@@ -107,10 +107,8 @@ class World {
     timeoutMs: 800,
     windowMax: 5,
   };
-  readonly #rules: SessionRules;
 
   constructor(rules: SessionRules) {
-    this.#rules = rules;
     this.session = new ClientSession(this.config, this.ports(), rules);
   }
 

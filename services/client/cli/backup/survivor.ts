@@ -79,7 +79,7 @@ function listMemberIds({ kind, text }: Inspection['entries'][number]): readonly 
     : [];
 }
 
-/** These commands change no key, and neither does a compaction. */
+/** These commands change no key. A compaction changes none either, but it is a command of the kind `write`. */
 const KEYLESS_COMMANDS: ReadonlySet<Command['kind']> = new Set<Command['kind']>([
   'open-session',
   'close-session',

@@ -13,7 +13,7 @@ import {
 } from '../../../../runtime/rpc/admin/connection-causes.js';
 import { streamEnd } from '../../../../runtime/rpc/transport/stream-end.js';
 import { probeCause } from '../../../../runtime/rpc/transport/port-probe.js';
-import { RelevoError } from '../../index.js';
+import { hasCode, RelevoError } from '../../index.js';
 import type { CliEnvironment } from '../environment.js';
 import { printable } from '../../../../core/text/safe-text.js';
 import { ExitCode, Interrupted } from '../exit-code.js';
@@ -109,13 +109,9 @@ export class OutageMonitor {
   async #check(isConnecting: () => boolean): Promise<Outage | null> {
     const causes = await Promise.all(
       this.#settings.endpoints.map(async (endpoint) => {
-        const { unreachable, noQuorum } = await diagnoseEndpoint(
-          endpoint,
-          this.#settings,
-          this.#cli,
-        );
-        if (isConnecting()) return unreachable ?? noQuorum;
-        return this.#failsFast ? noQuorum : null;
+        const outage = await diagnoseEndpoint(endpoint, this.#settings, this.#cli);
+        const counts = isConnecting() || (this.#failsFast && outage?.kind === 'no-quorum');
+        return counts ? outage : null;
       }),
     );
     const found = causes.filter((cause) => cause !== null);
@@ -132,7 +128,7 @@ export class OutageMonitor {
       return cause === null ? error : new StatusUnavailable(cause.text);
     }
     if (error instanceof Interrupted) return new StatusUnavailable(this.#cause);
-    if (!(error instanceof RelevoError) || error.code !== 'cancelled') return error;
+    if (!hasCode(error, 'cancelled')) return error;
     const explained = new RelevoError('no-leader', error.outcome, '', error.requestId);
     // The constructor would escape the line breaks.
     explained.message = this.#cause;
@@ -146,18 +142,17 @@ interface Outage {
   readonly mayBeTransient: boolean;
 }
 
-interface Diagnosis {
-  /** Why the endpoint can't be reached. */
-  readonly unreachable?: Outage;
-  /** Why the endpoint cannot reach a majority of the nodes. It is null if it can, or if that is unknown. */
-  readonly noQuorum: Outage | null;
+/** Either this client cannot reach the endpoint, or the endpoint cannot reach a majority of the nodes. */
+interface Diagnosis extends Outage {
+  readonly kind: 'unreachable' | 'no-quorum';
 }
 
+/** Returns null if the endpoint works, or if the cause is unknown. */
 async function diagnoseEndpoint(
   endpoint: string,
   { tls, clusterId }: Settings,
   cli: CliEnvironment,
-): Promise<Diagnosis> {
+): Promise<Diagnosis | null> {
   const { host, port } = parseEndpoint(endpoint) ?? { host: endpoint, port: 0 };
   const probed = probeCause({ kind: 'proxy', host, port, otherPort: null });
   const reader = cli.openStatus([endpoint], tls, clusterId);
@@ -165,20 +160,16 @@ async function diagnoseEndpoint(
     const view = await reader.read(CHECK_TIMEOUT_MS);
     const head = 'the cluster is not available, because too few nodes are connected:';
     const text = [head, ...connectionCauses(view)].join('\n  ');
-    return { noQuorum: isCutOff(view) ? { text, mayBeTransient: mayComeBack(view) } : null };
+    return isCutOff(view) ? { kind: 'no-quorum', text, mayBeTransient: mayComeBack(view) } : null;
   } catch (error) {
     const failure = findGrpcError(error);
-    if (failure === null) return { noQuorum: null };
+    if (failure === null) return null;
     const end = streamEnd(endpoint, failure);
     // With an open port, these two mean a proxy that is busy, or that has just started.
     const isTransient = failure.code === status.DEADLINE_EXCEEDED || end.refused;
     const text = (await probed)?.text ?? (isTransient ? null : end.message);
-    return text === null
-      ? { noQuorum: null }
-      : {
-          unreachable: { text: `cannot connect: ${text}`, mayBeTransient: end.refused },
-          noQuorum: null,
-        };
+    if (text === null) return null;
+    return { kind: 'unreachable', text: `cannot connect: ${text}`, mayBeTransient: end.refused };
   } finally {
     reader.close();
   }

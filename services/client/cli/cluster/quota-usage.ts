@@ -1,4 +1,5 @@
 /** Describes how much of its data quota the cluster uses, for `relevo cluster` and `relevo doctor`. */
+import type { NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 
 export interface QuotaUsage {
@@ -32,10 +33,7 @@ export function describeQuotaUsage({ nodes }: ClusterView): QuotaUsage | null {
   return { state: 'refused', text: `${text}; writes that add data are refused`, remedy: REMEDY };
 }
 
-const usedShare = (state: {
-  readonly dataBytes: number;
-  readonly dataLimitBytes: number;
-}): number => state.dataBytes / state.dataLimitBytes;
+const usedShare = (state: NodeState): number => state.dataBytes / state.dataLimitBytes;
 
 const formatMib = (bytes: number): string =>
   bytes < 10 * MIB ? (bytes / MIB).toFixed(1) : String(Math.round(bytes / MIB));

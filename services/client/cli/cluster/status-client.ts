@@ -3,6 +3,7 @@
  * unary calls outside the library's session, so this class does its own failover between the endpoints. The command
  * line and the local cluster use it.
  */
+import { promisify } from 'node:util';
 import {
   connectivityState,
   Metadata,
@@ -114,31 +115,23 @@ export class StatusClient {
   /** Lists the members as the leader knows them. */
   async members(timeoutMs: number): Promise<MemberList> {
     if (this.#clusterId !== null) await this.read(timeoutMs);
-    const list = await this.#callWithFailover<MemberList>(timeoutMs, (client, options, done) =>
+    return this.#callWithFailover(timeoutMs, (client, options, done) =>
       client.listMembers({}, new Metadata(), options, done),
     );
-    return escapeStrings(list);
   }
 
   /** Resolves with the new members when the change is committed. Rejects like `transfer`. */
-  async changeMember(change: MemberChange, timeoutMs: number, token?: string): Promise<MemberList> {
-    const list = await this.#callAtMostOnce<MemberList>(timeoutMs, (client, options, done) =>
+  changeMember(change: MemberChange, timeoutMs: number, token?: string): Promise<MemberList> {
+    return this.#callAtMostOnce(timeoutMs, (client, options, done) =>
       client.changeMember(change, metadataOf({ token }), options, done),
     );
-    return escapeStrings(list);
   }
 
   /** Gets the checksum of one node's keys. Rejects with `StatusUnavailable` or `AdminRefused`. */
-  async hashKeys(
-    request: HashKeysRequest,
-    timeoutMs: number,
-    token?: string,
-  ): Promise<HashKeysResponse> {
-    const response = await this.#callWithFailover<HashKeysResponse>(
-      timeoutMs,
-      (client, options, done) => client.hashKeys(request, metadataOf({ token }), options, done),
+  hashKeys(request: HashKeysRequest, timeoutMs: number, token?: string): Promise<HashKeysResponse> {
+    return this.#callWithFailover(timeoutMs, (client, options, done) =>
+      client.hashKeys(request, metadataOf({ token }), options, done),
     );
-    return escapeStrings(response);
   }
 
   close(): void {
@@ -170,17 +163,18 @@ export class StatusClient {
   ): Promise<Response> {
     let lastError: unknown = 'there are no endpoints';
     const count = this.#clients.length;
-    const order = this.#clients.map((_, at) => (this.#preferred + at) % count);
-    for (const [tried, position] of order.entries()) {
+    const clients = [...this.#clients.entries()];
+    const order = [...clients.slice(this.#preferred), ...clients.slice(0, this.#preferred)];
+    for (const [tried, [position, client]] of order.entries()) {
       const mayWait = count === 1 || tried >= count;
-      if (!mayWait && (await isSlowToConnect(this.#clients[position], timeoutMs))) {
-        order.push(position);
+      if (!mayWait && (await isSlowToConnect(client, timeoutMs))) {
+        order.push([position, client]);
         continue;
       }
       try {
-        const response = await this.#callEndpoint(position, timeoutMs, call);
+        const response = await promisify(call)(client, { deadline: Date.now() + timeoutMs });
         this.#preferred = position;
-        return response;
+        return escapeStrings(response);
       } catch (error) {
         // This is an answer, and another endpoint would give the same one.
         if (error instanceof AdminUnknown) throw error;
@@ -192,40 +186,20 @@ export class StatusClient {
     }
     throw new StatusUnavailable(describeError(lastError), { cause: lastError });
   }
-
-  #callEndpoint<Response>(
-    position: number,
-    timeoutMs: number,
-    call: UnaryCall<Response>,
-  ): Promise<Response> {
-    return new Promise((resolve, reject) => {
-      const client = this.#clients[position];
-      if (client === undefined) throw new RangeError(`there is no endpoint ${position}`);
-      const options = { deadline: Date.now() + timeoutMs };
-      call(client, options, (error, response) => {
-        if (error === null) resolve(response);
-        else reject(error);
-      });
-    });
-  }
 }
 
 /** Whether the endpoint neither accepts nor refuses a connection in time. */
-async function isSlowToConnect(
-  client: AdminClient | undefined,
-  timeoutMs: number,
-): Promise<boolean> {
-  const channel = client?.getChannel();
+async function isSlowToConnect(client: AdminClient, timeoutMs: number): Promise<boolean> {
+  const channel = client.getChannel();
   const deadline = Date.now() + Math.min(CONNECT_TIMEOUT_MS, timeoutMs);
-  while (channel !== undefined) {
+  for (;;) {
     const state = channel.getConnectivityState(true);
-    if (state !== connectivityState.IDLE && state !== connectivityState.CONNECTING) break;
+    if (state !== connectivityState.IDLE && state !== connectivityState.CONNECTING) return false;
     const timeout = await new Promise((resolve) =>
       channel.watchConnectivityState(state, deadline, resolve),
     );
     if (timeout !== undefined) return true;
   }
-  return false;
 }
 
 /** Returns the connected node that claims to lead in the highest term, or null if there is none. */
@@ -238,6 +212,11 @@ export function findLeader(response: ClusterResponse): NodeState | null {
   return leader;
 }
 
+/** Returns the name of a node, or `node ID` if it has not reported one. */
+export function findNodeName({ nodes }: ClusterResponse, id: number): string {
+  return nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
+}
+
 /** Makes all texts safe for a terminal, because they come from another program. */
 function escapeStrings<Answer>(answer: Answer): Answer {
   return JSON.parse(JSON.stringify(answer), (_name, value: unknown) =>
@@ -245,8 +224,7 @@ function escapeStrings<Answer>(answer: Answer): Answer {
   ) as Answer;
 }
 
-function toClusterView(response: ClusterResponse): ClusterView {
-  const { health, ...view } = escapeStrings(response);
+function toClusterView({ health, ...view }: ClusterResponse): ClusterView {
   // Protobuf cannot require a field. If the health is missing, it follows from the states of the nodes.
   return health === undefined ? { ...view, ...evaluateHealth(view.nodes) } : { ...view, health };
 }

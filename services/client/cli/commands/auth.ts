@@ -6,84 +6,42 @@ import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import type { Options } from '../command.js';
-import { withSubcommands, type Actions, type ActionInput } from '../subcommands.js';
+import { withSubcommands, type Actions } from '../subcommands.js';
+
+interface ActionContext {
+  readonly invocation: Invocation;
+  readonly auth: Auth;
+  readonly options: WriteOptions;
+  /** Whether the user gave `--prefix`. */
+  readonly isPrefix: boolean;
+}
 
 /** An action resolves with true if it has printed its own output. Otherwise `runAction` prints OK. */
-type Action = (auth: Auth, input: ActionInput, writeOptions: WriteOptions) => Promise<unknown>;
+type Action = (context: ActionContext, ...words: string[]) => Promise<unknown>;
 
 const ACCESS: readonly Access[] = ['read', 'write', 'read-write'];
 
 const AUTH_ACTIONS: Actions<Action> = {
   status: ['', showStatus],
-  enable: [
-    '[ROOT-PASSWORD]',
-    async (auth, { invocation, words: [password] }) =>
-      auth.enable(
-        password === undefined ? undefined : await readPassword(invocation, password),
-        invocation.callOptions(),
-      ),
-  ],
-  disable: ['', (auth, _, writeOptions) => auth.disable(writeOptions)],
+  enable: ['[ROOT-PASSWORD]', enable],
+  disable: ['', ({ auth, options }) => auth.disable(options)],
 };
 
 const USER_ACTIONS: Actions<Action> = {
   list: ['', showUsers],
-  add: [
-    'NAME [PASSWORD]',
-    async (auth, { invocation, words: [name = '', password] }, writeOptions) => {
-      // In etcdctl, this gives the user a password. Here the password would become a part of the name.
-      if (name.includes(':') && password === undefined) {
-        throw new UsageError('expected user add NAME PASSWORD, with a space and not a colon');
-      }
-      await auth.addUser(
-        name,
-        password === undefined ? null : await readPassword(invocation, password),
-        writeOptions,
-      );
-    },
-  ],
-  password: [
-    'NAME PASSWORD',
-    async (auth, { invocation, words: [name = '', password = ''] }, writeOptions) =>
-      auth.setPassword(name, await readPassword(invocation, password), writeOptions),
-  ],
-  remove: [
-    'NAME',
-    (auth, { words: [name = ''] }, writeOptions) => auth.removeUser(name, writeOptions),
-  ],
-  grant: [
-    'NAME ROLE',
-    (auth, { words: [name = '', role = ''] }, writeOptions) =>
-      auth.grantRole(name, role, writeOptions),
-  ],
-  revoke: [
-    'NAME ROLE',
-    (auth, { words: [name = '', role = ''] }, writeOptions) =>
-      auth.revokeRole(name, role, writeOptions),
-  ],
+  add: ['NAME [PASSWORD]', addUser],
+  password: ['NAME PASSWORD', setPassword],
+  remove: ['NAME', ({ auth, options }, name) => auth.removeUser(name, options)],
+  grant: ['NAME ROLE', ({ auth, options }, name, role) => auth.grantRole(name, role, options)],
+  revoke: ['NAME ROLE', ({ auth, options }, name, role) => auth.revokeRole(name, role, options)],
 };
 
 const ROLE_ACTIONS: Actions<Action> = {
   list: ['', showRoles],
-  add: ['NAME', (auth, { words: [name = ''] }, writeOptions) => auth.addRole(name, writeOptions)],
-  remove: [
-    'NAME',
-    (auth, { words: [name = ''] }, writeOptions) => auth.removeRole(name, writeOptions),
-  ],
-  permit: [
-    'NAME ACCESS KEY',
-    (auth, { invocation, words: [name = '', access = '', key = ''], options }, writeOptions) => {
-      const known = ACCESS.find((each) => each === access);
-      if (known === undefined) throw new UsageError(`"${access}": use ${ACCESS.join(', ')}`);
-      return auth.permit(name, known, parseSelector(invocation, key, options), writeOptions);
-    },
-  ],
-  forbid: [
-    'NAME KEY',
-    (auth, { invocation, words: [name = '', key = ''], options }, writeOptions) =>
-      auth.forbid(name, parseSelector(invocation, key, options), writeOptions),
-  ],
+  add: ['NAME', ({ auth, options }, name) => auth.addRole(name, options)],
+  remove: ['NAME', ({ auth, options }, name) => auth.removeRole(name, options)],
+  permit: ['NAME ACCESS KEY', permit],
+  forbid: ['NAME KEY', forbid],
 };
 
 export const auth = withSubcommands(
@@ -118,16 +76,52 @@ The role root permits everything.`,
   },
 );
 
-async function runAction(run: Action, input: ActionInput): Promise<ExitCode> {
-  const { print } = input.invocation;
-  const client = await input.invocation.client();
-  const hasPrinted = (await run(client.auth, input, input.invocation.writeOptions())) === true;
+async function runAction(
+  run: Action,
+  invocation: Invocation,
+  words: string[],
+  { prefix }: { prefix?: true },
+): Promise<ExitCode> {
+  const { print } = invocation;
+  const { auth } = await invocation.client();
+  const options = invocation.writeOptions();
+  const context = { invocation, auth, options, isPrefix: prefix === true };
+  const hasPrinted = (await run(context, ...words)) === true;
   if (!hasPrinted && print.isJson) print.json({ ok: true });
   else if (!hasPrinted) print.line('OK');
   return ExitCode.ok;
 }
 
-async function showStatus(auth: Auth, { invocation }: ActionInput): Promise<true> {
+async function enable({ invocation, auth }: ActionContext, argument?: string): Promise<void> {
+  const password = argument === undefined ? undefined : await readPassword(invocation, argument);
+  await auth.enable(password, invocation.callOptions());
+}
+
+async function addUser(context: ActionContext, name: string, argument?: string): Promise<void> {
+  // In etcdctl, this gives the user a password. Here the password would become a part of the name.
+  if (name.includes(':') && argument === undefined) {
+    throw new UsageError('expected user add NAME PASSWORD, with a space and not a colon');
+  }
+  const password = argument === undefined ? null : await readPassword(context.invocation, argument);
+  await context.auth.addUser(name, password, context.options);
+}
+
+async function setPassword(context: ActionContext, name: string, argument: string): Promise<void> {
+  const password = await readPassword(context.invocation, argument);
+  await context.auth.setPassword(name, password, context.options);
+}
+
+function permit(context: ActionContext, name: string, access: string, key: string): Promise<void> {
+  const known = ACCESS.find((each) => each === access);
+  if (known === undefined) throw new UsageError(`"${access}": use ${ACCESS.join(', ')}`);
+  return context.auth.permit(name, known, parseSelector(context, key), context.options);
+}
+
+function forbid(context: ActionContext, name: string, key: string): Promise<void> {
+  return context.auth.forbid(name, parseSelector(context, key), context.options);
+}
+
+async function showStatus({ invocation, auth }: ActionContext): Promise<true> {
   const { print } = invocation;
   const { enabled, users, roles } = await auth.status(invocation.readOptions());
   if (print.isJson) print.json({ enabled, users: users.length, roles: roles.length });
@@ -135,7 +129,7 @@ async function showStatus(auth: Auth, { invocation }: ActionInput): Promise<true
   return true;
 }
 
-async function showUsers(auth: Auth, { invocation }: ActionInput): Promise<true> {
+async function showUsers({ invocation, auth }: ActionContext): Promise<true> {
   const { print } = invocation;
   const { users, all } = await auth.status(invocation.readOptions());
   if (print.isJson) print.json({ users });
@@ -149,17 +143,13 @@ async function showUsers(auth: Auth, { invocation }: ActionInput): Promise<true>
   return true;
 }
 
-async function showRoles(auth: Auth, { invocation }: ActionInput): Promise<true> {
+async function showRoles({ invocation, auth }: ActionContext): Promise<true> {
   const { print } = invocation;
   const { roles, all } = await auth.status(invocation.readOptions());
   if (print.isJson) {
-    const toJson = (permissions: readonly Permission[]) =>
-      permissions.map((each) => ({ access: each.access, keys: formatRange(each) }));
+    const toJson = (each: Permission) => ({ access: each.access, keys: formatRange(each) });
     print.json({
-      roles: roles.map(({ name, permissions }) => ({
-        name,
-        permissions: toJson(permissions),
-      })),
+      roles: roles.map(({ name, permissions }) => ({ name, permissions: permissions.map(toJson) })),
     });
     return true;
   }
@@ -180,9 +170,9 @@ function formatRange({ key, end }: Permission): string {
     : `${formatBytes(key)} to ${formatBytes(end)}`;
 }
 
-function parseSelector(invocation: Invocation, argument: string, options: Options): KeySelector {
+function parseSelector({ invocation, isPrefix }: ActionContext, argument: string): KeySelector {
   const key = invocation.key(argument);
-  return options['prefix'] === true ? { prefix: key } : { key };
+  return isPrefix ? { prefix: key } : { key };
 }
 
 /** Returns the argument, or standard input for `-`, without a final line break. */

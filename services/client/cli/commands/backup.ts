@@ -16,30 +16,28 @@ import { BackupStream, BackupWriter } from '../backup/backup-writer.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { Progress } from '../output/progress.js';
-import { refuseExisting, requiredArgument, type Command } from '../command.js';
+import { refuseExisting, type Command } from '../command.js';
 
 /** The limit for the whole backup. `copyKeys` gives up earlier if no data arrives. */
 const TIMEOUT_MS = 3_600_000;
 const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
-export const backup: Command = {
+export const backup: Command<[string], { force?: true }> = {
   name: 'backup',
   usage: '<file>',
   summary: 'write all keys at one revision to a text file with checksums (- for standard output)',
-  completes: 'none',
   options(parser) {
     parser.option('--force', 'replace the file if it exists');
   },
-  async run(invocation, args, options) {
-    const file = requiredArgument(args, 0);
-    if (file !== '-') refuseExisting(file, options);
+  async run(invocation, [file], { force = false }) {
+    if (file !== '-') refuseExisting(file, force);
     // Check the permission first, so that a refused backup writes nothing.
     await readAuth(invocation, { secrets: false });
     const { nodes, clusterId } = await invocation.status();
     const output =
       file === '-'
         ? new BackupStream(invocation.cli.stdout)
-        : new AtomicFile(file, { replaces: options['force'] === true });
+        : new AtomicFile(file, { replaces: force });
     const writer = new BackupWriter(output, clusterId);
     let result: RangeResult;
     let sha256: string;

@@ -7,21 +7,19 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseWholeNumber } from '../option-values.js';
-import {
-  variadicArgument,
-  numberOption,
-  requiredArgument,
-  VALUES_HELP,
-  type Options,
-  type Command,
-} from '../command.js';
+import { VALUES_HELP, type Command } from '../command.js';
 import { pairJson, reportWritten } from '../output/results.js';
 
 const USAGE =
   'expected cas KEY OLD NEW, or cas KEY NEW --absent (if the key does not exist), or cas KEY NEW --rev N ' +
   '(if the key has not changed since revision N)';
 
-export const cas: Command = {
+interface CasOptions {
+  readonly absent?: boolean;
+  readonly rev?: number;
+}
+
+export const cas: Command<[string, string[]], CasOptions> = {
   name: 'cas',
   usage: '<key> <values...>',
   summary: 'write NEW only if the value is OLD: cas KEY OLD NEW; exit code 1 if it is not',
@@ -37,15 +35,9 @@ export const cas: Command = {
       )
       .addHelpText('after', VALUES_HELP);
   },
-  async run(invocation, args, options) {
-    const name = requiredArgument(args, 0);
+  async run(invocation, [name, values], options) {
     const key = invocation.key(name);
-    const { compare, value } = await parseCondition(
-      invocation,
-      key,
-      variadicArgument(args, 1),
-      options,
-    );
+    const { compare, value } = await parseCondition(invocation, key, values, options);
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
     const result = await client.txn(
@@ -70,10 +62,8 @@ async function parseCondition(
   invocation: Invocation,
   key: Data,
   values: readonly string[],
-  options: Options,
+  { absent = false, rev: revision }: CasOptions,
 ): Promise<{ compare: Compare; value: Data }> {
-  const revision = numberOption(options, 'rev');
-  const absent = options['absent'] === true;
   const omitsOldValue = absent || revision !== undefined;
   const [first = '', second = first] = values;
   if (values.length !== (omitsOldValue ? 1 : 2) || (absent && revision !== undefined)) {

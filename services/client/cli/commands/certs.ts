@@ -7,22 +7,31 @@ import type {
   CertificateDirectory,
   Process,
 } from '../../../../runtime/tls/authority/index.js';
+import { nodeName } from '../../../../runtime/config/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { parseWholeNumber } from '../option-values.js';
-import { numberOption, requiredArgument, type Options, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
 const VALIDITY_DAYS = 90;
 const RENEW_DAYS = 30;
 /** An authority lasts ten years, because replacing it means new files for every process. */
 const AUTHORITY_DAYS = 3_650;
 
-export const certs: Command = {
+interface CertsOptions {
+  readonly nodes?: string;
+  readonly proxies?: string;
+  readonly clients?: string;
+  readonly days: number;
+  readonly renew: number;
+  readonly rotateAuthority?: string;
+}
+
+export const certs: Command<[string], CertsOptions> = {
   name: 'certs',
   usage: '<directory>',
   summary: 'create the authorities and certificates of a cluster, and renew those that expire soon',
-  completes: 'none',
   options(parser) {
     parser
       .option(
@@ -49,10 +58,8 @@ export const certs: Command = {
         RENEW_DAYS,
       );
   },
-  async run(invocation, args, options) {
-    const directory = requiredArgument(args, 0);
-    const days = numberOption(options, 'days') ?? VALIDITY_DAYS;
-    const renewDays = numberOption(options, 'renew') ?? RENEW_DAYS;
+  async run(invocation, [directory], options) {
+    const { days, renew: renewDays, rotateAuthority } = options;
     if (days < 1 || days > AUTHORITY_DAYS) {
       throw new UsageError(`--days ${days}: expected 1 to ${AUTHORITY_DAYS} days`);
     }
@@ -61,11 +68,8 @@ export const certs: Command = {
       await import('../../../../runtime/tls/authority/index.js');
     const validity = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
     const store = new CertificateDirectory(directory, validity);
-    const { rotateAuthority } = options;
-    if (
-      rotateAuthority !== undefined &&
-      ['nodes', 'proxies', 'clients'].some((name) => name in options)
-    ) {
+    const namesProcesses = ['nodes', 'proxies', 'clients'].some((name) => name in options);
+    if (rotateAuthority !== undefined && namesProcesses) {
       throw new UsageError(
         '--rotate-authority adds no certificates; do that in a command of its own',
       );
@@ -79,7 +83,7 @@ export const certs: Command = {
     const hint = `copy the directory of each process to its host, and set TLS_DIR to it; keep ${directory}/authorities secret`;
     try {
       return await whileLocked(directory, async () => {
-        if (typeof rotateAuthority === 'string') return rotate(invocation, store, rotateAuthority);
+        if (rotateAuthority !== undefined) return rotate(invocation, store, rotateAuthority);
         printCertificates(invocation, await store.ensure(mergeProcesses(store, given)), hint);
         return ExitCode.ok;
       });
@@ -145,20 +149,16 @@ function mergeProcesses(store: CertificateDirectory, given: readonly Process[]):
   return all;
 }
 
-function parseProcesses(options: Options): Process[] {
+function parseProcesses({ nodes, proxies, clients }: CertsOptions): Process[] {
+  const split = (list?: string): string[] => list?.split(',').map((each) => each.trim()) ?? [];
   return [
-    ...splitList(options, 'nodes').map(parseNode),
-    ...splitList(options, 'proxies').map(parseProxy),
-    ...splitList(options, 'clients').map(parseClient),
+    ...split(nodes).map(parseNode),
+    ...split(proxies).map(parseProxy),
+    ...split(clients).map(parseClient),
   ];
 }
 
-function splitList(options: Options, name: string): string[] {
-  const text = options[name];
-  return typeof text === 'string' ? text.split(',').map((each) => each.trim()) : [];
-}
-
-const NAME = /^[\p{L}\p{N}][\p{L}\p{N}._-]{0,39}$/u;
+const isName = (text: string): boolean => nodeName.parse(text) !== null;
 const HOST = /^[a-z0-9:]([a-z0-9.:_-]{0,252}[a-z0-9:])?$/i;
 
 function parseNode(text: string): Process {
@@ -176,7 +176,7 @@ function parseProxy(text: string): Process {
 }
 
 function parseClient(name: string): Process {
-  if (!NAME.test(name))
+  if (!isName(name))
     throw new UsageError(
       `"${name}": expected a name of letters, digits, dots, underscores and dashes`,
     );
@@ -184,12 +184,9 @@ function parseClient(name: string): Process {
 }
 
 /** Parses `name@host1+host2`. The list of hosts is empty if the text is not valid. */
-function parseNameAndHosts(text: string): {
-  readonly name: string;
-  readonly hosts: readonly string[];
-} {
+function parseNameAndHosts(text: string): Pick<Process, 'name' | 'hosts'> {
   const [, name = '', list = ''] = /^([^@]+)@(.+)$/.exec(text) ?? [];
   const hosts = list.split('+');
-  const isValid = NAME.test(name) && hosts.every((host) => HOST.test(host));
+  const isValid = isName(name) && hosts.every((host) => HOST.test(host));
   return { name, hosts: isValid ? hosts : [] };
 }

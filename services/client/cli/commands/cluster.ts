@@ -11,6 +11,7 @@ import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/
 import { printableRelease } from '../../../../core/session/versions.js';
 import type { Invocation } from '../invocation.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
+import { findNodeName } from '../cluster/status-client.js';
 import { ExitCode, exitCodeForError, exitCodeForHealth } from '../exit-code.js';
 import { formatTable, type Printer } from '../output/printer.js';
 import type { Command } from '../command.js';
@@ -55,7 +56,7 @@ export const cluster = clusterCommand();
  */
 export function clusterCommand(
   withProcess: (node: NodeView) => NodeView = (node) => node,
-): Command {
+): Command<[], { watch?: true }> {
   const readStatus = async (invocation: Invocation): Promise<ClusterView> => {
     const status = await fillInNames(invocation, await invocation.status());
     return { ...status, nodes: status.nodes.map(withProcess) };
@@ -67,12 +68,11 @@ export function clusterCommand(
     summary:
       'show the role, health, log and address of each node; exit code 0 if all are healthy, otherwise 5 to 7',
     example: ['cluster', 'show the nodes, and which one leads'],
-    completes: 'none',
     options(parser) {
       parser.option('-w, --watch', 'refresh the table until you press Ctrl+C');
     },
     async run(invocation, _args, options) {
-      if (options['watch'] !== true) return printStatus(invocation, await readStatus(invocation));
+      if (options.watch !== true) return printStatus(invocation, await readStatus(invocation));
       while (!invocation.signal.aborted) {
         const response = await readStatus(invocation);
         if (invocation.print.isInteractive) invocation.cli.stdout.write(CLEAR_SCREEN);
@@ -217,14 +217,14 @@ function dataLines(view: ClusterView): readonly string[] {
 }
 
 /** Explains the election timeouts of the nodes, and how long the last failover took. */
-function failoverLines({ nodes, lastFailover }: ClusterView): readonly string[] {
+function failoverLines(view: ClusterView): readonly string[] {
+  const { nodes, lastFailover } = view;
   const timeouts = nodes.flatMap(({ state, problem }) =>
     state?.timeout === undefined || problem === 'silent'
       ? []
       : [{ name: state.name, isLeader: state.leader === state.nodeId, timeout: state.timeout }],
   );
-  const findName = (id: number): string =>
-    nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
+  const findName = (id: number): string => findNodeName(view, id);
   const failovers = lastFailover === undefined ? [] : [explainFailover(lastFailover, findName)];
   return [...explainTimeouts(timeouts), ...failovers].flatMap(({ summary, details }) =>
     details === '' ? [summary] : [summary, `  ${details}`],

@@ -5,17 +5,15 @@
 import { Command as Parser } from 'commander';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { addGlobalOptions, OUTPUT_FORMATS } from '../settings.js';
-import { requiredArgument, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
 /** Creates the command. `commands` is a function because the list contains this command too. */
-export function completionCommand(commands: () => readonly Command[]): Command {
+export function completionCommand(commands: () => readonly Command[]): Command<[string]> {
   return {
     name: 'completion',
     usage: '<shell>',
     summary: 'print the completion script for bash or zsh: source <(relevo completion bash)',
-    completes: 'none',
-    run({ print }, args) {
-      const shell = requiredArgument(args, 0);
+    run({ print }, [shell]) {
       if (shell === 'bash') print.line(bashScript(commands()));
       else if (shell === 'zsh')
         print.line(`autoload -Uz bashcompinit\nbashcompinit\n${bashScript(commands())}`);

@@ -2,10 +2,10 @@
 import type { KeySelector } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { optionalArgument, type Options, type Command } from '../command.js';
+import type { Command } from '../command.js';
 import { reportWritten, reportMissing } from '../output/results.js';
 
-export const del: Command = {
+export const del: Command<[string?], { prefix?: string }> = {
   name: 'del',
   aliases: ['delete'],
   usage: '[key]',
@@ -15,9 +15,8 @@ export const del: Command = {
   options(parser) {
     parser.option('--prefix <prefix>', 'delete all keys that start with this text');
   },
-  async run(invocation, args, options) {
-    const argument = optionalArgument(args, 0);
-    const { selector, name } = parseSelector(invocation, argument, options);
+  async run(invocation, [key], { prefix }) {
+    const { selector, name } = parseSelector(invocation, key, prefix);
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
     const result = await client.delete(selector, invocation.writeOptions());
@@ -36,10 +35,9 @@ export const del: Command = {
 function parseSelector(
   invocation: Invocation,
   key: string | undefined,
-  options: Options,
+  prefix: string | undefined,
 ): { selector: KeySelector; name: string } {
-  const { prefix } = options;
-  if (typeof prefix === 'string' && key === undefined) {
+  if (prefix !== undefined && key === undefined) {
     // An empty prefix would delete all keys. In a script, this may be just a variable that was not set.
     if (prefix === '')
       throw new UsageError('an empty --prefix would delete all keys; give a prefix');

@@ -23,6 +23,7 @@ import {
   checkIdentity,
   combineNodeViews,
   type Answer,
+  type ExpectedCluster,
 } from '../doctor/cluster.js';
 import { checkDisk } from '../doctor/disk.js';
 import {
@@ -35,18 +36,19 @@ import {
 import { checkReachability, type Target } from '../doctor/reachability.js';
 import { ExitCode, exitCodeForHealth, UsageError } from '../exit-code.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
-import type { Options, Command } from '../command.js';
+import type { Command } from '../command.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
 const NODE_MAJOR_MIN = 20;
 const STATUS_TIMEOUT_MS = 3_000;
 
-export const doctor: Command = {
+type DoctorOptions = Partial<Record<'as' | 'endpoints' | 'node', string>>;
+
+export const doctor: Command<[], DoctorOptions> = {
   name: 'doctor',
   usage: '',
   summary:
     'check this host, its connections and the cluster for problems; exit code 5 to 7 for unhealthy nodes, 3 if nothing answers, 1 for other problems',
-  completes: 'none',
   options(parser) {
     parser.option(
       '--as <role>',
@@ -68,10 +70,9 @@ export const doctor: Command = {
   },
 };
 
-function chooseRole({ cli, settings }: Invocation, options: Options): HostRole {
-  const given = options['as'] as string | undefined;
+function chooseRole({ cli, settings }: Invocation, options: DoctorOptions): HostRole {
+  const { as: given, endpoints, node } = options;
   if (given === undefined) {
-    const { endpoints, node } = options;
     const hasExplicitTarget = (endpoints ?? node ?? settings.clusterId ?? null) !== null;
     return hasExplicitTarget ? 'client' : hostRole(cli.environment, cli.directory);
   }
@@ -86,10 +87,7 @@ interface Host {
   /** The `host:port` of each target, in the same order. */
   readonly addresses: readonly string[];
   /** The cluster that the settings describe. It is null for a client, which knows only endpoints. */
-  readonly expected: {
-    readonly clusterName: string;
-    readonly nodes: readonly NodeAddress[];
-  } | null;
+  readonly expected: ExpectedCluster | null;
   /** The id or the name that the cluster must have, or null for any cluster. */
   readonly clusterId: string | null;
   /** The TLS settings of each kind of connection, or the error that they caused. */

@@ -8,19 +8,19 @@ import { findLeader } from '../cluster/status-client.js';
 import { listDataFiles, type DataFile } from '../files/data-files.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkReadable } from '../files/data-directory.js';
-import { requiredArgument, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
 const SHA256_DIGITS = 16;
 const PREVIEW_COLUMNS_MIN = 20;
 
-export const files: Command = {
+export const files: Command<[string]> = {
   name: 'files',
   usage: '<node>',
   summary:
     'list the files of a node with size, sha256 and first line; give its name or its data directory',
   completes: 'node',
-  async run(invocation, args) {
-    const directory = await resolveDirectory(invocation, requiredArgument(args, 0));
+  async run(invocation, [node]) {
+    const directory = await resolveDirectory(invocation, node);
     checkReadable(directory);
     const found = await listDataFiles(directory);
     const { print } = invocation;
@@ -64,9 +64,7 @@ async function resolveDirectory(invocation: Invocation, argument: string): Promi
   )?.state;
   const found = named ?? (argument === 'leader' ? findLeader(response) : null);
   if (found === null) {
-    const names = nodes
-      .flatMap(({ state }) => (state === undefined ? [] : [state.name]))
-      .join(', ');
+    const names = nodes.flatMap(({ state }) => state?.name ?? []).join(', ');
     throw new UsageError(
       `there is no node "${argument}"; the nodes are ${names}; you can also give a directory`,
     );

@@ -4,10 +4,10 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { parseWholeNumber } from '../option-values.js';
-import { numberOption, requiredArgument, type Command } from '../command.js';
+import type { Command } from '../command.js';
 import { pairJson, reportMissing } from '../output/results.js';
 
-export const get: Command = {
+export const get: Command<[string], { rev?: number; minRev?: number }> = {
   name: 'get',
   usage: '<key>',
   summary: 'read a value; exit code 1 if the key does not exist',
@@ -23,17 +23,11 @@ export const get: Command = {
         parseWholeNumber,
       );
   },
-  async run(invocation, args, options) {
-    const argument = requiredArgument(args, 0);
+  async run(invocation, [argument], { rev: revision = 0, minRev: minRevision = 0 }) {
     const key = invocation.key(argument);
     const client = await invocation.client();
-    const revision = numberOption(options, 'rev');
-    const minRevision = numberOption(options, 'minRev');
-    const { pair, ...metadata } = await client.getWithMeta(key, {
-      ...invocation.readOptions(),
-      ...(revision === undefined ? {} : { revision }),
-      ...(minRevision === undefined ? {} : { minRevision }),
-    });
+    const options = { ...invocation.readOptions(), revision, minRevision };
+    const { pair, ...metadata } = await client.getWithMeta(key, options);
     if (pair === null) return reportMissing(invocation, argument);
     if (invocation.print.isJson)
       invocation.print.json({ found: true, ...pairJson(pair), ...metadata });

@@ -6,12 +6,12 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { parseWholeNumber } from '../option-values.js';
-import { numberOption, requiredArgument, type Command } from '../command.js';
+import type { Command } from '../command.js';
 import { changeJson } from '../output/results.js';
 
 const DEFAULT_LIMIT = 100;
 
-export const history: Command = {
+export const history: Command<[string], { limit?: number }> = {
   name: 'history',
   usage: '<key>',
   summary: 'show the changes of a key, the newest last; exit code 1 if there are none',
@@ -25,10 +25,8 @@ export const history: Command = {
       parseWholeNumber,
     );
   },
-  async run(invocation, args, options) {
-    const argument = requiredArgument(args, 0);
+  async run(invocation, [argument], { limit = DEFAULT_LIMIT }) {
     const key = invocation.key(argument);
-    const limit = numberOption(options, 'limit') ?? DEFAULT_LIMIT;
     const client = await invocation.client();
     const result = await client.history(key, { ...invocation.callOptions(), limit });
     report(invocation, result);

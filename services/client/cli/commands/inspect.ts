@@ -28,7 +28,7 @@ import { followLog } from '../inspect/follow-log.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { formatTable, type Printer } from '../output/printer.js';
 import { parseWholeNumber } from '../option-values.js';
-import { variadicArgument, numberOption, type Options, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
 const DEFAULT_ENTRY_COUNT = 10;
 
@@ -38,12 +38,19 @@ const STATE_LEGEND: Readonly<Record<Exclude<EntryStatus, 'committed'>, string>> 
   unconfirmed: 'the entry may not be synced to disk, so a crash could lose it',
 };
 
-export const inspect: Command = {
+interface InspectOptions {
+  readonly follow?: true;
+  readonly cluster?: true;
+  readonly json?: true;
+  readonly entries: number;
+  readonly snapshot?: true;
+}
+
+export const inspect: Command<[string[]], InspectOptions> = {
   name: 'inspect',
   usage: '[directories...]',
   summary:
     'show the log of a data directory (default: DATA_DIR), or compare nodes; exit code 1 if one is damaged or they differ',
-  completes: 'none',
   options(parser) {
     parser
       .option('-f, --follow', 'show new log entries as they are written, until you press Ctrl+C')
@@ -68,39 +75,30 @@ export const inspect: Command = {
         ]),
       );
   },
-  async run(invocation, args, options) {
-    const paths = variadicArgument(args, 0);
-    const isJson = options['json'] === true || invocation.print.isJson;
-    if (options['cluster'] === true) {
+  async run(invocation, [paths], options) {
+    const isJson = options.json === true || invocation.print.isJson;
+    if (options.cluster === true) {
       if (paths.length > 0)
         throw new UsageError('--cluster asks the nodes, and takes no directory');
       return compareNodes(invocation, isJson);
     }
     const names = paths.length > 0 ? paths : findLocalDirectories(invocation.cli);
-    if (options['follow'] !== true) return printDirectories(invocation, names, options, isJson);
+    if (options.follow !== true) return printDirectories(invocation, names, options, isJson);
     const [name = '', ...others] = names;
     if (others.length > 0) {
       throw new UsageError(`--follow takes one directory, such as: inspect --follow ${name}`);
     }
-    return followLog(
-      invocation,
-      name,
-      numberOption(options, 'entries') ?? DEFAULT_ENTRY_COUNT,
-      isJson,
-    );
+    return followLog(invocation, name, options.entries, isJson);
   },
 };
 
 function printDirectories(
   invocation: Invocation,
   names: readonly string[],
-  options: Options,
+  options: InspectOptions,
   isJson: boolean,
 ): ExitCode {
-  const directories = names.map((name): NamedInspection => ({
-    name,
-    inspection: inspectDirectory(name),
-  }));
+  const directories = names.map((name) => ({ name, inspection: inspectDirectory(name) }));
   const comparison = directories.length > 1 ? compare(directories) : null;
   const { print } = invocation;
   if (isJson) {
@@ -114,21 +112,15 @@ function printDirectories(
     for (const directory of directories) printDirectory(invocation, directory, options);
     if (comparison !== null) printComparison(print, comparison);
   }
-  return isConsistent(directories, comparison) ? ExitCode.ok : ExitCode.negative;
-}
-
-function isConsistent(
-  directories: readonly NamedInspection[],
-  comparison: Comparison | null,
-): boolean {
-  const refused = directories.some(({ inspection }) => inspection.verdict.code === 'refused');
-  return !refused && (comparison === null || comparison.differences.length === 0);
+  const isDamaged = directories.some(({ inspection }) => inspection.verdict.code === 'refused');
+  const hasDifferences = comparison !== null && comparison.differences.length > 0;
+  return isDamaged || hasDifferences ? ExitCode.negative : ExitCode.ok;
 }
 
 function printDirectory(
   invocation: Invocation,
   { name, inspection }: NamedInspection,
-  options: Options,
+  options: InspectOptions,
 ): void {
   const { print } = invocation;
   const { verdict } = inspection;
@@ -136,8 +128,8 @@ function printDirectory(
   const rows = [...identityRows(inspection), ...logRows(inspection), ...snapshotRows(inspection)];
   rows.push(['keys', `${KEYS}, ${describeKeysFile(name)}`]);
   for (const [title, text] of rows) print.line(`  ${title.padEnd(11)}${text}`);
-  printEntries(print, inspection, numberOption(options, 'entries') ?? DEFAULT_ENTRY_COUNT);
-  if (options['snapshot'] !== true) return;
+  printEntries(print, inspection, options.entries);
+  if (options.snapshot !== true) return;
   const newest = inspection.snapshots.find(({ fault }) => fault === null);
   print.line(newest === undefined ? '  there is no snapshot yet' : `  lines of ${newest.path}:`);
   if (newest === undefined) return;

@@ -7,7 +7,6 @@ export const leader: Command = {
   name: 'leader',
   usage: '',
   summary: 'show the name, address and term of the node that leads; exit code 7 if there is none',
-  completes: 'none',
   async run(invocation) {
     const { nodes, health } = await invocation.status();
     // A deposed leader may still claim the role, so the highest term decides.

@@ -1,13 +1,18 @@
 /** `relevo lease` grants, renews, revokes and lists leases. A lease is a time to live that several keys can share. */
-import { RelevoError, type LeaseId } from '../../index.js';
+import { hasCode, type LeaseId } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 import { parseLeaseId, parseSeconds } from '../option-values.js';
-import { leaseOption, type Options } from '../command.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 import { reportWritten } from '../output/results.js';
+
+interface Options {
+  readonly id?: LeaseId;
+  readonly once?: true;
+  readonly keys?: true;
+}
 
 type Action = (invocation: Invocation, argument: string, options: Options) => Promise<ExitCode>;
 
@@ -23,7 +28,7 @@ export const lease = withSubcommands(
   'lease',
   'manage leases, whose keys are deleted when their time to live ends',
   ACTIONS,
-  (run, { invocation, words: [argument = ''], options }) => run(invocation, argument, options),
+  runAction,
   {
     options: (parser) =>
       parser
@@ -43,18 +48,25 @@ For a single key, this is enough: set KEY VALUE --ttl 30s`,
   },
 );
 
-async function grant(
+/** If the lease has ended, that is a negative answer (exit code 1) and not a usage error. */
+async function runAction(
+  run: Action,
   invocation: Invocation,
-  argument: string,
+  [argument = '']: string[],
   options: Options,
 ): Promise<ExitCode> {
+  try {
+    return await run(invocation, argument, options);
+  } catch (error) {
+    if (!hasCode(error, 'lease-not-found')) throw error;
+    return reportMissingLease(invocation, parseId(argument));
+  }
+}
+
+async function grant(invocation: Invocation, argument: string, { id }: Options): Promise<ExitCode> {
   const ttl = parseTtl(argument);
-  const id = leaseOption(options, 'id');
   const client = await invocation.client();
-  const granted = await client.lease.grant(ttl, {
-    ...invocation.writeOptions(),
-    ...(id === undefined ? {} : { lease: id }),
-  });
+  const granted = await client.lease.grant(ttl, { ...invocation.writeOptions(), lease: id ?? 0 });
   const { print } = invocation;
   const { lease: grantedId, requestId } = granted;
   if (print.isJson) print.json({ ok: true, lease: grantedId, ttl: granted.ttl, requestId });
@@ -68,10 +80,9 @@ async function revoke(invocation: Invocation, argument: string): Promise<ExitCod
   const id = parseId(argument);
   const client = await invocation.client();
   const startedMs = invocation.cli.now();
-  return catchMissingLease(invocation, id, async () => {
-    const result = await client.lease.revoke(id, invocation.writeOptions());
-    reportWritten(invocation, 'OK', result, startedMs);
-  });
+  const result = await client.lease.revoke(id, invocation.writeOptions());
+  reportWritten(invocation, 'OK', result, startedMs);
+  return ExitCode.ok;
 }
 
 async function keepAlive(
@@ -81,12 +92,10 @@ async function keepAlive(
 ): Promise<ExitCode> {
   const id = parseId(argument);
   const client = await invocation.client();
-  const code = await catchMissingLease(invocation, id, async () => {
-    const ttl = await client.lease.keepAliveOnce(id, invocation.callOptions());
-    if (invocation.print.isJson) invocation.print.json({ ok: true, lease: id, ttl });
-    else invocation.print.line(`lease ${id} lives for ${ttl} s`);
-  });
-  if (code !== ExitCode.ok || options['once'] === true) return code;
+  const ttl = await client.lease.keepAliveOnce(id, invocation.callOptions());
+  if (invocation.print.isJson) invocation.print.json({ ok: true, lease: id, ttl });
+  else invocation.print.line(`lease ${id} lives for ${ttl} s`);
+  if (options.once === true) return ExitCode.ok;
   const renewal = client.lease.keepAlive(id);
   const stop = (): void => renewal.stop();
   invocation.signal.addEventListener('abort', stop, { once: true });
@@ -94,7 +103,7 @@ async function keepAlive(
   const failure = await renewal.ended;
   invocation.signal.removeEventListener('abort', stop);
   if (failure === null) return ExitCode.interrupted;
-  return catchMissingLease(invocation, id, () => Promise.reject(failure));
+  throw failure;
 }
 
 async function timetolive(
@@ -106,14 +115,14 @@ async function timetolive(
   const client = await invocation.client();
   const found = await client.lease.timeToLive(id, {
     ...invocation.callOptions(),
-    keys: options['keys'] === true,
+    keys: options.keys === true,
   });
   if (found === null) return reportMissingLease(invocation, id);
   const { print } = invocation;
   const { ttl, grantedTtl, keys } = found;
   if (print.isJson) {
     const keysJson =
-      options['keys'] === true ? { keys: keys.map((key) => bytesJson('key', key)) } : {};
+      options.keys === true ? { keys: keys.map((key) => bytesJson('key', key)) } : {};
     print.json({ found: true, lease: id, ttl, grantedTtl, ...keysJson });
     return ExitCode.ok;
   }
@@ -129,22 +138,6 @@ async function listLeases(invocation: Invocation): Promise<ExitCode> {
   if (invocation.print.isJson) invocation.print.json({ leases });
   else invocation.print.table(['LEASE', 'TIME'], rows);
   return ExitCode.ok;
-}
-
-/** Runs `work`. If the lease has ended, that is a negative answer (exit code 1) and not a usage error. */
-async function catchMissingLease(
-  invocation: Invocation,
-  id: LeaseId,
-  work: () => Promise<void>,
-): Promise<ExitCode> {
-  try {
-    await work();
-    return ExitCode.ok;
-  } catch (error) {
-    if (error instanceof RelevoError && error.code === 'lease-not-found')
-      return reportMissingLease(invocation, id);
-    throw error;
-  }
 }
 
 function reportMissingLease({ print }: Invocation, id: LeaseId): ExitCode {

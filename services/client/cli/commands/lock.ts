@@ -11,23 +11,15 @@ import type { Invocation } from '../invocation.js';
 import { Job } from '../lock/job.js';
 import { pairJson } from '../output/results.js';
 import { parseSeconds } from '../option-values.js';
-import {
-  variadicArgument,
-  numberOption,
-  optionalArgument,
-  requiredArgument,
-  type Options,
-  type Command,
-} from '../command.js';
+import type { Command } from '../command.js';
 
 const TTL_HELP = 'if this command dies, the next candidate wins after this time (default: 10s)';
 const RELEASE_TIMEOUT_MS = 2_000;
 
-export const lock: Command = {
+export const lock: Command<[string, string[]], { ttl?: number; try?: true }> = {
   name: 'lock',
   usage: '<name> [program...]',
   summary: 'wait for a lock, and hold it while a program runs, or until you press Ctrl+C',
-  completes: 'none',
   options(parser) {
     parser
       .option('--ttl <time>', TTL_HELP, parseSeconds)
@@ -47,35 +39,34 @@ protects. The program gets RELEVO_LOCK_KEY and RELEVO_LOCK_REVISION. The system
 that it writes to must refuse a lower revision than it has seen.`,
       );
   },
-  async run(invocation, args, options) {
-    const name = requireName(requiredArgument(args, 0));
+  async run(invocation, [name, program], options) {
+    requireName(name);
     const client = await invocation.client();
-    const settings = lockOptions(invocation, options);
-    const ownership = await (options['try'] === true
+    const settings = lockOptions(invocation, options.ttl);
+    const ownership = await (options.try === true
       ? client.tryLock(name, settings)
       : client.lock(name, settings));
-    if (ownership !== null) return hold(invocation, ownership, variadicArgument(args, 1));
+    if (ownership !== null) return hold(invocation, ownership, program);
     invocation.print.note(`somebody else holds ${name}`);
     return ExitCode.negative;
   },
 };
 
-export const elect: Command = {
+export const elect: Command<[string, string?], { ttl?: number }> = {
   name: 'elect',
   usage: '<name> [value]',
   summary:
     'campaign with a value, and lead until you press Ctrl+C; without a value, show each leader',
-  completes: 'none',
   options(parser) {
     parser.option('--ttl <time>', TTL_HELP, parseSeconds);
   },
-  async run(invocation, args, options) {
-    const [name, value] = [requireName(requiredArgument(args, 0)), optionalArgument(args, 1)];
+  async run(invocation, [name, value], { ttl }) {
+    requireName(name);
     const election = (await invocation.client()).election(name);
     if (value !== undefined) {
       const leadership = await election.campaign(
         await invocation.value(value),
-        lockOptions(invocation, options),
+        lockOptions(invocation, ttl),
       );
       return hold(invocation, leadership, []);
     }
@@ -89,13 +80,11 @@ export const elect: Command = {
   },
 };
 
-function requireName(argument: string): string {
-  if (argument === '') throw new UsageError('the name is empty');
-  return argument;
+function requireName(name: string): void {
+  if (name === '') throw new UsageError('the name is empty');
 }
 
-function lockOptions({ signal, settings }: Invocation, options: Options): LockOptions {
-  const ttl = numberOption(options, 'ttl');
+function lockOptions({ signal, settings }: Invocation, ttl: number | undefined): LockOptions {
   const { isTimeoutGiven, timeoutMs } = settings;
   return { signal, ...(ttl !== undefined && { ttl }), ...(isTimeoutGiven && { timeoutMs }) };
 }

@@ -3,20 +3,21 @@
  * size.
  */
 import { Option } from 'commander';
-import type { Pair, RangeOptions } from '../../index.js';
-import { formatBytes } from '../output/bytes.js';
+import { endOfPrefix } from '../../index.js';
+import type { Pair, RangeOptions, RangeResult, RelevoClient } from '../../index.js';
+import { formatBytes, keyAfter } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { readPages } from '../paged-range.js';
 import { bytesJson } from '../../library/results.js';
 import { pairJson } from '../output/results.js';
 import { parseWholeNumber } from '../option-values.js';
-import { numberOption, optionalArgument, type Options, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
 const COLUMNS = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
+const PAGE_SIZE = 1_000;
 const LINE_FEED = new Uint8Array([0x0a]);
 
-export const ls: Command = {
+export const ls: Command<[string?], { limit?: number; keys?: true; count?: true; rev?: number }> = {
   name: 'ls',
   aliases: ['list'],
   usage: '[prefix]',
@@ -31,17 +32,11 @@ export const ls: Command = {
       .addOption(new Option('--count', 'show only the number of keys').conflicts('limit'))
       .option('--rev <revision>', 'read the keys at this revision', parseWholeNumber);
   },
-  async run(invocation, args, options) {
-    const prefix = invocation.key(optionalArgument(args, 0) ?? '');
-    const revision = numberOption(options, 'rev');
-    const keysOnly = options['keys'] === true;
-    const range: RangeOptions = {
-      ...invocation.readOptions(),
-      keysOnly,
-      ...(revision === undefined ? {} : { revision }),
-    };
-    if (options['count'] === true) await reportCount(invocation, prefix, range);
-    else await reportPairs(invocation, prefix, range, options);
+  async run(invocation, [argument = ''], { limit = 0, keys = false, count = false, rev = 0 }) {
+    const prefix = invocation.key(argument);
+    const range = { ...invocation.readOptions(), keysOnly: keys, revision: rev };
+    if (count) await reportCount(invocation, prefix, range);
+    else await reportPairs(invocation, prefix, range, limit);
     return ExitCode.ok;
   },
 };
@@ -52,8 +47,7 @@ async function reportCount(
   range: RangeOptions,
 ): Promise<void> {
   const client = await invocation.client();
-  const selector = prefix.length === 0 ? { all: true as const } : { prefix };
-  const { count, revision } = await client.range(selector, { ...range, countOnly: true });
+  const { count, revision } = await client.range({ prefix }, { ...range, countOnly: true });
   const { print } = invocation;
   if (print.isJson) print.json({ count, revision });
   else print.line(String(count));
@@ -64,7 +58,7 @@ async function reportPairs(
   invocation: Invocation,
   prefix: Uint8Array,
   range: RangeOptions,
-  options: Options,
+  limit: number,
 ): Promise<void> {
   const { print } = invocation;
   const keysOnly = range.keysOnly === true;
@@ -72,7 +66,6 @@ async function reportPairs(
   const collected: Pair[] = [];
   let count: number | null = null;
   let revision = 0;
-  const limit = numberOption(options, 'limit') ?? 0;
   for await (const page of readPages(await invocation.client(), prefix, limit, range)) {
     count ??= page.count;
     revision = page.revision;
@@ -103,11 +96,30 @@ function reportTotal({ print }: Invocation, listed: number, count: number, revis
   print.line(print.colors.dim(`${keys} at rev ${revision}${first}`));
 }
 
-function pairRow(pair: Pair): readonly string[] {
-  return [
-    formatBytes(pair.key),
-    formatBytes(pair.value),
-    String(pair.modRevision),
-    String(pair.version),
-  ];
+function pairRow({ key, value, modRevision, version }: Pair): readonly string[] {
+  return [formatBytes(key), formatBytes(value), String(modRevision), String(version)];
+}
+
+/** Yields pages until it has `limit` pairs; 0 means no limit. There is at least one page, which may be empty. */
+async function* readPages(
+  client: RelevoClient,
+  prefix: Uint8Array,
+  limit: number,
+  options: RangeOptions,
+): AsyncGenerator<RangeResult> {
+  const end = endOfPrefix(prefix);
+  // The server refuses an empty key, so the smallest possible key stands for it.
+  let key = prefix.length === 0 ? new Uint8Array(1) : prefix;
+  let revision = options.revision ?? 0;
+  let remaining = limit;
+  for (;;) {
+    const size = limit === 0 ? PAGE_SIZE : Math.min(PAGE_SIZE, remaining);
+    const page = await client.range({ key, end }, { ...options, limit: size, revision });
+    if (revision === 0) revision = page.revision;
+    yield { ...page, revision };
+    remaining -= page.pairs.length;
+    const last = page.pairs.at(-1);
+    if (!page.more || last === undefined || (limit !== 0 && remaining <= 0)) return;
+    key = keyAfter(last.key);
+  }
 }

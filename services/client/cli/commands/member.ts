@@ -14,7 +14,6 @@ import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-c
 import { joinInstructions, resolveNewMember } from '../cluster/new-member.js';
 import { parseDurationMs } from '../option-values.js';
 import { findLeader, StatusUnavailable } from '../cluster/status-client.js';
-import { numberOption } from '../command.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 
 const DEFAULT_WAIT_MS = 600_000;
@@ -47,8 +46,8 @@ export const member = withSubcommands(
   'member',
   'show or change the members',
   ACTIONS,
-  async (run, { invocation, words: [node = '', address = ''], options }) => {
-    const waitMs = numberOption(options, 'wait') ?? DEFAULT_WAIT_MS;
+  async (run, invocation, [node = '', address = ''], options: { wait?: number }) => {
+    const waitMs = options.wait ?? DEFAULT_WAIT_MS;
     printMembers(invocation, await run(invocation, { node, address, waitMs }));
     return ExitCode.ok;
   },

@@ -12,7 +12,7 @@ import { Display, type Verdict } from '../probe/display.js';
 import { Probe, type Summary } from '../probe/run.js';
 import { libraryStore, type ProbeStore } from '../probe/store.js';
 import { parseSeconds, parseWholeNumber } from '../option-values.js';
-import { numberOption, type Options, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
 const WRITES_PER_SECOND = 20;
 const WRITES_PER_SECOND_MAX = 1_000;
@@ -42,12 +42,11 @@ Exit codes, also after Ctrl+C:
   1  a write failed, was lost, or was applied twice
   4  the cluster did not answer at the end, so the last writes are not checked`;
 
-export const probe: Command = {
+export const probe: Command<[], { prefix: string; rate: number; seconds?: number }> = {
   name: 'probe',
   usage: '',
   summary:
     'write continuously, and show what a failover does: the leader, each pause, and writes that fail, are lost, or are applied twice',
-  completes: 'none',
   options(parser) {
     parser
       .option('--seconds <number>', 'stop after this time (default: at Ctrl+C)', parseSeconds)
@@ -57,9 +56,9 @@ export const probe: Command = {
   },
   async run(invocation, _args, options) {
     // The random part keeps the keys of two probes apart.
-    const prefix = `${String(options['prefix'])}${randomBytes(4).toString('hex')}/`;
+    const prefix = `${options.prefix}${randomBytes(4).toString('hex')}/`;
     try {
-      return await runProbe(invocation, prefix, options);
+      return await runProbe(invocation, prefix, options.rate, options.seconds);
     } catch (error) {
       if (!(error instanceof RelevoError) || !/^permission.denied$/i.test(error.code)) throw error;
       throw new UsageError(
@@ -72,10 +71,9 @@ export const probe: Command = {
 async function runProbe(
   invocation: Invocation,
   prefix: string,
-  options: Options,
+  writesPerSecond: number,
+  durationSeconds: number | undefined,
 ): Promise<ExitCode> {
-  const writesPerSecond = numberOption(options, 'rate') ?? WRITES_PER_SECOND;
-  const durationSeconds = numberOption(options, 'seconds');
   const store = await openStore(invocation, prefix);
   const display = new Display(invocation);
   const stop = new AbortController();
@@ -131,13 +129,8 @@ async function openStore(invocation: Invocation, prefix: string): Promise<ProbeS
   }
 }
 
-function decideVerdict({
-  lost,
-  appliedTwice,
-  appliedAfterRefusal,
-  checked,
-  failed,
-}: Summary): Verdict {
+function decideVerdict(summary: Summary): Verdict {
+  const { lost, appliedTwice, appliedAfterRefusal, checked, failed } = summary;
   if (lost + appliedTwice + appliedAfterRefusal > 0) return 'broken';
   if (!checked) return 'unchecked';
   return failed > 0 ? 'failed' : 'ok';

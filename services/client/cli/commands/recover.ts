@@ -22,30 +22,26 @@ import { checkReadable } from '../files/data-directory.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { Progress } from '../output/progress.js';
 import { readSurvivor, type Survivor } from '../backup/survivor.js';
-import { optionalArgument, refuseExisting, requiredArgument, type Command } from '../command.js';
+import { refuseExisting, type Command } from '../command.js';
 
-export const recover: Command = {
+export const recover: Command<[string, string?], { newCluster?: true; force?: true }> = {
   name: 'recover',
   usage: '<directory> [file]',
   summary:
     'if a majority of the nodes is lost: show the data of a surviving node, make a new cluster from it, or write a backup',
-  completes: 'none',
   options(parser) {
     parser
       .option('--new-cluster', 'turn this node into a new cluster with one member')
       .option('--force', 'replace the file if it exists');
   },
-  async run(invocation, args, options) {
-    const directory = requiredArgument(args, 0);
-    const file = optionalArgument(args, 1);
-    if (file !== undefined) refuseExisting(file, options);
+  async run(invocation, [directory, file], { newCluster = false, force = false }) {
+    if (file !== undefined) refuseExisting(file, force);
     const read = (): Survivor => {
       const survivor = readSurvivor(directory, new Progress(invocation));
-      if (file !== undefined) writeBackup(survivor, file, options['force'] === true);
+      if (file !== undefined) writeBackup(survivor, file, force);
       return survivor;
     };
-    if (options['newCluster'] === true)
-      await replaceWithNewCluster(invocation, resolve(directory), read);
+    if (newCluster) await replaceWithNewCluster(invocation, resolve(directory), read);
     else {
       printSurvivor(invocation, directory, read());
       printNextStep(invocation, directory, file);
@@ -98,10 +94,8 @@ async function replaceWithNewCluster(
   directory: string,
   read: () => Survivor,
 ): Promise<void> {
-  const [newDirectory, oldCopy] = [
-    `${directory}.new-${process.pid}`,
-    `${directory}.before-recovery`,
-  ];
+  const newDirectory = `${directory}.new-${process.pid}`;
+  const oldCopy = `${directory}.before-recovery`;
   if (existsSync(oldCopy)) throw new UsageError(`${oldCopy} already exists; move it away`);
   checkReadable(directory);
   const { survivor, clusterId } = await whileLocked(directory, async () => {
@@ -144,14 +138,13 @@ function printSurvivor({ print }: Invocation, directory: string, survivor: Survi
   const { inspection, keys, revision, last, lastTerm } = survivor;
   const { committed, bad, base, verdict } = inspection;
   const beyond = Math.max(0, last - Math.max(committed, base));
-  const summary = { keys, revision, last, lastTerm, beyond };
   const refusal = verdict.code === 'refused' ? verdict.message : null;
   const damage = bad === null ? refusal : `${bad.path}, line ${bad.line}: ${bad.why}`;
   if (print.isJson) {
-    print.json({ directory, ...summary, damage });
+    print.json({ directory, keys, revision, last, lastTerm, beyond, damage });
     return;
   }
-  print.line(`${directory}: ${summary.keys} keys at revision ${summary.revision}`);
+  print.line(`${directory}: ${keys} keys at revision ${revision}`);
   print.line(`  its log ends with entry ${last} of term ${lastTerm}`);
   if (beyond > 0) {
     print.line(

@@ -17,8 +17,8 @@ import { checkSize, listOmissions } from '../backup/restore-checks.js';
 import type { Invocation } from '../invocation.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { Progress } from '../output/progress.js';
-import { toArgv } from '../settings.js';
-import { optionalArgument, requiredArgument, type Options, type Command } from '../command.js';
+import { toArgv, type Options } from '../settings.js';
+import type { Command } from '../command.js';
 
 /** Maps the options of this command to the flags of a node, so that the node's own loader checks them. */
 const NODE_FLAGS = {
@@ -29,12 +29,11 @@ const NODE_FLAGS = {
   dataDir: '--data-dir',
 } as const;
 
-export const restore: Command = {
+export const restore: Command<[string, string?], Options> = {
   name: 'restore',
   usage: '<file> [directory]',
   summary:
     'create the data directory of a node for a new cluster, from a backup, a data file of a node, or a snapshot of etcd',
-  completes: 'none',
   options(parser) {
     parser
       .option('--node-id <id>', 'id of the node (NODE_ID)')
@@ -51,9 +50,7 @@ export const restore: Command = {
       )
       .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
   },
-  async run(invocation, args, options) {
-    const file = requiredArgument(args, 0);
-    const directory = optionalArgument(args, 1);
+  async run(invocation, [file, directory], options) {
     const argv = [
       // This command opens no port, and may run on another machine than the node.
       '--plaintext=all',

@@ -11,7 +11,7 @@ import { AdminUnknown, findLeader } from '../cluster/status-client.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { parseDurationMs, parseWholeNumber } from '../option-values.js';
 import { findVersionConflict, findUpgradeConflict } from '../cluster/compatibility.js';
-import { numberOption, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
 const DEFAULT_WAIT_MS = 120_000;
 /** The next node waits until no node is more than this many log entries behind. */
@@ -28,12 +28,11 @@ const SAFE_WORD = /^(?:(?!-)[\p{L}\p{N}._:-]+|\[[\da-f:.]+\])$/iu;
 
 const LEADER = NodeRole.NODE_ROLE_LEADER;
 
-export const rolling: Command = {
+export const rolling: Command<[], RollingOptions> = {
   name: 'rolling',
   usage: '',
   summary:
     'run a command for one node at a time, followers first, so that no request fails; for an upgrade, use the relevo command of the new release',
-  completes: 'none',
   options(parser) {
     parser
       .requiredOption(
@@ -54,20 +53,15 @@ export const rolling: Command = {
       );
   },
   async run(invocation, _args, options) {
-    const template = String(options['run']);
-    const limits = {
-      lagMax: numberOption(options, 'maxLag') ?? DEFAULT_LAG_MAX,
-      waitMs: numberOption(options, 'wait') ?? DEFAULT_WAIT_MS,
-    };
-    await waitUntilHealthy(invocation, limits, 'before the first node');
+    await waitUntilHealthy(invocation, options, 'before the first node');
     await refuseIncompatible(invocation);
     // An unsafe name or host is refused before the first node is changed.
-    for (const node of await readStates(invocation)) expandTemplate(template, node);
+    for (const node of await readStates(invocation)) expandTemplate(options.run, node);
     const done = new Set<number>();
     for (;;) {
       const node = await chooseNextNode(invocation, done);
       if (node === null) break;
-      await restartNode(invocation, node, template, limits);
+      await restartNode(invocation, node, options);
       done.add(node.nodeId);
     }
     invocation.print.line(`done: ${done.size} nodes, and all are healthy`);
@@ -76,8 +70,10 @@ export const rolling: Command = {
 };
 
 interface RollingOptions {
-  readonly lagMax: number;
-  readonly waitMs: number;
+  readonly run: string;
+  readonly maxLag: number;
+  /** The time is in milliseconds. */
+  readonly wait: number;
 }
 
 /**
@@ -109,13 +105,12 @@ async function chooseNextNode(
 async function restartNode(
   invocation: Invocation,
   node: NodeState,
-  template: string,
-  limits: RollingOptions,
+  options: RollingOptions,
 ): Promise<void> {
   const { print } = invocation;
   const { name } = node;
   const startedMs = performance.now();
-  const shellCommand = expandTemplate(template, node);
+  const shellCommand = expandTemplate(options.run, node);
   if (node.role === LEADER) await transferLeadership(invocation, node);
   print.line(`${name}: ${shellCommand}`);
   const exit = await runShell(invocation, shellCommand);
@@ -126,7 +121,7 @@ async function restartNode(
     );
   }
   const wasRestarted = await waitForRestart(invocation, node);
-  await waitUntilHealthy(invocation, limits, `after ${name}`);
+  await waitUntilHealthy(invocation, options, `after ${name}`);
   // On a slow host, the new process may appear only after `waitForRestart` has given up.
   const restarted = wasRestarted || (await hasNewProcess(invocation, node));
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
@@ -212,12 +207,12 @@ function runShell(invocation: Invocation, shellCommand: string): Promise<number>
 /** Waits until every node is connected, healthy and up to date, and one node leads. */
 async function waitUntilHealthy(
   invocation: Invocation,
-  { lagMax, waitMs }: RollingOptions,
+  { maxLag, wait: waitMs }: RollingOptions,
   stage: string,
 ): Promise<void> {
   const deadline = performance.now() + waitMs;
   for (;;) {
-    const problem = await findProblem(invocation, lagMax);
+    const problem = await findProblem(invocation, maxLag);
     if (problem === null) return;
     if (invocation.signal.aborted) throw new Interrupted();
     if (performance.now() > deadline) {
@@ -230,7 +225,7 @@ async function waitUntilHealthy(
 }
 
 /** Returns why the next node must still wait, or null if the cluster is ready for it. */
-async function findProblem(invocation: Invocation, lagMax: number): Promise<string | null> {
+async function findProblem(invocation: Invocation, maxLag: number): Promise<string | null> {
   const response = await invocation.status().catch((error: unknown) => String(error));
   if (typeof response === 'string') return response;
   const { nodes, health } = response;
@@ -242,7 +237,7 @@ async function findProblem(invocation: Invocation, lagMax: number): Promise<stri
   const conflict = findVersionConflict(states);
   if (conflict !== null) return `two nodes have incompatible releases: ${conflict}`;
   const committed = Math.max(...states.map(({ commitIndex }) => commitIndex));
-  const behind = states.find(({ appliedIndex }) => committed - appliedIndex > lagMax);
+  const behind = states.find(({ appliedIndex }) => committed - appliedIndex > maxLag);
   return behind === undefined
     ? null
     : `${behind.name} is ${committed - behind.appliedIndex} entries behind`;

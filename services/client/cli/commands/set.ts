@@ -1,16 +1,11 @@
 /** `relevo set` writes one key, optionally with a time to live or a lease. */
+import type { LeaseId } from '../../index.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseLeaseId, parseSeconds } from '../option-values.js';
-import {
-  leaseOption,
-  numberOption,
-  requiredArgument,
-  VALUES_HELP,
-  type Command,
-} from '../command.js';
+import { VALUES_HELP, type Command } from '../command.js';
 import { reportWritten } from '../output/results.js';
 
-export const set: Command = {
+export const set: Command<[string, string], { ttl?: number; lease?: LeaseId }> = {
   name: 'set',
   aliases: ['put'],
   usage: '<key> <value>',
@@ -24,12 +19,11 @@ export const set: Command = {
       .option('--lease <id>', 'delete the key when this lease ends (see: lease)', parseLeaseId)
       .addHelpText('after', VALUES_HELP);
   },
-  async run(invocation, args, options) {
-    const key = invocation.key(requiredArgument(args, 0));
-    const value = await invocation.value(requiredArgument(args, 1));
+  async run(invocation, [keyArgument, valueArgument], { ttl, lease }) {
+    const key = invocation.key(keyArgument);
+    const value = await invocation.value(valueArgument);
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
-    const [ttl, lease] = [numberOption(options, 'ttl'), leaseOption(options, 'lease')];
     if (ttl !== undefined && (lease !== undefined || invocation.settings.requestId !== null)) {
       throw new UsageError(
         '--ttl grants a new lease, so it cannot be combined with --lease or --request-id',
@@ -40,14 +34,7 @@ export const set: Command = {
       ...(ttl === undefined ? {} : { ttl }),
       ...(lease === undefined ? {} : { lease }),
     });
-    const attachedLease = result.lease ?? lease;
-    reportWritten(
-      invocation,
-      'OK',
-      result,
-      startedMs,
-      attachedLease === undefined ? {} : { lease: attachedLease },
-    );
+    reportWritten(invocation, 'OK', result, startedMs, { lease: result.lease ?? lease });
     return ExitCode.ok;
   },
 };

@@ -3,46 +3,30 @@
  * section 3.10), for example before maintenance of the leader's host.
  */
 import type { ClusterResponse } from '../../../../proto/generated/relevo/v1/admin.js';
-import type { Invocation } from '../invocation.js';
+import { findNodeName } from '../cluster/status-client.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { optionalArgument, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
-export const transfer: Command = {
+export const transfer: Command<[string?]> = {
   name: 'transfer',
   usage: '[name]',
   summary:
     'transfer the leadership to a node, or to the one with the newest log; exit code 1 if that fails',
   completes: 'node',
-  async run(invocation, args) {
+  async run(invocation, [target]) {
     const cluster = await invocation.status();
-    const target = optionalArgument(args, 0);
-    const to = target === undefined ? 0 : findNodeId(cluster, target);
-    const { leader, previous, term, tookMs } = await invocation.transfer(to);
-    const result = {
-      from: findNodeName(cluster, previous),
-      to: findNodeName(cluster, leader),
-      term,
-      ms: tookMs,
-    };
-    printResult(invocation, result);
-    return to === 0 || leader === to ? ExitCode.ok : ExitCode.negative;
+    const targetId = target === undefined ? 0 : findNodeId(cluster, target);
+    const { leader, previous, term, tookMs: ms } = await invocation.transfer(targetId);
+    const from = findNodeName(cluster, previous);
+    const to = findNodeName(cluster, leader);
+    const { print } = invocation;
+    if (print.isJson) print.json({ from, to, term, ms });
+    else if (!print.isInteractive) print.table([], [[from, to, String(term), String(ms)]]);
+    else if (from === to) print.line(`${to} is already the leader, in term ${term}`);
+    else print.line(`${from} -> ${to}: transferred in ${ms} ms, term ${term}`);
+    return targetId === 0 || leader === targetId ? ExitCode.ok : ExitCode.negative;
   },
 };
-
-interface TransferResult {
-  readonly from: string;
-  readonly to: string;
-  readonly term: number;
-  readonly ms: number;
-}
-
-function printResult({ print }: Invocation, result: TransferResult): void {
-  const { from, to, term, ms } = result;
-  if (print.isJson) print.json(result);
-  else if (!print.isInteractive) print.table([], [[from, to, String(term), String(ms)]]);
-  else if (from === to) print.line(`${to} is already the leader, in term ${term}`);
-  else print.line(`${from} -> ${to}: transferred in ${ms} ms, term ${term}`);
-}
 
 /** Finds a node by its name, id, port or address. */
 function findNodeId({ nodes }: ClusterResponse, target: string): number {
@@ -56,9 +40,4 @@ function findNodeId({ nodes }: ClusterResponse, target: string): number {
   if (found?.state !== undefined) return found.state.nodeId;
   const names = nodes.flatMap(({ state }) => (state?.name ? [state.name] : []));
   throw new UsageError(`there is no node ${target}; the nodes are ${names.join(', ')}`);
-}
-
-function findNodeName({ nodes }: ClusterResponse, id: number): string {
-  const name = nodes.find(({ state }) => state?.nodeId === id)?.state?.name ?? '';
-  return name === '' ? `node ${id}` : name;
 }

@@ -8,9 +8,9 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { changeJson } from '../output/results.js';
 import { parseWholeNumber } from '../option-values.js';
-import { numberOption, optionalArgument, type Command } from '../command.js';
+import type { Command } from '../command.js';
 
-export const watch: Command = {
+export const watch: Command<[string?], { from?: number; count?: number }> = {
   name: 'watch',
   usage: '[prefix]',
   summary: 'show every change until you press Ctrl+C; it continues after a failover',
@@ -24,16 +24,13 @@ export const watch: Command = {
       )
       .option('--count <changes>', 'stop after this number of changes', parseWholeNumber);
   },
-  async run(invocation, args, options) {
-    const prefix = invocation.key(optionalArgument(args, 0) ?? '');
-    const from = numberOption(options, 'from') ?? 0;
-    let remaining = numberOption(options, 'count') ?? Infinity;
+  async run(invocation, [argument = ''], { from = 0, count = Infinity }) {
+    const prefix = invocation.key(argument);
+    let remaining = count;
     const client = await invocation.client();
     let hasStarted = false;
-    for await (const { revision, changes } of client.watch(
-      { prefix },
-      { from, signal: invocation.signal },
-    )) {
+    const watcher = client.watch({ prefix }, { from, signal: invocation.signal });
+    for await (const { revision, changes } of watcher) {
       if (!hasStarted && invocation.print.isInteractive)
         invocation.print.line(invocation.print.colors.dim(`changes after rev ${revision}`));
       hasStarted = true;

@@ -8,6 +8,7 @@ import {
   parseNodeList,
   formatNodeList,
   type NodeAddress,
+  type NodeConfig,
 } from '../../../../runtime/config/index.js';
 import { connectionCauses } from '../../../../runtime/rpc/admin/connection-causes.js';
 import {
@@ -25,6 +26,8 @@ import type { StatusReader } from '../environment.js';
 import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 
 const CLOCK_SKEW_MS_MAX = 2_000;
+
+export type ExpectedCluster = Pick<NodeConfig, 'clusterName' | 'nodes'>;
 
 /** The result of one status request. */
 export interface Answer {
@@ -86,10 +89,7 @@ export function combineNodeViews(
 }
 
 /** Checks that the processes belong to the cluster that this host's settings name. */
-export function checkIdentity(
-  expected: { readonly clusterName: string; readonly nodes: readonly NodeAddress[] },
-  answers: readonly Answer[],
-): Finding[] {
+export function checkIdentity(expected: ExpectedCluster, answers: readonly Answer[]): Finding[] {
   const views = answers.flatMap(({ view }) => view ?? []);
   if (views.length === 0) return [];
   const configured = formatNodeList(expected.nodes);

@@ -90,11 +90,8 @@ function checkFreeSpace(directory: string): Finding {
   const free = bavail * bsize;
   const detail = `${(free / GIB).toFixed(1)} GiB free at ${directory}`;
   if (free >= FREE_BYTES_RECOMMENDED) return okFinding('disk space', detail);
-  return (free < FREE_BYTES_MIN ? badFinding : warnFinding)(
-    'disk space',
-    detail,
-    FREE_SPACE_REMEDY,
-  );
+  const grade = free < FREE_BYTES_MIN ? badFinding : warnFinding;
+  return grade('disk space', detail, FREE_SPACE_REMEDY);
 }
 
 function checkSyncLatency(directory: string): Finding {
@@ -112,9 +109,8 @@ function checkSyncLatency(directory: string): Finding {
   const detail = `a sync takes ${median.toFixed(1)} ms (median) and ${worst.toFixed(1)} ms (slowest of ${SYNC_COUNT})`;
   if (median < SLOW_MS && worst < VERY_SLOW_MS) return okFinding('disk latency', detail);
   const remedy = 'use a faster disk, or move other programs away from this one';
-  return median < VERY_SLOW_MS
-    ? warnFinding('disk latency', detail, remedy)
-    : badFinding('disk latency', detail, remedy);
+  const grade = median < VERY_SLOW_MS ? warnFinding : badFinding;
+  return grade('disk latency', detail, remedy);
 }
 
 /** Returns the duration of each sync in milliseconds, in ascending order. */

@@ -22,7 +22,8 @@ import { DIRECTORY_MODE, FILE_MODE } from '../../../../runtime/config/index.js';
 import { syncDirectory } from '../../../../runtime/lifecycle/atomic-file.js';
 import type { DiskOperation, DiskResult, Steps } from '../../../../core/storage/index.js';
 
-type OperationOutput = Omit<DiskResult & { readonly ok: true }, 'ok'>;
+/** Performs one operation, and returns what it has read. It throws the errors of the file system. */
+type Perform = (operation: DiskOperation) => Omit<DiskResult & { readonly ok: true }, 'ok'>;
 
 /** Runs steps that only read. Throws a TypeError for an operation that would change the directory. */
 export function readDirectory<Result>(directory: string, steps: Steps<Result>): Result {
@@ -48,19 +49,13 @@ export function makeDirectory<Result>(directory: string, steps: Steps<Result>): 
   });
 }
 
-function runSteps<Result>(
-  steps: Steps<Result>,
-  perform: (operation: DiskOperation) => OperationOutput,
-): Result {
+function runSteps<Result>(steps: Steps<Result>, perform: Perform): Result {
   let step = steps.next();
   while (step.done !== true) step = steps.next(tryOperation(step.value, perform));
   return step.value;
 }
 
-function tryOperation(
-  operation: DiskOperation,
-  perform: (operation: DiskOperation) => OperationOutput,
-): DiskResult {
+function tryOperation(operation: DiskOperation, perform: Perform): DiskResult {
   try {
     return { ok: true, ...perform(operation) };
   } catch (error) {

@@ -28,6 +28,7 @@ export async function followLog(
     follower.read((event) => earlier.push(event)),
   );
   if (!isJson) print.line(print.colors.dim(formatRow('INDEX', 'TERM', 'ENTRY')));
+  // `splice` empties the list, so that the whole log does not stay in memory.
   for (const event of earlier.splice(0).slice(count === 0 ? Infinity : -count)) show(event);
   for (;;) {
     await pause(POLL_MS, undefined, { signal }).catch(() => undefined);

@@ -103,21 +103,16 @@ export class EtcdStore implements ProbeStore {
     limit: CallLimits,
   ): Promise<ResponseOf<Name>> {
     const method: Rpc = METHODS[name];
-    const response = await this.#send(method.path, encode(method.request, request), limit);
-    return decode(method.response, response) as ResponseOf<Name>;
-  }
-
-  async #send(path: string, request: Uint8Array, limit: CallLimits): Promise<Uint8Array> {
     const { signal } = limit;
     const deadline = Date.now() + limit.timeoutMs;
     const endpoint = await this.#connect(deadline, signal);
-    return new Promise((resolve, reject) => {
+    const answer = await new Promise<Uint8Array>((resolve, reject) => {
       const cancel = (): void => call.cancel();
       const call = endpoint.makeUnaryRequest(
-        path,
+        method.path,
         (bytes: Uint8Array) => Buffer.from(bytes),
         (bytes) => bytes,
-        request,
+        encode(method.request, request),
         metadataOf({ token: this.#token }),
         { deadline },
         (error, response) => {
@@ -132,6 +127,7 @@ export class EtcdStore implements ProbeStore {
       );
       signal.addEventListener('abort', cancel);
     });
+    return decode(method.response, answer) as ResponseOf<Name>;
   }
 
   async #connect(deadline: number, signal: AbortSignal): Promise<Client> {

@@ -84,7 +84,7 @@ export class Completer {
 
   async #listNodes(): Promise<string[]> {
     const response = await this.#connections.status(this.#settings).read(TIMEOUT_MS);
-    const names = response.nodes.flatMap(({ state }) => (state === undefined ? [] : [state.name]));
+    const names = response.nodes.flatMap(({ state }) => state?.name ?? []);
     return findLeader(response) === null ? names : ['leader', ...names];
   }
 
@@ -94,9 +94,8 @@ export class Completer {
     const client = await this.#connections.client(this.#settings, signal);
     const isQuoted = part.startsWith("'");
     const prefix = isQuoted ? part.slice(1) : part;
-    const selector = prefix === '' ? { all: true as const } : { prefix };
     const options = { limit: KEYS_MAX, keysOnly: true, consistency: 'stale', signal } as const;
-    const { pairs } = await client.range(selector, options);
+    const { pairs } = await client.range({ prefix }, options);
     const keys = pairs.flatMap(({ keyText }) =>
       keyText === null || printableLine(keyText) !== keyText ? [] : [keyText],
     );

@@ -12,10 +12,7 @@ import { splitWords } from './shell-words.js';
 import { formatExamples, type Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
 
-export interface LineContext extends Pick<
-  CommandContext,
-  'cli' | 'connections' | 'commands' | 'signal'
-> {
+export interface LineContext extends Omit<CommandContext, 'summary' | 'format'> {
   /** The defaults for the options of the line. */
   readonly settings: Settings;
 }

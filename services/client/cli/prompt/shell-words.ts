@@ -2,13 +2,13 @@
  * Splits the lines of the prompt into words, and quotes words for commands that are printed. The rules differ from
  * those of a shell so that a user can type JSON without quoting it.
  */
+import { UsageError } from '../exit-code.js';
+
 /**
  * Splits a line at blanks. Most words are kept exactly as they were typed. A word that begins with a quote is read as a
  * shell reads it. A word that begins with a bracket ends only after the closing bracket. Throws a UsageError if a quote
  * is not closed.
  */
-import { UsageError } from '../exit-code.js';
-
 export function splitWords(line: string): readonly string[] {
   const words: string[] = [];
   let at = 0;

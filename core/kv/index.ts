@@ -27,7 +27,7 @@ export {
   decodeCommand,
   formatRaisedBy,
   RAISE_FORMAT,
-} from './commands/command-decoding.js';
+} from './commands/command-text.js';
 export { describeCommand } from './commands/command-description.js';
 export { compaction, encodeCommand } from './commands/command-encoding.js';
 export type { RequestLimits } from './operations/limits.js';

@@ -9,7 +9,7 @@ import type { Auth } from './auth/auth.js';
 import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 import type { SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 import type { Applied, Command, Write } from './commands/command.js';
-import { decodeCommand } from './commands/command-decoding.js';
+import { decodeCommand } from './commands/command-text.js';
 import { checkSteps } from './execution.js';
 import type { Epochs } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';

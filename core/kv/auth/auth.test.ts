@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { decodeCommand } from '../commands/command-decoding.js';
+import { decodeCommand } from '../commands/command-text.js';
 import { encodeCommand } from '../commands/command-encoding.js';
 import { SnapshotRestorer } from '../snapshot/snapshot-restorer.js';
 import { Store } from '../store.js';

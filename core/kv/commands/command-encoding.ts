@@ -1,7 +1,7 @@
 /**
  * Converts a command to the text that the leader proposes to Raft, such as `"put":{"key":"a","value":"b"}`. The text is
  * a JSON object without its braces. core/storage/log/entry-line.ts adds index, term and checksum to make a log line.
- * Each command has exactly one text, and `command-decoding.ts` parses it.
+ * Each command has exactly one text, and `command-text.ts` parses it.
  */
 import type { Command } from './command.js';
 import { encodeInt64 } from '../text/json-readers.js';

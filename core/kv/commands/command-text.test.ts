@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { CommandMalformed, decodeCommand } from './command-decoding.js';
+import { CommandMalformed, decodeCommand } from './command-text.js';
 import { compaction, encodeCommand } from './command-encoding.js';
 import { Store } from '../store.js';
 import { Choices, someCommand } from '../testing/commands.js';

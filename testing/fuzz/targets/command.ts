@@ -1,6 +1,6 @@
 /** Commands in the form of the log, decoded and applied. */
 import { CommandMalformed, decodeCommand, encodeCommand, Store } from '../../../core/kv/index.js';
-import { decodeAnyCommand } from '../../../core/kv/commands/command-decoding.js';
+import { decodeAnyCommand } from '../../../core/kv/commands/command-text.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { mutateJson } from '../mutations/json.js';
 import { mutateText } from '../mutations/text.js';

@@ -5,7 +5,7 @@
 
 export * from './types.js';
 export { Storage, type StorageOptions } from './storage.js';
-export { LogTail, type FollowedEntry, type LogEvent } from './log/log-tail.js';
+export { LogTail, type LogEvent } from './log/log-tail.js';
 export {
   parseBody,
   extractContent,

@@ -105,7 +105,10 @@ export function* inspect(): Steps<Inspection> {
   const identityBytes = yield* readFile(IDENTITY);
   const voteBytes = yield* readFile(VOTE);
   const identity = identityBytes === null ? null : readIdentity(identityBytes);
-  const snapshots = yield* inspectSnapshots(yield* listDirectory(DATA));
+  const snapshots: InspectedSnapshot[] = [];
+  for (const index of parseFileNumbers(yield* listDirectory(DATA)).reverse()) {
+    snapshots.push(yield* inspectSnapshot(index));
+  }
   const files = yield* readSegmentFiles(yield* listDirectory(LOG));
   const newest = snapshots.find(({ fault }) => fault === null);
   const cutBytes = yield* readFile(CUT);
@@ -145,30 +148,16 @@ function snapshotPosition(snapshot: InspectedSnapshot | undefined): ChainPositio
   return { index: snapshot.index, term: snapshot.term, chain };
 }
 
-function* inspectSnapshots(names: readonly string[]): Steps<InspectedSnapshot[]> {
-  const found: InspectedSnapshot[] = [];
-  for (const index of parseFileNumbers(names).reverse()) {
-    const reader = new SnapshotReader(NO_READER);
-    let crc = 0;
-    let size = 0;
-    yield* readParts(snapshotPath(index), (part) => {
-      reader.feed(part);
-      crc = crc32(part, 0, part.length, crc);
-      size += part.length;
-    });
-    found.push(describeSnapshot(index, size, hex(crc), reader));
-  }
-  return found;
-}
-
-function describeSnapshot(
-  index: number,
-  size: number,
-  checksum: string,
-  reader: SnapshotReader,
-): InspectedSnapshot {
+function* inspectSnapshot(index: number): Steps<InspectedSnapshot> {
+  const path = snapshotPath(index);
+  const reader = new SnapshotReader(NO_READER);
+  let crc = 0;
+  const size = yield* readParts(path, (part) => {
+    reader.feed(part);
+    crc = crc32(part, 0, part.length, crc);
+  });
   const contents = reader.finish();
-  const file = { path: snapshotPath(index), index, size, checksum };
+  const file = { path, index, size: size ?? 0, checksum: hex(crc) };
   const none = { clusterId: null, term: null, chain: null, membership: null };
   if (typeof contents === 'string') return { ...file, ...none, fault: contents };
   const { clusterId, at, membership } = contents.header;

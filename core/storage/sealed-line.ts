@@ -31,12 +31,19 @@ export function seal(name: string, value: object): Uint8Array {
   return line;
 }
 
+/** Returns whether the bytes from `at` on begin with `prefix`. */
+export function startsWith(bytes: Uint8Array, at: number, prefix: Uint8Array): boolean {
+  for (let offset = 0; offset < prefix.length; offset++) {
+    if (bytes[at + offset] !== prefix[offset]) return false;
+  }
+  return true;
+}
+
 /** Returns the checksum in the line [start, end), or -1 if the line has none. */
 export function checksumAt(bytes: Uint8Array, start: number, end: number): number {
   const tail = end - TAIL_BYTES;
-  if (tail < start) return -1;
-  for (let at = 0; at < TAIL_START.length; at++) if (bytes[tail + at] !== TAIL_START[at]) return -1;
-  if (bytes[end - 2] !== TAIL_END[0] || bytes[end - 1] !== TAIL_END[1]) return -1;
+  if (tail < start || !startsWith(bytes, tail, TAIL_START)) return -1;
+  if (!startsWith(bytes, end - TAIL_END.length, TAIL_END)) return -1;
   return readHex(bytes, tail + TAIL_START.length);
 }
 

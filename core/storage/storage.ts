@@ -25,7 +25,6 @@ import { IDENTITY, VOTE } from './paths.js';
 import { recover } from './recovery/recovery.js';
 import { type Purpose, DiskRequests } from './disk/requests.js';
 import { RULES, type StorageRules } from './rules.js';
-import { SEGMENT_BYTES } from './log/segments.js';
 import type {
   Disk,
   DiskCompletion,
@@ -55,26 +54,20 @@ export class Storage {
   readonly #snapshots: Snapshots;
   readonly #receiver: SnapshotReceiver;
   /** Events that do not result from a completion. The next `tick` or `complete` returns them. */
-  #events: StorageEvent[] = [];
+  readonly #events: StorageEvent[] = [];
   #now = 0;
 
   /** Continues from the result of `Storage.recover` for the same directory. */
   constructor(
     disk: Disk,
-    { identity, log, snapshot, snapshotHash }: Recovered,
-    {
-      rules = RULES,
-      segmentBytes = SEGMENT_BYTES,
-      reader = NO_READER,
-    }: Partial<StorageOptions> = {},
+    { identity: owner, log, snapshotHash }: Recovered,
+    { rules = RULES, segmentBytes, reader = NO_READER }: Partial<StorageOptions> = {},
   ) {
-    const { clusterId, storeId } = identity;
-    const owner = { clusterId, storeId };
     this.#rules = rules;
     this.#owner = owner;
     this.#requests = new DiskRequests(disk);
     this.#log = new LogWriter(this.#requests, rules, owner, log, segmentBytes);
-    this.#snapshots = new Snapshots(this.#requests, rules, owner, { snapshot, snapshotHash });
+    this.#snapshots = new Snapshots(this.#requests, rules, owner, snapshotHash);
     this.#receiver = new SnapshotReceiver(this.#requests, rules, owner, reader);
   }
 
@@ -167,13 +160,7 @@ export class Storage {
     this.#log.tick(now);
     if (now >= this.#snapshots.deadline) this.#snapshots.sweep(now);
     if (this.#receiver.isFinishing) this.#events.push(...this.#receiver.finish());
-    return this.#events.length > 0 ? this.#takeEvents() : [];
-  }
-
-  #takeEvents(): StorageEvent[] {
-    const events = this.#events;
-    this.#events = [];
-    return events;
+    return this.#events.length > 0 ? this.#events.splice(0) : [];
   }
 
   /** Returns the bytes of the entries [first, last] as in the log, without notes. Do not change them. */
@@ -281,7 +268,7 @@ export class Storage {
       return [{ type: 'failed', code: failure.code, message: failure.message }];
     }
     const events = this.#handleCompletion(purpose, result.ok ? result : { ok: true }, now);
-    return this.#events.length > 0 ? [...this.#takeEvents(), ...events] : events;
+    return this.#events.length > 0 ? [...this.#events.splice(0), ...events] : events;
   }
 
   #handleCompletion(

@@ -19,22 +19,18 @@ export type DiskLane = 'start' | 'log' | 'vote' | 'snapshot';
 export type DiskOperation =
   /** Creates a file, or replaces its whole content. */
   | { readonly op: 'write-file'; readonly path: string; readonly data: Uint8Array }
-  /** Writes at the end of a file, which is created if necessary. `size` is the expected end, in bytes. */
+  /**
+   * Writes at the end of a file, which is created if necessary. `size` is the expected end, in bytes. `append-sync` also
+   * syncs the file, which saves the log a round trip.
+   */
   | {
-      readonly op: 'append';
+      readonly op: 'append' | 'append-sync';
       readonly path: string;
       readonly size: number;
       readonly data: Uint8Array;
     }
   /** fsync: content and length of the file survive a power failure. */
   | { readonly op: 'sync'; readonly path: string }
-  /** `append` and `sync` in one request. The write path uses it to save a round trip. */
-  | {
-      readonly op: 'append-sync';
-      readonly path: string;
-      readonly size: number;
-      readonly data: Uint8Array;
-    }
   /** Makes the names in the directory survive a power failure. Does nothing on platforms that do not support it. */
   | { readonly op: 'sync-directory'; readonly path: string }
   | { readonly op: 'rename'; readonly from: string; readonly to: string }

@@ -14,7 +14,7 @@ export type Purpose =
   | { readonly for: 'log-write' }
   | { readonly for: 'snapshot-write'; readonly index: number }
   | { readonly for: 'snapshot-rename'; readonly index: number }
-  | { readonly for: 'snapshot-clean'; readonly index: number }
+  | { readonly for: 'snapshot-clean' }
   | { readonly for: 'incoming-write'; readonly index: number; readonly offset: number }
   | { readonly for: 'incoming-rename'; readonly index: number }
   | {

@@ -186,20 +186,12 @@ export function decodeLines(previousChain: string, bytes: Uint8Array): StoredEnt
         `index ${line.index} follows index ${before.index}`,
       );
     }
-    entries.push(
-      new StoredEntry(logIndex(line.index), term(line.term), line.body, run, entries.length),
-    );
+    entries.push(new StoredEntry(line.index, line.term, line.body, run, entries.length));
     starts.push(cursor.at);
   }
   // The copy frees the spare capacity of the array, which matters because most runs are short.
   run.starts = starts.slice();
   return entries;
-}
-
-export interface EntryLine {
-  readonly index: number;
-  readonly term: number;
-  readonly body: EntryBody;
 }
 
 /** A position between two lines. `text` is the decoded `bytes`. */
@@ -221,7 +213,7 @@ export function skipLine(cursor: LineCursor): void {
 }
 
 /** Reads the next entry and verifies its checksum. If the line is invalid, returns the reason and does not move on. */
-export function readEntry(cursor: LineCursor): EntryLine | string {
+export function readEntry(cursor: LineCursor): Entry | string {
   const { bytes, text, at, textAt } = cursor;
   const textFeed = text.indexOf('\n', textAt);
   if (textFeed < 0) return 'it does not end with a line feed';
@@ -241,7 +233,7 @@ export function readEntry(cursor: LineCursor): EntryLine | string {
 }
 
 /** Parses `{"index":12,"term":2,<body>` in text [start, end). */
-function parseEntry(text: string, start: number, end: number): EntryLine | string {
+function parseEntry(text: string, start: number, end: number): Entry | string {
   if (!text.startsWith(PREFIX, start)) return 'it does not begin with {"index":';
   const indexAt = start + PREFIX.length;
   const indexEnd = skipDigits(text, indexAt);
@@ -255,7 +247,7 @@ function parseEntry(text: string, start: number, end: number): EntryLine | strin
   if (text.charCodeAt(termEnd) !== COMMA || termEnd + 1 >= end) return 'it has no content';
   const body = parseBody(text.slice(termEnd + 1, end));
   if (body === null) return 'its content has an invalid format';
-  return { index, term: entryTerm, body };
+  return { index: logIndex(index), term: term(entryTerm), body };
 }
 
 function skipDigits(text: string, start: number): number {

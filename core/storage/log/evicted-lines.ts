@@ -98,6 +98,15 @@ export class RecoveredPiece implements Piece {
     return source instanceof PieceReader ? source.bytesOf(this.#segment, this) : source;
   }
 
+  /** Copies the next line into the reserved bytes. Returns its number in this piece. */
+  addLine(line: Uint8Array): number {
+    const number = this.starts.length - 1;
+    const start = this.starts[number] as number;
+    this.bytes.set(line, start);
+    this.starts.push(start + line.length);
+    return number;
+  }
+
   evict(reader: PieceReader): void {
     this.#source = reader;
   }

@@ -89,7 +89,7 @@ export class LogCache {
           end++;
         }
         this.#checkIndexes(entries, at, end);
-        this.#adopt(run, at + shift, end - at, entries[end - 1]);
+        this.#adopt(run, at + shift, end - at);
       }
       at = end;
     }
@@ -132,7 +132,7 @@ export class LogCache {
   }
 
   /** Adds lines from another node without copying them, after verifying that they continue the chain of this log. */
-  #adopt(run: LineRun, from: number, count: number, last: Entry | undefined): void {
+  #adopt(run: LineRun, from: number, count: number): void {
     const start = run.starts[from] ?? 0;
     const second = run.starts[from + 1] ?? 0;
     const tail = second - 1 - TAIL_BYTES;
@@ -145,18 +145,10 @@ export class LogCache {
       );
     }
     // The slice has no spare capacity, so many short pieces need little memory.
-    this.#pieces.push({
-      first,
-      bytes: run.bytes,
-      starts: run.starts.slice(from, from + count + 1),
-    });
-    const end = run.starts[from + count] ?? 0;
-    this.#bytes += end - start;
-    this.last = {
-      index: first + count - 1,
-      term: last?.term ?? 0,
-      chain: readChain(run.bytes, end),
-    };
+    const piece = { first, bytes: run.bytes, starts: run.starts.slice(from, from + count + 1) };
+    this.#pieces.push(piece);
+    this.#bytes += countBytes(piece);
+    this.last = positionIn(piece, count - 1);
   }
 
   /** Returns the last piece if the bytes at `start` continue it, otherwise a new piece. */

@@ -3,7 +3,7 @@
  * entries, the first invalid line, and how far the notes confirm that the log was synced. An invalid line before that
  * point is damage. After it, it is a write that a crash interrupted, and can be removed.
  */
-import { logIndex, term, type Entry } from '../../raft/index.js';
+import type { Entry } from '../../raft/index.js';
 import type { ChainPosition, Segment } from './log-state.js';
 import {
   BEGINNING,
@@ -15,7 +15,7 @@ import {
 import { RecoveredPiece, type PieceReader } from './evicted-lines.js';
 import { segmentPath } from '../paths.js';
 import { readEntry, skipLine, type LineCursor } from './entry-line.js';
-import { LINE_FEED, TAIL_BYTES, TAIL_START } from '../sealed-line.js';
+import { LINE_FEED, startsWith, TAIL_BYTES, TAIL_START } from '../sealed-line.js';
 import type { StorageRules } from '../rules.js';
 import { StoredEntry, withLazyText } from './stored-entry.js';
 
@@ -79,7 +79,8 @@ export class LogScanner {
   readonly #cutFrom: number | null;
   readonly scan = new Scan();
   readonly #reader: PieceReader | null;
-  #files = 0;
+  /** The position of the file that is being read, in the order of the files. */
+  #fileNumber = -1;
   /** How many pieces, from the first on, are not in memory. */
   #evicted = 0;
 
@@ -103,8 +104,8 @@ export class LogScanner {
   }
 
   add(file: SegmentFile): void {
-    const fileNumber = this.#files++;
-    if (this.scan.bad === null || this.#isReplacedBy(file)) this.#read(fileNumber, file);
+    this.#fileNumber++;
+    if (this.scan.bad === null || this.#isReplacedBy(file)) this.#read(file);
     else if (!this.scan.bad.isCut) this.#searchConfirmations(file.bytes, 0);
   }
 
@@ -121,7 +122,7 @@ export class LogScanner {
     return after.index > this.scan.last.index && samePosition(after, snapshot);
   }
 
-  #read(fileNumber: number, file: SegmentFile): void {
+  #read(file: SegmentFile): void {
     this.scan.bad = null;
     const feed = file.bytes.indexOf(LINE_FEED);
     const after = readFirstLine(file.bytes)?.after ?? null;
@@ -129,13 +130,13 @@ export class LogScanner {
     if (why !== null) {
       // A crash may leave a new segment incomplete, which is created with one write. The first one was synced long ago.
       const isImpossible = this.#isFirst || after !== null;
-      this.#reject(fileNumber, file, 0, 1, why, isImpossible);
+      this.#reject(file, 0, 1, why, isImpossible);
       return;
     }
     if (after === null) return;
-    this.#begin(fileNumber, after);
+    this.#begin(after);
     this.scan.confirmed = Math.max(this.scan.confirmed, after.index);
-    this.#readLines(fileNumber, file, feed + 1);
+    this.#readLines(file, feed + 1);
   }
 
   #checkHeader(file: SegmentFile, feed: number, after: ChainPosition | null): string | null {
@@ -163,18 +164,18 @@ export class LogScanner {
     return after.index < snapshot.index || samePosition(after, snapshot);
   }
 
-  #begin(fileNumber: number, after: ChainPosition): void {
+  #begin(after: ChainPosition): void {
     if (!this.#isFirst && samePosition(after, this.scan.last)) return;
     this.scan.base = after;
     this.scan.last = after;
-    this.scan.superseded = fileNumber;
+    this.scan.superseded = this.#fileNumber;
     this.scan.segments = [];
     this.scan.pieces = [];
     this.#evicted = 0;
     this.scan.entries = [];
   }
 
-  #readLines(fileNumber: number, file: SegmentFile, header: number): void {
+  #readLines(file: SegmentFile, header: number): void {
     const segment: Segment = {
       first: file.first,
       after: this.scan.last,
@@ -184,7 +185,7 @@ export class LogScanner {
     this.scan.segments.push(segment);
     let line = 2;
     while (segment.size < file.bytes.length && this.scan.bad === null) {
-      line += this.#readBlock(fileNumber, file, segment, line);
+      line += this.#readBlock(file, segment, line);
     }
   }
 
@@ -192,62 +193,51 @@ export class LogScanner {
    * Reads some complete lines from `segment.size` on, and returns how many. Each block becomes its own piece, so memory
    * can be released in small steps, and no decoded text is longer than a block and a line.
    */
-  #readBlock(fileNumber: number, file: SegmentFile, segment: Segment, first: number): number {
+  #readBlock(file: SegmentFile, segment: Segment, first: number): number {
     const { bytes } = file;
     const from = segment.size;
     const block = bytes.subarray(from, endOfBlock(bytes, from));
     const text = decoder.decode(block);
     const cursor = { bytes: block, text, at: 0, textAt: 0, chain: this.scan.last.chain };
     const run = new RecoveredPiece(segment, this.scan.last.index + 1, block.length);
-    let filled = 0;
     let line = first;
     for (; cursor.at < block.length; line++) {
-      const start = from + cursor.at;
-      if (this.#isCutAt(bytes, start)) {
-        this.#reject(
-          fileNumber,
-          file,
-          start,
-          line,
-          describeTruncation(this.scan.last.index + 1),
-          false,
-        );
+      const why = this.#readLine(bytes, segment, cursor, run);
+      if (why !== null) {
+        this.#reject(file, segment.size, line, why, false);
         break;
-      }
-      if (isNoteAt(bytes, start)) {
-        if (!this.#readNote(bytes, start, cursor)) {
-          this.#reject(
-            fileNumber,
-            file,
-            start,
-            line,
-            'it is not a note with a correct checksum',
-            false,
-          );
-          break;
-        }
-      } else {
-        const entry = readEntry(cursor);
-        const why = typeof entry === 'string' ? entry : this.#checkIndex(entry.index);
-        if (typeof entry === 'string' || why !== null) {
-          this.#reject(fileNumber, file, start, line, why ?? '', false);
-          break;
-        }
-        run.bytes.set(bytes.subarray(start, from + cursor.at), filled);
-        filled += from + cursor.at - start;
-        const { index, body } = entry;
-        const lineInRun = run.starts.length - 1;
-        this.scan.entries.push(
-          new StoredEntry(logIndex(index), term(entry.term), body, run, lineInRun),
-        );
-        run.starts.push(filled);
-        segment.positions.push(start);
-        this.scan.last = { index: entry.index, term: entry.term, chain: cursor.chain };
       }
       segment.size = from + cursor.at;
     }
     if (run.starts.length > 1) this.#addPiece(run);
     return line - first;
+  }
+
+  /** Reads the line at `segment.size`, and copies it into `run` if it is an entry. Returns why it is invalid, or null. */
+  #readLine(
+    bytes: Uint8Array,
+    segment: Segment,
+    cursor: LineCursor,
+    run: RecoveredPiece,
+  ): string | null {
+    const start = segment.size;
+    const expected = this.scan.last.index + 1;
+    if (this.#isCutAt(bytes, start))
+      return `the removal of the entries from ${expected} on was interrupted`;
+    if (isNoteAt(bytes, start))
+      return this.#readNote(bytes, start, cursor)
+        ? null
+        : 'it is not a note with a correct checksum';
+    const startInBlock = cursor.at;
+    const entry = readEntry(cursor);
+    if (typeof entry === 'string') return entry;
+    const { index, term, body } = entry;
+    if (index !== expected) return `it is entry ${index}, but entry ${expected} was expected`;
+    const lineInRun = run.addLine(cursor.bytes.subarray(startInBlock, cursor.at));
+    this.scan.entries.push(new StoredEntry(index, term, body, run, lineInRun));
+    segment.positions.push(start);
+    this.scan.last = { index, term, chain: cursor.chain };
+    return null;
   }
 
   #addPiece(piece: RecoveredPiece): void {
@@ -275,11 +265,6 @@ export class LogScanner {
     return feed < 0 || readNote(bytes, start, feed) === null;
   }
 
-  #checkIndex(index: number): string | null {
-    const expected = this.scan.last.index + 1;
-    return index === expected ? null : `it is entry ${index}, but entry ${expected} was expected`;
-  }
-
   #readNote(bytes: Uint8Array, start: number, cursor: LineCursor): boolean {
     const feed = bytes.indexOf(LINE_FEED, start);
     const note = feed < 0 ? null : readNote(bytes, start, feed);
@@ -291,7 +276,6 @@ export class LogScanner {
   }
 
   #reject(
-    file: number,
     { first, bytes }: SegmentFile,
     offset: number,
     line: number,
@@ -301,7 +285,16 @@ export class LogScanner {
     const expected = this.scan.last.index + 1;
     const path = segmentPath(first);
     const isCut = expected === this.#cutFrom;
-    this.scan.bad = { path, file, line, offset, expected, why, isImpossible, isCut };
+    this.scan.bad = {
+      path,
+      file: this.#fileNumber,
+      line,
+      offset,
+      expected,
+      why,
+      isImpossible,
+      isCut,
+    };
     if (!isCut) this.#searchConfirmations(bytes, offset);
   }
 
@@ -329,22 +322,12 @@ function endOfBlock(bytes: Uint8Array, from: number): number {
   return feed < 0 ? bytes.length : feed + 1;
 }
 
-const describeTruncation = (from: number): string =>
-  `the removal of the entries from ${from} on was interrupted`;
-
 const BRACE = '{'.charCodeAt(0);
 const encoder = new TextEncoder();
 const NOTE_START = encoder.encode('{"note":');
 const HEADER_START = encoder.encode('{"log":');
 /** No note or header is larger than this. */
 const SEALED_BYTES_MAX = 512;
-
-function startsWith(bytes: Uint8Array, at: number, start: Uint8Array): boolean {
-  for (let offset = 0; offset < start.length; offset++) {
-    if (bytes[at + offset] !== start[offset]) return false;
-  }
-  return true;
-}
 
 const isNoteAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, NOTE_START);
 const isHeaderAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, HEADER_START);

@@ -91,33 +91,25 @@ function* recoverOrThrow(
   const identity = checkIdentity(identityBytes, expected, remarks);
   const vote = yield* recoverVote(identity, names.log, names.data);
   const found = yield* findSnapshot(names.data, reader);
+  const snapshot = found.newest;
+  const snapshotAt = snapshot?.header.at ?? null;
   const cutBytes = yield* readFile(CUT);
-  const scanner = new LogScanner(
-    found.newest?.header.at ?? null,
-    (cutBytes === null ? null : readCut(cutBytes))?.from ?? null,
-    disk === undefined ? null : new PieceReader(disk),
-  );
+  const cut = cutBytes && readCut(cutBytes);
+  const scanner = new LogScanner(snapshotAt, cut?.from ?? null, disk && new PieceReader(disk));
   const files = yield* readSegments(names.log, scanner, identity);
   yield* checkSnapshotOwners(identity, found);
-  const cut = cutBytes === null ? null : checkCut(cutBytes, identity);
+  if (cutBytes !== null) checkCut(cut, identity);
   const { scan } = scanner;
   validateLog(scan, rules);
   checkSnapshotFitsLog(found, scan);
-  const last = Math.max(scan.last.index, found.newest?.meta.index ?? 0);
+  const last = Math.max(scan.last.index, snapshot?.meta.index ?? 0);
   if (committed !== null) checkCommitted(committed, identity, last);
   // If the process was killed, the files may exist only in the page cache, and all later changes depend on them.
-  yield* syncAll([], files, found.newest?.meta ?? null);
+  yield* syncAll([], files, snapshot?.meta ?? null);
   yield* removeUnfinished(names);
   yield* repairLog(files, scan, rules, remarks);
   if (cut !== null) yield* performAll(finishTruncation(rules));
-  const snapshot = found.newest;
-  const log = yield* reconcileWithSnapshot(
-    identity,
-    scan,
-    snapshot?.header.at ?? null,
-    rules,
-    remarks,
-  );
+  const log = yield* reconcileWithSnapshot(identity, scan, snapshotAt, rules, remarks);
   yield* clearSnapshots(found, rules, remarks);
   yield* syncAll([IDENTITY, VOTE], log.segments, snapshot?.meta ?? null);
   const { base } = log.lines;
@@ -242,12 +234,10 @@ function* readSnapshot(index: number, state: StateReader): Steps<SnapshotContent
   return `line 1 says that it has index ${contents.header.at.index}`;
 }
 
-function checkCut(bytes: Uint8Array, identity: Identity): Cut {
-  const cut = readCut(bytes);
+function checkCut(cut: Cut | null, identity: Identity): void {
   if (cut === null)
     throw damaged(`${CUT}, line 1: it is not a truncation record with a correct checksum`);
   checkOwner(CUT, cut.owner, identity);
-  return cut;
 }
 
 function* checkSnapshotOwners(identity: Identity, { newest, older }: FoundSnapshots): Steps<void> {

@@ -100,21 +100,6 @@ export interface HeaderParser<Header> {
   readonly name: string;
 }
 
-/** How far the file was read. */
-class ReadProgress {
-  /** The bytes from the last complete line on, which may be the footer. They are joined only when another line ends. */
-  rest: Uint8Array[] = [];
-  /** The size of `rest`. */
-  restBytes = 0;
-  /** The checksum of all bytes before `rest`. */
-  crc = 0;
-  /** How many bytes and how many lines of the state were read. */
-  size = 0;
-  lines = 0;
-  /** The first problem that was found. */
-  fault: string | null = null;
-}
-
 export interface LineFile<Header> {
   readonly header: Header;
   /** The size of the whole file, in bytes. */
@@ -125,53 +110,60 @@ export interface LineFile<Header> {
 
 export class LineFileReader<Header> {
   readonly #headerParser: HeaderParser<Header>;
-  readonly #lines: StateReader;
-  readonly #state = new ReadProgress();
+  readonly #reader: StateReader;
+  /** The bytes from the last complete line on, which may be the footer. They are joined only when another line ends. */
+  #rest: Uint8Array[] = [];
+  #restBytes = 0;
+  /** The checksum of all bytes before `#rest`. */
+  #crc = 0;
+  /** How many bytes and how many lines of the state were read. */
+  #size = 0;
+  #lines = 0;
+  /** The first problem that was found. */
+  #fault: string | null = null;
   /** The header, or null until it is read. */
   #header: Header | null = null;
 
-  constructor(headerParser: HeaderParser<Header>, lines: StateReader) {
+  constructor(headerParser: HeaderParser<Header>, reader: StateReader) {
     this.#headerParser = headerParser;
-    this.#lines = lines;
-    lines.begin?.();
+    this.#reader = reader;
+    reader.begin?.();
   }
 
   /** Reads the next bytes of the file. They may end in the middle of a line, or of a character. */
   feed(bytes: Uint8Array): void {
-    const state = this.#state;
-    state.size += bytes.length;
-    if (state.fault !== null) return;
+    this.#size += bytes.length;
+    if (this.#fault !== null) return;
     if (bytes.includes(LINE_FEED)) {
-      const joined = concatenate([...state.rest, bytes]);
+      const joined = concatenate([...this.#rest, bytes]);
       const end = joined.lastIndexOf(LINE_FEED);
       const start = end <= 0 ? 0 : joined.lastIndexOf(LINE_FEED, end - 1) + 1;
-      state.rest = [joined.slice(start)];
-      state.restBytes = joined.length - start;
+      this.#rest = [joined.slice(start)];
+      this.#restBytes = joined.length - start;
       this.#readLines(joined.subarray(0, start));
     } else {
       // The parts of a long line are not joined yet, because that would take quadratic time.
-      state.rest.push(bytes.slice());
-      state.restBytes += bytes.length;
+      this.#rest.push(bytes.slice());
+      this.#restBytes += bytes.length;
     }
-    if (state.restBytes > REST_BYTES_MAX) this.#fail(`line ${this.#nextLineNumber} has no end`);
+    if (this.#restBytes > REST_BYTES_MAX) this.#fail(`line ${this.#nextLineNumber} has no end`);
   }
 
   /** The number of the next line in the file, from 1. */
   get #nextLineNumber(): number {
-    return this.#header === null ? 1 : this.#state.lines + FIRST_STATE_LINE;
+    return this.#header === null ? 1 : this.#lines + FIRST_STATE_LINE;
   }
 
   #fail(why: string): void {
-    this.#state.fault ??= why;
-    this.#state.rest = [];
-    this.#state.restBytes = 0;
+    this.#fault ??= why;
+    this.#rest = [];
+    this.#restBytes = 0;
   }
 
   /** Reads complete lines. The footer must not be among them. */
   #readLines(bytes: Uint8Array): void {
-    const state = this.#state;
     if (bytes.length === 0) return;
-    state.crc = crc32(bytes, 0, bytes.length, state.crc);
+    this.#crc = crc32(bytes, 0, bytes.length, this.#crc);
     let from = 0;
     if (this.#header === null) {
       from = bytes.indexOf(LINE_FEED) + 1;
@@ -191,22 +183,20 @@ export class LineFileReader<Header> {
     }
     let start = 0;
     for (let feed = text.indexOf('\n'); feed >= 0; feed = text.indexOf('\n', start)) {
-      this.#lines.add(text.slice(start, feed));
-      state.lines += 1;
+      this.#reader.add(text.slice(start, feed));
+      this.#lines += 1;
       start = feed + 1;
     }
   }
 
   /** Call it at the end of the file. Returns the result, or what is wrong with the file. */
   end(): LineFile<Header> | string {
-    const header = this.#header;
-    const { fault, rest, lines, crc, size } = this.#state;
-    if (fault !== null) return fault;
-    if (header === null) return 'it has no footer: its end is missing';
-    const footer = decodeUtf8(concatenate(rest));
-    if (footer !== decodeUtf8(encodeFooter(lines, crc)))
-      return describeBadFooter(footer, lines, crc);
-    return { header, size, crc };
+    if (this.#fault !== null) return this.#fault;
+    if (this.#header === null) return 'it has no footer: its end is missing';
+    const footer = decodeUtf8(concatenate(this.#rest));
+    if (footer !== decodeUtf8(encodeFooter(this.#lines, this.#crc)))
+      return describeBadFooter(footer, this.#lines, this.#crc);
+    return { header: this.#header, size: this.#size, crc: this.#crc };
   }
 }
 

@@ -10,7 +10,7 @@ import type { ChainPosition } from '../log/log-state.js';
 import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
 import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
-import type { DiskOperation, Owner, Recovered, SnapshotHash } from '../types.js';
+import type { DiskOperation, Owner, SnapshotHash } from '../types.js';
 import { writePart, finishFile, syncDirectory } from '../disk/file-operations.js';
 import { concatenate } from '../../collections/concatenate.js';
 
@@ -30,6 +30,7 @@ export interface SnapshotSource {
 
 interface SnapshotInProgress {
   readonly marker: Marker;
+  readonly source: SnapshotSource;
   readonly file: LineFileWriter;
   /** Parts of the file that are not submitted yet, and their size in bytes. */
   parts: Uint8Array[];
@@ -38,14 +39,8 @@ interface SnapshotInProgress {
   size: number;
   /** True while a write is in progress. */
   busy: boolean;
-  /** True if the source has no more lines, so that `parts` has the end of the file. */
+  /** True if the source has no more lines and is closed, so that `parts` has the end of the file. */
   ended: boolean;
-}
-
-interface SnapshotFile {
-  readonly index: number;
-  /** When it was last read for another node, or null. */
-  readonly readAt: number | null;
 }
 
 /** A write is submitted when this number of bytes is collected. */
@@ -65,14 +60,11 @@ export class Snapshots {
   readonly #requests: DiskRequests;
   readonly #rules: StorageRules;
   readonly #owner: Owner;
-  #newest: SnapshotMeta | null;
   /** The hash of the newest snapshot. */
   hash: SnapshotHash | null;
-  /** All complete snapshots on disk. */
-  #files: readonly SnapshotFile[] = [];
+  /** The index of each complete snapshot on disk, and the time from which it may be removed if it is replaced. */
+  readonly #removableAt = new Map<number, number>();
   #writing: SnapshotInProgress | null = null;
-  /** The lines for `#writing`. */
-  #source: SnapshotSource | null = null;
   /** Snapshots that are being sent to other nodes. */
   #kept: readonly number[] = [];
   /** A complete snapshot that is reported when the ones that it replaces are removed. It is null if there is none. */
@@ -84,19 +76,18 @@ export class Snapshots {
     requests: DiskRequests,
     rules: StorageRules,
     owner: Owner,
-    { snapshot: newest, snapshotHash }: Pick<Recovered, 'snapshot' | 'snapshotHash'>,
+    newest: SnapshotHash | null,
   ) {
     this.#requests = requests;
     this.#rules = rules;
     this.#owner = owner;
-    this.#newest = newest;
-    this.hash = snapshotHash;
+    this.hash = newest;
     if (newest !== null) this.#addFile(newest.index);
   }
 
   /** The index of the newest snapshot, or 0. */
   get index(): number {
-    return this.#newest?.index ?? 0;
+    return this.hash?.index ?? 0;
   }
 
   /** Starts to write the state at the marker. `at` is the position of the marker in the log. */
@@ -113,6 +104,7 @@ export class Snapshots {
     );
     this.#writing = {
       marker,
+      source,
       file,
       parts: [],
       pendingBytes: 0,
@@ -120,7 +112,6 @@ export class Snapshots {
       busy: false,
       ended: false,
     };
-    this.#source = source;
   }
 
   /**
@@ -129,16 +120,16 @@ export class Snapshots {
    */
   work(budgetLines: number): boolean {
     const writing = this.#writing;
-    if (writing === null || this.#source === null) return false;
+    if (writing === null || writing.ended) return false;
     let budget = budgetLines;
     while (budget > 0 && !writing.ended && writing.pendingBytes < WRITE_BYTES) {
       const linesMax = Math.min(budget, BATCH_LINES_MAX);
-      const lines = this.#source.next(linesMax, BATCH_CHARS_MAX);
+      const lines = writing.source.next(linesMax, BATCH_CHARS_MAX);
       // Count the requested lines: a few lines may take as long, if they are long or if keys were skipped.
       budget -= linesMax;
       if (lines === null) {
         writing.ended = true;
-        this.#closeSource();
+        writing.source.close();
         collect(writing, writing.file.end());
       } else for (const line of lines) collect(writing, writing.file.add(line));
     }
@@ -185,7 +176,6 @@ export class Snapshots {
       const { term, membership } = marker;
       this.#writing = null;
       this.#saving = { index: marker.index, term, membership, size };
-      this.#newest = this.#saving;
       this.hash = { index, hash: writing.file.crc };
     }
     this.#addFile(index);
@@ -203,69 +193,63 @@ export class Snapshots {
   adopt({ meta, hash }: SnapshotContents): void {
     this.abandon();
     this.#saving = null;
-    this.#newest = meta;
     this.hash = hash;
     this.#addFile(meta.index);
   }
 
   #addFile(index: number): void {
-    if (this.#files.some((file) => file.index === index)) return;
-    this.#setFiles([...this.#files, { index, readAt: null }]);
+    if (this.#removableAt.has(index)) return;
+    this.#removableAt.set(index, -Infinity);
+    this.#updateDeadline();
   }
 
-  #setFiles(files: readonly SnapshotFile[]): void {
-    this.#files = files;
-    this.deadline = Math.min(...this.#replaced().map(removableAt));
+  #updateDeadline(): void {
+    this.deadline = Math.min(...this.#replaced().map(([, removableAt]) => removableAt));
   }
 
   abandon(): void {
-    this.#closeSource();
-    const index = this.#writing?.marker.index;
+    if (this.#writing === null) return;
+    const { marker, source, ended } = this.#writing;
+    if (!ended) source.close();
     this.#writing = null;
-    if (index === undefined) return;
-    this.#requests.submit('snapshot', { op: 'remove', path: snapshotPath(index) + UNFINISHED });
-  }
-
-  #closeSource(): void {
-    this.#source?.close();
-    this.#source = null;
+    const path = snapshotPath(marker.index) + UNFINISHED;
+    this.#requests.submit('snapshot', { op: 'remove', path });
   }
 
   /** Snapshots with these indexes are not removed, even if they are replaced. */
   keep(indexes: readonly number[]): void {
     this.#kept = indexes;
-    this.#setFiles(this.#files);
+    this.#updateDeadline();
   }
 
   /** Removes replaced snapshots that were not read recently. Returns true if there are any. */
   sweep(now: number): boolean {
-    const old = this.#replaced().filter((file) => removableAt(file) <= now);
-    if (old.length === 0) return false;
-    this.#setFiles(this.#files.filter((file) => !old.includes(file)));
-    const operations: DiskOperation[] = old.map(({ index }) => ({
-      op: 'remove',
-      path: snapshotPath(index),
-    }));
+    const operations: DiskOperation[] = [];
+    for (const [index, removableAt] of this.#replaced()) {
+      if (removableAt > now) continue;
+      this.#removableAt.delete(index);
+      operations.push({ op: 'remove', path: snapshotPath(index) });
+    }
+    if (operations.length === 0) return false;
+    this.#updateDeadline();
     operations.push(...syncDirectory(DATA, this.#rules));
-    this.#requests.submitAll('snapshot', operations, { for: 'snapshot-clean', index: this.index });
+    this.#requests.submitAll('snapshot', operations, { for: 'snapshot-clean' });
     return true;
   }
 
-  #replaced(): SnapshotFile[] {
-    return this.#files.filter(({ index }) => index < this.index && !this.#kept.includes(index));
+  #replaced(): [index: number, removableAt: number][] {
+    return [...this.#removableAt].filter(
+      ([index]) => index < this.index && !this.#kept.includes(index),
+    );
   }
 
   read(index: LogIndex, offset: number, length: number, token: number, now: number): void {
-    this.#setFiles(
-      this.#files.map((file) => (file.index === index ? { index, readAt: now } : file)),
-    );
+    if (this.#removableAt.has(index)) this.#removableAt.set(index, now + HOLD_MS);
+    this.#updateDeadline();
     const operation = { op: 'read', path: snapshotPath(index), offset, length } as const;
     this.#requests.submit('snapshot', operation, { for: 'read', index, offset, token });
   }
 }
-
-const removableAt = ({ readAt }: SnapshotFile): number =>
-  readAt === null ? -Infinity : readAt + HOLD_MS;
 
 function collect(writing: SnapshotInProgress, part: Uint8Array | null): void {
   if (part === null) return;

@@ -32,8 +32,6 @@ export const ALARM_FIELDS: text.FieldCodecs<Alarm> = {
   type: text.integer('type'),
 };
 
-export const ALARMS_TEXT = text.list('alarms', text.record(ALARM_FIELDS));
-
 /** Returns the name in etcd's API, such as NOSPACE, or the number for an unknown type. */
 export function alarmName(type: number): string {
   return Object.entries(AlarmType).find(([, each]) => each === type)?.[0] ?? String(type);

@@ -1,4 +1,4 @@
-import { encodeCommand } from './commands/command-encoding.js';
+import { encodeCommand } from './commands/command-text.js';
 import { Store } from './store.js';
 import { put, storeFrom } from './testing/driver.js';
 

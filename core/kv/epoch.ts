@@ -61,10 +61,10 @@ export function withEpoch(
   return { origin: origin || id, recent: [...withWrites, [id, begins]] };
 }
 
-/** Returns the JSON fields for the first line of a snapshot, each after a comma. */
+/** Returns the JSON fields for the first line of a snapshot. */
 export function encodeEpochs({ origin, recent, source }: Epochs): string {
-  if (source !== undefined) return `,"source":"${source}"`;
-  return recent.length === 0 ? '' : `,"origin":${origin},"epochs":${JSON.stringify(recent)}`;
+  if (source !== undefined) return `"source":"${source}"`;
+  return recent.length === 0 ? '' : `"origin":${origin},"epochs":${JSON.stringify(recent)}`;
 }
 
 /** Reads the fields that `encodeEpochs` writes. Throws `Malformed`. */

@@ -18,21 +18,22 @@ import {
 } from './refusal.js';
 import { checkQuota, type State } from './state.js';
 import type { StoredPair } from './data/stored-pair.js';
-import type {
-  ByteString,
-  LeaseId,
-  Compare,
-  Delete,
-  DeleteResult,
-  KeyRange,
-  Operation,
-  OperationResult,
-  Pair,
-  Put,
-  PutResult,
-  Range,
-  RangeResult,
-  Refused,
+import {
+  TARGET_FIELDS,
+  type ByteString,
+  type LeaseId,
+  type Compare,
+  type Delete,
+  type DeleteResult,
+  type KeyRange,
+  type Operation,
+  type OperationResult,
+  type Pair,
+  type Put,
+  type PutResult,
+  type Range,
+  type RangeResult,
+  type Refused,
 } from './types.js';
 import { addsData, checkDuplicateChanges, validateOperation } from './validation.js';
 import { unitsOf, type Steps, type WorkCounter } from './work.js';
@@ -209,32 +210,29 @@ export function checkSteps(
 ): Refused | null {
   const { keyspace } = contents;
   for (const step of steps) {
-    if (step.kind === 'put') {
-      const problem = checkPut(step, contents);
-      if (problem !== null) return problem;
-    }
-    if (step.kind === 'range' && step.negativeRevision !== undefined) {
-      // In etcd, the compacted revision is -1 until the first compaction.
-      if (step.negativeRevision < (keyspace.compacted || -1)) {
-        return revisionCompacted(step.negativeRevision, keyspace.compacted);
-      }
-    }
-    if (step.kind === 'range' && step.revision !== 0) {
-      if (step.revision > keyspace.revision)
-        return revisionInFuture(step.revision, keyspace.revision);
-      if (step.revision < (step.isHeld ? keyspace.oldestHeld : keyspace.compacted)) {
-        return revisionCompacted(step.revision, keyspace.compacted);
-      }
-    }
+    if (step.kind === 'delete') continue;
+    const problem = step.kind === 'put' ? checkPut(step, contents) : checkRevision(step, keyspace);
+    if (problem !== null) return problem;
   }
   return checkDuplicateChanges(steps, (key) => keyspace.get(key) !== undefined);
+}
+
+function checkRevision(range: Range, keyspace: Keyspace): Refused | null {
+  const { revision, negativeRevision, isHeld } = range;
+  const { compacted, oldestHeld } = keyspace;
+  // In etcd, the compacted revision is -1 until the first compaction.
+  if (negativeRevision !== undefined && negativeRevision < (compacted || -1))
+    return revisionCompacted(negativeRevision, compacted);
+  if (revision > keyspace.revision) return revisionInFuture(revision, keyspace.revision);
+  const isCompacted = revision !== 0 && revision < (isHeld ? oldestHeld : compacted);
+  return isCompacted ? revisionCompacted(revision, compacted) : null;
 }
 
 /** Evaluates one compare. As in etcd, a compare of a range must be true for each key in it. */
 function* evaluateCompare(compare: Compare, keyspace: Keyspace, at: number): Steps<boolean> {
   const { counter } = keyspace;
   if (compare.end === null) {
-    const pair = at === 0 ? keyspace.get(compare.key) : keyspace.getAsOf(compare.key, at);
+    const pair = keyspace.getAsOf(compare.key, at);
     counter.total += 1 + unitsOf(compare.key.length);
     return pair === undefined ? holdsForMissing(compare) : holdsFor(compare, pair, counter);
   }
@@ -256,24 +254,12 @@ function holdsForMissing(compare: Compare): boolean {
 }
 
 function holdsFor(compare: Compare, pair: StoredPair, work: WorkCounter): boolean {
-  switch (compare.target) {
-    case 'value':
-      work.total += unitsOf(Math.min(pair.valueLength, compare.value.length));
-      // The rest of a longer value can't change the result.
-      return matches(
-        copies.read(pair.valueBytes, 0, Math.min(pair.valueLength, compare.value.length + 1)),
-        compare.value,
-        compare.result,
-      );
-    case 'version':
-      return matches(pair.version, compare.number, compare.result);
-    case 'create':
-      return matches(pair.createRevision, compare.number, compare.result);
-    case 'mod':
-      return matches(pair.modRevision, compare.number, compare.result);
-    case 'lease':
-      return matches(pair.lease, compare.number, compare.result);
-  }
+  const { target, result } = compare;
+  if (target !== 'value') return matches(pair[TARGET_FIELDS[target]], compare.number, result);
+  work.total += unitsOf(Math.min(pair.valueLength, compare.value.length));
+  // The rest of a longer value can't change the result.
+  const length = Math.min(pair.valueLength, compare.value.length + 1);
+  return matches(copies.read(pair.valueBytes, 0, length), compare.value, result);
 }
 
 function matches<T extends LeaseId | string>(

@@ -17,7 +17,7 @@ export type { Login, LoginTable } from './auth/login-table.js';
 export * from './auth/verifier.js';
 export { fromBase64, toBase64 } from './text/base64.js';
 export { fromBytes, fromText, toBytes, toText } from './text/conversions.js';
-export { quoteKey, quoteText } from './text/descriptions.js';
+export { quoteText } from './text/descriptions.js';
 export type { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 export { checkedText } from './commands/checked-command.js';
@@ -27,9 +27,10 @@ export {
   decodeCommand,
   formatRaisedBy,
   RAISE_FORMAT,
+  compaction,
+  encodeCommand,
 } from './commands/command-text.js';
 export { describeCommand } from './commands/command-description.js';
-export { compaction, encodeCommand } from './commands/command-encoding.js';
 export type { RequestLimits } from './operations/limits.js';
 export * from './operations/index.js';
 export type { Compact, CompactResult } from './operations/compact.js';
@@ -62,7 +63,7 @@ export { isBefore, isInsideRevision, startOf } from './data/history-position.js'
 export { keyLine } from './snapshot/state-lines.js';
 export { Store } from './store.js';
 export * from './types.js';
-export { isReadOnly, validateOperation } from './validation.js';
+export { isReadOnly } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
 export { inRange } from './data/key-range.js';
 export { bytesOfPair, dataBytesOf } from './data/stored-pair.js';

@@ -83,7 +83,7 @@ export class LeaseTable {
   }
 
   /** Adds a lease. It must be the last one in the order. */
-  add({ lease, ttl, granted }: Omit<Lease, 'ended'>): void {
+  add({ lease, ttl, granted }: LeaseView): void {
     const added = { lease, ttl, granted, ended: 0 };
     this.#leases.set(lease, added);
     this.#ordered.push(added);
@@ -143,8 +143,7 @@ export class LeaseTable {
     const first = binarySearch(0, length, (at) =>
       isGrantedBefore(start, this.#ordered[at] as Lease),
     );
-    for (let at = first; at < length; at++) {
-      if (found.length === max) break;
+    for (let at = first; at < length && found.length < max; at++) {
       const lease = this.#ordered[at] as Lease;
       if (lease.ended === 0) found.push(lease);
     }
@@ -158,8 +157,8 @@ export class LeaseTable {
   }
 
   /** Returns the present leases in order, which can be read in slices while they change. */
-  view(): LeasesView {
-    return new LeasesView(this.#ordered, this.#leases.size, this.#endedCount);
+  view(): Generator<LeaseView, undefined> {
+    return listEarlierLeases(this.#ordered, this.#ordered.length, this.#endedCount);
   }
 }
 
@@ -167,29 +166,17 @@ export function isGrantedBefore(a: LeasePosition, b: LeasePosition): boolean {
   return a.granted < b.granted || (a.granted === b.granted && a.lease < b.lease);
 }
 
-/** The leases at one moment. A lease never changes, it only ends. So the view needs no copies. */
-export class LeasesView {
-  readonly #ordered: readonly Lease[];
-  readonly #length: number;
-  readonly #endedCount: number;
-  #at = 0;
-
-  constructor(
-    ordered: readonly Lease[],
-    readonly size: number,
-    ended: number,
-  ) {
-    this.#ordered = ordered;
-    this.#length = ordered.length;
-    this.#endedCount = ended;
-  }
-
-  /** Returns the next lease, or undefined after the last one. */
-  next(): Lease | undefined {
-    while (this.#at < this.#length) {
-      const lease = this.#ordered[this.#at++] as Lease;
-      if (lease.ended === 0 || lease.ended > this.#endedCount) return lease;
-    }
-    return undefined;
+/**
+ * Yields the leases of the moment at which `ordered` had this length, and `endedCount` leases had ended. A lease never
+ * changes, it only ends, so this needs no copies.
+ */
+function* listEarlierLeases(
+  ordered: readonly Lease[],
+  length: number,
+  endedCount: number,
+): Generator<Lease, undefined> {
+  for (let at = 0; at < length; at++) {
+    const lease = ordered[at] as Lease;
+    if (lease.ended === 0 || lease.ended > endedCount) yield lease;
   }
 }

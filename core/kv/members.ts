@@ -2,14 +2,9 @@
  * What the replicated state records about each member of the cluster. With it, nodes find a member that has moved,
  * notice a wiped disk, and agree on the quota. Raft's own membership has only the ids of the nodes.
  */
-import {
-  readFlag,
-  readList,
-  Malformed,
-  readOptionalCount,
-  readString,
-  type JsonObject,
-} from './text/json-readers.js';
+import { readList, Malformed } from './text/json-readers.js';
+import * as text from './text/json-fields.js';
+
 /** What the cluster records about a member. A removed member is forgotten. */
 export interface Member {
   /** The id of its data directory, which changes if the disk is wiped. It is empty until the node first connects. */
@@ -49,27 +44,18 @@ export function computeQuota(members: ReadonlyMap<number, Member>): number {
   return quota;
 }
 
-/** Returns the JSON fields of a member, for the log and for snapshots. Unknown values are left out. */
-export function encodeMember(member: Member): string {
-  const { storeId, name, address, capacity, peerUrls, becomesVoter } = member;
-  const known = `"store":${JSON.stringify(storeId)},"name":${JSON.stringify(name)}`;
-  const where = address === '' ? '' : `,"address":${JSON.stringify(address)}`;
-  const size = capacity === 0 ? '' : `,"capacity":${capacity}`;
-  const urls = peerUrls === undefined ? '' : `,"urls":${JSON.stringify(peerUrls)}`;
-  return known + where + size + urls + (becomesVoter ? ',"voter":true' : '');
-}
-
-/** Reads the fields that `encodeMember` writes. Throws `Malformed`. */
-export function decodeMember(body: JsonObject): Member {
-  return {
-    storeId: readString(body, 'store'),
-    name: readString(body, 'name'),
-    address: body['address'] === undefined ? '' : readString(body, 'address'),
-    capacity: readOptionalCount(body, 'capacity', 0),
-    ...(body['urls'] !== undefined && { peerUrls: readList(body, 'urls').map(decodeUrl) }),
-    ...(readFlag(body, 'voter') && { becomesVoter: true }),
-  };
-}
+/** The JSON fields of a member, in the log and in a snapshot. */
+export const MEMBER_FIELDS: text.FieldCodecs<Member> = {
+  storeId: text.requiredString('store'),
+  name: text.requiredString('name'),
+  address: text.string('address'),
+  capacity: text.count('capacity'),
+  peerUrls: text.optional<readonly string[]>('urls', (name) => ({
+    write: (urls) => `"${name}":${JSON.stringify(urls)}`,
+    read: (json) => readList(json, name).map(decodeUrl),
+  })),
+  becomesVoter: text.optionalFlag('voter'),
+};
 
 function decodeUrl(value: unknown): string {
   if (typeof value === 'string') return value;

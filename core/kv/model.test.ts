@@ -1,6 +1,5 @@
 import fc from 'fast-check';
-import { decodeCommand } from './commands/command-text.js';
-import { compaction, encodeCommand } from './commands/command-encoding.js';
+import { decodeCommand, compaction, encodeCommand } from './commands/command-text.js';
 import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';
 import { ModelStore, type Outcome } from './testing/model-store.js';

@@ -59,7 +59,7 @@ export function executeRead(
 /** This is a fast path for the most frequent read: one key at the newest revision. */
 function readKey(range: Range, keyspace: Keyspace, at: number): OperationResult {
   const { revision } = keyspace;
-  const pair = at === 0 ? keyspace.get(range.key) : keyspace.getAsOf(range.key, at);
+  const pair = keyspace.getAsOf(range.key, at);
   keyspace.counter.total++;
   if (pair === undefined) return rangeResult(range, [], 0, revision);
   if (passesFilters(pair, range)) return rangeResult(range, [pair], 1, revision);

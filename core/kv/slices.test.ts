@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { encodeCommand } from './commands/command-encoding.js';
+import { encodeCommand } from './commands/command-text.js';
 import { productionRules } from './rules.js';
 import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';

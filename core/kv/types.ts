@@ -6,10 +6,6 @@
 import type { RefusalCode } from '../api/errors.js';
 import type { Int64 } from '../protobuf/index.js';
 
-/**
- * The types of the replicated state. A byte-string has one character for each byte, with codes 0 to 255. So `<`
- * compares by bytes, and a million small values use little memory.
- */
 /** A string with one character for each byte, with codes 0 to 255. So `<` compares keys in the order of their bytes. */
 export type ByteString = string;
 
@@ -96,9 +92,16 @@ export type Delete = KeyRange & { readonly kind: 'delete'; readonly prevKv: bool
 export type Compare = KeyRange & {
   readonly result: 'equal' | 'greater' | 'less' | 'not-equal';
 } & (
-    | { readonly target: 'version' | 'create' | 'mod' | 'lease'; readonly number: Int64 }
+    | { readonly target: keyof typeof TARGET_FIELDS; readonly number: Int64 }
     | { readonly target: 'value'; readonly value: ByteString }
   );
+/** For each numeric target of a compare or a sort, the name of its field in a pair and in etcd's message Compare. */
+export const TARGET_FIELDS = {
+  version: 'version',
+  create: 'createRevision',
+  mod: 'modRevision',
+  lease: 'lease',
+} as const;
 export type Txn = {
   readonly kind: 'txn';
   readonly compares: readonly Compare[];
@@ -149,25 +152,6 @@ export interface LogIn {
   readonly digest: string;
   /** The revision of the users when the password was checked. The login is refused if the password is newer. */
   readonly checkedAt: number;
-}
-
-/** The users and roles that the caller may see, sorted by name. */
-export interface AuthView {
-  readonly enabled: boolean;
-  readonly revision: number;
-  /** Whether the lists are complete. They are if the caller has the role root, or if authentication is disabled. */
-  readonly all: boolean;
-  readonly users: readonly {
-    readonly name: string;
-    readonly roles: readonly string[];
-    readonly hasPassword: boolean;
-    /** The bcrypt hash of the password. It is empty unless the caller requested it for a backup. */
-    readonly verifier: string;
-  }[];
-  readonly roles: readonly {
-    readonly name: string;
-    readonly permissions: readonly Permission[];
-  }[];
 }
 
 export interface LeaseView {

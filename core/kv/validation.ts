@@ -19,15 +19,8 @@ export function validateOperation(operation: Operation): Refused | null {
 
 /** Returns true if the operation never changes the state. */
 export function isReadOnly(operation: Operation): boolean {
-  switch (operation.kind) {
-    case 'range':
-      return true;
-    case 'put':
-    case 'delete':
-      return false;
-    case 'txn':
-      return operation.success.every(isReadOnly) && operation.failure.every(isReadOnly);
-  }
+  if (operation.kind !== 'txn') return operation.kind === 'range';
+  return operation.success.every(isReadOnly) && operation.failure.every(isReadOnly);
 }
 
 function checkNested(operation: Operation, depth: number): Refused | null {
@@ -35,15 +28,9 @@ function checkNested(operation: Operation, depth: number): Refused | null {
   if (depth > DEPTH_MAX) {
     return refused('invalid', `transactions are nested more than ${DEPTH_MAX} deep; flatten them.`);
   }
-  for (const compare of operation.compares) {
-    if (compare.key === '') return emptyKey('compare');
-  }
-  return checkBranch(operation.success, depth + 1) ?? checkBranch(operation.failure, depth + 1);
-}
-
-function checkBranch(operations: readonly Operation[], depth: number): Refused | null {
-  for (const operation of operations) {
-    const problem = checkNested(operation, depth);
+  if (operation.compares.some(({ key }) => key === '')) return emptyKey('compare');
+  for (const step of [...operation.success, ...operation.failure]) {
+    const problem = checkNested(step, depth + 1);
     if (problem !== null) return problem;
   }
   return null;

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
-import { decodeCommand } from '../commands/command-text.js';
-import { encodeCommand } from '../commands/command-encoding.js';
+import { decodeCommand, encodeCommand } from '../commands/command-text.js';
 import { SnapshotRestorer } from '../snapshot/snapshot-restorer.js';
 import { Store } from '../store.js';
 import { AUTH_CHANGES } from '../types.js';

@@ -8,15 +8,7 @@
 import { LoginTable, type Login } from './login-table.js';
 import * as refusal from '../refusal.js';
 import { binarySearch } from '../../collections/binary-search.js';
-import type {
-  AuthChange,
-  AuthView,
-  ByteString,
-  KeyRange,
-  LogIn,
-  Permission,
-  Refused,
-} from '../types.js';
+import type { AuthChange, ByteString, KeyRange, LogIn, Permission, Refused } from '../types.js';
 import { BCRYPT_COST, parseCost, LOCKED } from './verifier.js';
 import { exclusiveEnd } from '../data/key-range.js';
 
@@ -136,10 +128,10 @@ export class Auth {
   }
 
   /**
-   * Lists the users and roles that this user may see. With `secrets`, a user who may see all also gets the password
-   * hashes.
+   * Lists the users and roles that this user may see, sorted by name. `all` is true if the lists are complete: for root,
+   * and while authentication is disabled. Only then does `secrets` add the password hashes, which a backup needs.
    */
-  viewFor(user: string | undefined, secrets = false): AuthView {
+  viewFor(user: string | undefined, secrets = false) {
     const { enabled, revision, users, roles } = this.tables;
     const all = !enabled || (user !== undefined && this.isRoot(user));
     const caller = user === undefined ? undefined : users.get(user);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { checkedText, COMMAND_BYTES_MAX } from './checked-command.js';
-import { encodeCommand } from './command-encoding.js';
+import { encodeCommand } from './command-text.js';
 import { Choices, someCommand } from '../testing/commands.js';
 import { put, range, remove, txn } from '../testing/driver.js';
 import type { Command } from './command.js';

@@ -5,8 +5,7 @@
  */
 import { REQUEST_BYTES_CEILING } from '../../api/sizes.js';
 import { fromText } from '../text/conversions.js';
-import { decodeCommand } from './command-text.js';
-import { encodeCommand } from './command-encoding.js';
+import { decodeCommand, encodeCommand } from './command-text.js';
 import type { Command } from './command.js';
 
 /**

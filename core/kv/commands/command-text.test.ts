@@ -1,6 +1,5 @@
 import fc from 'fast-check';
-import { CommandMalformed, decodeCommand } from './command-text.js';
-import { compaction, encodeCommand } from './command-encoding.js';
+import { CommandMalformed, decodeCommand, compaction, encodeCommand } from './command-text.js';
 import { Store } from '../store.js';
 import { Choices, someCommand } from '../testing/commands.js';
 import { put, range, remove, storeFrom, txn } from '../testing/driver.js';

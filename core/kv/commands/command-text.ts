@@ -1,13 +1,14 @@
 /**
- * Parses the text of a command, which `command-encoding.ts` writes. `Store` does this for each committed entry that
- * came from another node or from the disk. A simple put has a fast path, because it is the most frequent command.
+ * Converts a command to the text that the leader proposes to Raft, such as `"put":{"key":"a","value":"b"}`. The text is
+ * a JSON object without its braces. core/storage/log/entry-line.ts adds index, term and checksum to make a log line.
+ *
+ * Each command has exactly one text. `Store` parses it for each committed entry that came from another node or from the
+ * disk. A simple put has a fast path, because it is the most frequent command.
  */
 import { flatten } from '../text/conversions.js';
 import type { Command, Write } from './command.js';
 import { INITIAL_FORMAT } from '../format-level.js';
 import {
-  asInt64,
-  asObject,
   readCount,
   Malformed,
   readOptionalCount,
@@ -15,11 +16,68 @@ import {
   readString,
   type JsonObject,
 } from '../text/json-readers.js';
-import { decodeMember } from '../members.js';
-import type { WriteOperation } from '../operations/index.js';
+import * as fields from '../text/json-fields.js';
+import { MEMBER_FIELDS } from '../members.js';
+import { writeDefinition, type WriteOperation } from '../operations/index.js';
 import { WRITES } from '../operations/table.js';
 import { COUNT, parseCount, createPairParser, POSITIVE, TEXT } from '../text/fast-parser.js';
 import type { Put } from '../types.js';
+
+function defineText<Kind extends Command['kind']>(
+  kind: Kind,
+  codecs: fields.FieldCodecs<Omit<Extract<Command, { kind: Kind }>, 'kind'>>,
+  name: string = kind,
+) {
+  return { name, text: fields.operation<Command>(kind, codecs, name) };
+}
+
+const { optional, positive, requiredCount, requiredInt64, requiredString } = fields;
+
+/** The texts of the commands that are not writes. Each write has its text in its definition (`../operations/`). */
+export const BOOKKEEPING = {
+  'open-session': defineText('open-session', {
+    session: optional('session', requiredCount),
+    owner: optional('owner', requiredString),
+  }),
+  member: defineText('member', { node: positive('node'), ...MEMBER_FIELDS }),
+  'raise-format': defineText('raise-format', { level: requiredCount('level') }, 'format'),
+  'begin-epoch': defineText('begin-epoch', {
+    id: requiredCount('id'),
+    clockUs: requiredCount('clock'),
+  }),
+  'close-session': defineText('close-session', { session: requiredCount('session') }),
+  'expire-lease': defineText('expire-lease', {
+    lease: requiredInt64('lease'),
+    granted: requiredCount('granted'),
+  }),
+  login: defineText('login', {
+    user: requiredString('user'),
+    digest: requiredString('digest'),
+    checkedAt: requiredCount('checked'),
+  }),
+  'expire-login': defineText('expire-login', { login: requiredCount('login') }),
+  'expire-session': defineText('expire-session', {
+    session: requiredCount('session'),
+    lastActivity: requiredCount('last'),
+  }),
+};
+
+export function encodeCommand(command: Command): string {
+  if (command.kind !== 'write') return BOOKKEEPING[command.kind].text.write(command);
+  const operation = writeDefinition(command.operation).text.write(command.operation);
+  const user = command.user === undefined ? '' : `,"user":${JSON.stringify(command.user)}`;
+  if (command.session === 0) return operation + user;
+  const { session, sequence, lowestAwaited } = command;
+  const sum = command.sum === undefined ? '' : `,"sum":${command.sum}`;
+  return `${operation},"session":${session},"seq":${sequence},"low":${lowestAwaited}${sum}${user}`;
+}
+
+/** Creates the command of an automatic compaction. It needs a `user` only while authentication is enabled. */
+export function compaction(revision: number, user?: string): Command {
+  const operation = { kind: 'compact', revision, auto: true } as const;
+  const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation } as const;
+  return user === undefined ? write : { ...write, user };
+}
 
 /** The text is not a valid command. The message says why. */
 export class CommandMalformed extends Error {
@@ -78,50 +136,10 @@ function decodeByKind(json: JsonObject): Command {
   for (const { kind, text } of WRITES) {
     if (json[kind] !== undefined) return decodeWrite(json, text.read(json, 0));
   }
-  const open = optionalObject(json, 'open-session');
-  if (open !== null) return decodeOpenSession(open);
-  const member = optionalObject(json, 'member');
-  if (member !== null) return decodeMemberCommand(member);
-  const format = optionalObject(json, 'format');
-  if (format !== null) return { kind: 'raise-format', level: readCount(format, 'level') };
-  const epoch = optionalObject(json, 'begin-epoch');
-  if (epoch !== null) return decodeBeginEpoch(epoch);
-  const close = optionalObject(json, 'close-session');
-  if (close !== null) return { kind: 'close-session', session: readCount(close, 'session') };
-  const lease = optionalObject(json, 'expire-lease');
-  if (lease !== null) {
-    const granted = readCount(lease, 'granted');
-    return { kind: 'expire-lease', lease: asInt64(lease['lease'], 'lease'), granted };
+  for (const { name, text } of Object.values(BOOKKEEPING)) {
+    if (json[name] !== undefined) return text.read(json, 0);
   }
-  const login = optionalObject(json, 'login');
-  if (login !== null) {
-    const [user, digest] = [readString(login, 'user'), readString(login, 'digest')];
-    return { kind: 'login', user, digest, checkedAt: readCount(login, 'checked') };
-  }
-  const expiredLogin = optionalObject(json, 'expire-login');
-  if (expiredLogin !== null)
-    return { kind: 'expire-login', login: readCount(expiredLogin, 'login') };
-  const expire = optionalObject(json, 'expire-session');
-  if (expire === null) throw new Malformed('has an unknown kind');
-  const session = readCount(expire, 'session');
-  return { kind: 'expire-session', session, lastActivity: readCount(expire, 'last') };
-}
-
-function decodeBeginEpoch(body: JsonObject): Command {
-  return { kind: 'begin-epoch', id: readCount(body, 'id'), clockUs: readCount(body, 'clock') };
-}
-
-function decodeOpenSession(body: JsonObject): Command {
-  return {
-    kind: 'open-session',
-    ...(body['session'] !== undefined && { session: readCount(body, 'session') }),
-    ...(body['owner'] !== undefined && { owner: readString(body, 'owner') }),
-  };
-}
-
-/** Returns the object in the field `name`, or null if it is missing. */
-function optionalObject(json: JsonObject, name: string): JsonObject | null {
-  return json[name] === undefined ? null : asObject(json[name], `"${name}"`);
+  throw new Malformed('has an unknown kind');
 }
 
 function decodeWrite(json: JsonObject, operation: WriteOperation): Command {
@@ -139,12 +157,6 @@ function decodeSessionFields(json: JsonObject, operation: WriteOperation): Write
   const lowestAwaited = readCount(json, 'low');
   const write = { kind: 'write', session, sequence, lowestAwaited, operation } as const;
   return json['sum'] === undefined ? write : { ...write, sum: readCount(json, 'sum') };
-}
-
-function decodeMemberCommand(body: JsonObject): Command {
-  const node = readCount(body, 'node');
-  if (node === 0) throw new Malformed('has "node" 0; ids begin at 1');
-  return { kind: 'member', node, ...decodeMember(body) };
 }
 
 /** How the text of the command `raise-format` begins. */

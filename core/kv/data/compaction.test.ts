@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { compaction } from '../commands/command-encoding.js';
+import { compaction } from '../commands/command-text.js';
 import { Keyspace } from './keyspace.js';
 import { Driver, EVERYTHING, put, range, remove, txn } from '../testing/driver.js';
 import type { Change, Pair, HistoryPosition } from '../types.js';

@@ -16,12 +16,14 @@ export class DeletedKeys {
   readonly #single: KeyIndex;
   /** The keys of large deletions. Some may exist again, and some may be in several trees, with the same item. */
   readonly #trees = new Set<KeyIndex>();
-  /** Most states have no deleted keys, and then nothing has to be looked up here. */
-  isEmpty: boolean;
 
   constructor(keys: KeyIndex) {
     this.#single = keys;
-    this.isEmpty = keys.size === 0;
+  }
+
+  /** Most states have no deleted keys, and then nothing has to be looked up here. */
+  get isEmpty(): boolean {
+    return this.#single.size + this.#trees.size === 0;
   }
 
   /** Returns whether a deletion of this many keys is large enough for `addTree`. */
@@ -31,24 +33,20 @@ export class DeletedKeys {
 
   add(key: ByteString, id: Handle): void {
     this.#single.set(key, id);
-    this.isEmpty = false;
   }
 
   addTree(items: KeyIndex): void {
     this.#trees.add(items);
-    this.isEmpty = false;
   }
 
   /** Removes a key that exists again, or whose history has been compacted. */
   delete(key: ByteString): void {
     this.#single.delete(key);
-    this.isEmpty = this.#single.size + this.#trees.size === 0;
   }
 
   /** Removes the tree of a deletion that has been compacted. */
   deleteTree(items: KeyIndex): void {
     this.#trees.delete(items);
-    this.isEmpty = this.#single.size + this.#trees.size === 0;
   }
 
   get(key: ByteString): Handle | undefined {
@@ -64,7 +62,7 @@ export class DeletedKeys {
     return count;
   }
 
-  /** Returns one iterator over [from, to) for each tree. `ItemWalk` merges them. */
+  /** Returns one iterator over [from, to) for each tree. `ItemIterator` merges them. */
   walks(from: ByteString, to: ByteString | null): KeyIterator[] {
     return [this.#single, ...this.#trees].map((tree) => tree.walk(from, to));
   }

@@ -146,9 +146,9 @@ export class Keyspace {
     return id === undefined ? undefined : this.all.get(id).newest;
   }
 
-  /** Returns the pair of `key` at `revision`, which must not be compacted. */
+  /** Returns the pair of `key` at `revision`, which must not be compacted. With 0, it returns the newest pair. */
   getAsOf(key: ByteString, revision: number): StoredPair | undefined {
-    return this.find(key)?.asOf(revision);
+    return revision === 0 ? this.get(key) : this.find(key)?.asOf(revision);
   }
 
   /** Returns the item of a current or a deleted key. */
@@ -260,7 +260,7 @@ export class Keyspace {
   }
 
   #findPair(key: ByteString, { at, bytesMax, keysOnly }: RangeQuery): PairsFound {
-    const pair = at === 0 ? this.get(key) : this.getAsOf(key, at);
+    const pair = this.getAsOf(key, at);
     this.counter.total++;
     if (pair === undefined) return { pairs: [], count: 0, bytes: 0 };
     const bytes = responseBytes(pair, keysOnly);

@@ -22,7 +22,6 @@ import { fromText, toBytes } from '../text/conversions.js';
 import { startOf } from '../data/history-position.js';
 import { isTombstone } from '../data/item.js';
 import type { Keyspace } from '../data/keyspace.js';
-import type { LeasesView } from '../lease-table.js';
 import { permissionMessage } from '../operations/auth-queries.js';
 import { refused } from '../refusal.js';
 import type { Handle } from '../data/slabs.js';
@@ -58,7 +57,7 @@ const NO_MEMORY =
 interface CapturedState {
   readonly revision: number;
   readonly compacted: number;
-  readonly leases: LeasesView;
+  readonly leases: Iterator<LeaseView, undefined>;
   readonly auth: AuthTables;
 }
 
@@ -230,9 +229,10 @@ export class DatabaseCursor {
   *#sortLeaseRuns(): Steps<LeaseView[][]> {
     const { leases } = this.#state;
     const runs: LeaseView[][] = [];
-    for (let lease = leases.next(); lease !== undefined;) {
+    for (let lease = leases.next().value; lease !== undefined;) {
       const run: LeaseView[] = [];
-      for (; lease !== undefined && run.length < RUN_LENGTH; lease = leases.next()) run.push(lease);
+      for (; lease !== undefined && run.length < RUN_LENGTH; lease = leases.next().value)
+        run.push(lease);
       this.#keyspace.counter.total += 2 * run.length;
       runs.push(run.sort((a, b) => (isLeaseBefore(a, b) ? -1 : 1)));
       yield;

@@ -16,19 +16,19 @@ import { toPair, StoredVersions, type StoredVersion } from './stored-versions.js
 import { fromBytes } from '../text/conversions.js';
 
 /** Statistics of the import, for the report to the operator. Memory is in bytes, as the quota counts it. */
-export interface ImportCounts {
-  keys: number;
+class ImportCounts {
+  keys = 0;
   /** Replaced versions and deletions in the history. The new state has them only if it keeps the revisions. */
-  oldVersions: number;
+  oldVersions = 0;
   /** The memory of the state without its history. */
-  memory: number;
-  historyMemory: number;
+  memory = 0;
+  historyMemory = 0;
   /** The largest key with its value, in bytes. */
-  pairBytesMax: number;
+  pairBytesMax = 0;
   /** Keys whose lease is not in the file. etcd never deletes them either. They are restored without a lease. */
-  keysWithoutLease: number;
+  keysWithoutLease = 0;
   /** Changes that a later one of the same key and revision has replaced. No read could see them, only a watch. */
-  replacedChanges: number;
+  replacedChanges = 0;
 }
 
 export class EtcdImport {
@@ -91,17 +91,17 @@ export class EtcdImport {
       const isAttached = pair.lease === 0 || this.leases.has(pair.lease);
       yield encodeChangedKey(isAttached ? pair : { ...pair, lease: 0 }, subRevision(version));
     }
-    for (const [version, status] of keepsRevisions && counts.oldVersions > 0
-      ? this.#classifyVersions()
-      : []) {
-      if (status === 'old') yield encodeOldVersion(toPair(version), subRevision(version));
+    if (keepsRevisions && counts.oldVersions > 0) {
+      for (const [version, status] of this.#classifyVersions()) {
+        if (status === 'old') yield encodeOldVersion(toPair(version), subRevision(version));
+      }
     }
     yield* tableLines(this);
   }
 
   /** Computes the statistics, and removes from `leases` those that only a proxy has used. */
   #count(leases: Map<LeaseId, number>): ImportCounts {
-    const counts = { ...NO_COUNTS };
+    const counts = new ImportCounts();
     const proxyLeases = new Set([...leases.keys()].filter(isReservedLease));
     for (const [{ key, revision, fields }, status] of this.#classifyVersions()) {
       const bytes = key.length + fields.value.length;
@@ -142,16 +142,6 @@ export class EtcdImport {
 }
 
 const REQUIRED_BUCKETS = ['auth', 'authRoles', 'authUsers', 'key', 'lease', 'meta'];
-
-const NO_COUNTS: ImportCounts = {
-  keys: 0,
-  oldVersions: 0,
-  memory: 0,
-  historyMemory: 0,
-  pairBytesMax: 0,
-  keysWithoutLease: 0,
-  replacedChanges: 0,
-};
 
 /**
  * The new state has the `current` and the `old` versions. A `replaced` version is hidden by another change of the same

@@ -17,7 +17,6 @@ export const authStatus: QueryDefinition<{ readonly kind: 'auth-status' }, 'Auth
   isPublic: true,
   parse: { AuthStatus: () => ({ kind: 'auth-status' }) },
   authorize: () => null,
-  subject: () => '',
   answer: (_, { header, state: { auth } }) => ({
     header,
     enabled: auth.enabled,
@@ -43,7 +42,6 @@ export const listUsers: QueryDefinition<{ readonly kind: 'list-users' }, 'UserLi
   kind: 'list-users',
   parse: { UserList: () => ({ kind: 'list-users' }) },
   authorize: (_, rights) => rights.root(),
-  subject: () => '',
   answer: (_, { header, state }) => ({ header, users: [...state.auth.tables.users.keys()].sort() }),
 };
 
@@ -67,7 +65,6 @@ export const listRoles: QueryDefinition<{ readonly kind: 'list-roles' }, 'RoleLi
   kind: 'list-roles',
   parse: { RoleList: () => ({ kind: 'list-roles' }) },
   authorize: (_, rights) => rights.root(),
-  subject: () => '',
   answer: (_, { header, state }) => ({ header, roles: [...state.auth.tables.roles.keys()].sort() }),
 };
 
@@ -81,7 +78,6 @@ export const describeAuth: QueryDefinition<
   parse: { DescribeAuth: ({ secrets }) => ({ kind: 'describe-auth', secrets }) },
   authorize: () => null,
   action: ({ kind, secrets }) => (secrets ? 'read password hashes' : kind),
-  subject: () => '',
   answer({ secrets }, context) {
     const { header, state, user } = context;
     const { enabled, revision, all, users, roles } = state.auth.viewFor(user, secrets);
@@ -107,7 +103,6 @@ export const checkRights: QueryDefinition<
   },
   authorize: ({ purpose }, rights) => (PURPOSES[purpose] === 'root' ? rights.root() : null),
   action: ({ purpose }) => purpose,
-  subject: () => '',
   answer: (_, { header }) => ({ header }),
 };
 

@@ -13,7 +13,6 @@ export const listAlarms: QueryDefinition<{ readonly kind: 'list-alarms' }, 'List
   isPublic: true,
   parse: { ListAlarms: () => ({ kind: 'list-alarms' }) },
   authorize: () => null,
-  subject: () => '',
   answer: (_, { header, state }) => ({ header, alarms: listActiveAlarms(state) }),
 };
 
@@ -24,7 +23,6 @@ export const describeCluster: QueryDefinition<
   kind: 'describe-cluster',
   parse: { DescribeCluster: () => ({ kind: 'describe-cluster' }) },
   authorize: () => null,
-  subject: () => '',
   answer: (_, { header, state, appliedIndex, members }) => ({
     header,
     members: members?.() ?? [],

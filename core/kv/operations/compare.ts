@@ -5,23 +5,14 @@
 import type { Compare as CompareRequest } from '../../../proto/generated/messages.js';
 import { describeKeys, describeValue } from '../text/descriptions.js';
 import { checkKey } from './limits.js';
-import { asInt64, encodeInt64 } from '../text/json-readers.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
-import type { Compare, Refused } from '../types.js';
+import { TARGET_FIELDS, type Compare, type Refused } from '../types.js';
 import { parseRangeEnd } from '../data/key-range.js';
 
 /** The position in each list is the number in etcd's enum. */
 const RESULTS = ['equal', 'greater', 'less', 'not-equal'] as const;
 const TARGETS = ['version', 'create', 'mod', 'value', 'lease'] as const;
-
-/** The field of the request that has the number for each target. */
-const FIELDS = {
-  version: 'version',
-  create: 'createRevision',
-  mod: 'modRevision',
-  lease: 'lease',
-} as const;
 
 export function parseCompare(request: CompareRequest): Compare | Refused {
   const { key } = request;
@@ -36,7 +27,7 @@ export function parseCompare(request: CompareRequest): Compare | Refused {
   const end = parseRangeEnd(request.rangeEnd);
   return target === 'value'
     ? { key, end, result, target, value: request.value ?? '' }
-    : { key, end, result, target, number: request[FIELDS[target]] ?? 0 };
+    : { key, end, result, target, number: request[TARGET_FIELDS[target]] ?? 0 };
 }
 
 type ValueCompare = Extract<Compare, { target: 'value' }>;
@@ -54,10 +45,7 @@ const NUMBER_COMPARE = text.record<Exclude<Compare, ValueCompare>>({
   target: text.choice('target', ['version', 'create', 'mod', 'lease']),
   result: RESULT,
   // Unlike other fields, this one is also written if it is 0, so that people can read the condition.
-  number: {
-    write: (number) => `"number":${encodeInt64(number)}`,
-    read: (members) => asInt64(members['number'], 'number'),
-  },
+  number: text.requiredInt64('number'),
 });
 
 export const COMPARE_TEXT: text.FieldCodec<Compare> = {

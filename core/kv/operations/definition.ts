@@ -47,7 +47,7 @@ export interface GuardedDefinition<
   /**
    * Names the keys, leases or users for the audit log, but never a value. `refused` is null if the operation succeeded.
    */
-  subject(operation: Operation, refused: Refused | null): string;
+  subject?(operation: Operation, refused: Refused | null): string;
   /** Names the action for the audit log. The default is the kind of the operation. */
   action?(operation: Operation): string;
 }

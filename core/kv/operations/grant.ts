@@ -38,7 +38,6 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
 
   authorize: () => null,
   isAudited: () => false,
-  subject: () => '',
 
   text: text.operation<Grant>('grant', { lease: text.int64('lease'), ttl: text.positive('ttl') }),
   describe: ({ lease, ttl }) => `grant ${lease === 0 ? 'a lease' : `lease ${lease}`} for ${ttl} s`,

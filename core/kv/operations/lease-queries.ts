@@ -98,7 +98,6 @@ export const listLeases: QueryDefinition<
   parse: { ListLeases: ({ after }) => ({ kind: 'list-leases', after }) },
   // `answer` checks that the user may read the keys of all leases.
   authorize: () => null,
-  subject: () => '',
   answer({ after }, { header, state, user }) {
     const forbidden = user === undefined ? [] : state.auth.forbidden(user, 'read');
     if (forbidden.some((range) => state.leases.hasKeysIn(range))) return mayNotSeeLease();

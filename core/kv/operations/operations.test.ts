@@ -12,7 +12,7 @@ import { checkedText } from '../commands/checked-command.js';
 import { plainPair } from '../data/stored-pair.js';
 import type { Applied, Write } from '../commands/command.js';
 import { describeCommand } from '../commands/command-description.js';
-import { encodeCommand } from '../commands/command-encoding.js';
+import { encodeCommand } from '../commands/command-text.js';
 import type { Store } from '../store.js';
 import { completed } from '../testing/completion.js';
 import { Driver, EVERYTHING, put, range, storeFrom } from '../testing/driver.js';
@@ -354,7 +354,9 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
         const applied = run(driver, operation, { user });
         expect(guarded(driver, from)).toEqual(before);
         if (applied.kind === 'refused')
-          expect(guardedDefinition(operation).subject(operation, applied)).not.toMatch(/\n/);
+          expect(guardedDefinition(operation).subject?.(operation, applied) ?? '').not.toMatch(
+            /\n/,
+          );
       }
     }
   });

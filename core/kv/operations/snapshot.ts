@@ -13,5 +13,4 @@ export const saveSnapshot: GuardedDefinition<SaveSnapshot, 'Snapshot'> = {
   parse: { Snapshot: () => ({ kind: 'save-snapshot' }) },
   // The file has all keys, and the hashes of all passwords.
   authorize: (_, rights) => rights.root(),
-  subject: () => '',
 };

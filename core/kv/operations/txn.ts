@@ -11,15 +11,7 @@ import type { RequestLimits } from './limits.js';
 import * as text from '../text/json-fields.js';
 import { buildOutline } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
-import type {
-  Compare,
-  KeyRange,
-  Operation,
-  OperationResult,
-  Refused,
-  Txn,
-  TxnResult,
-} from '../types.js';
+import type { KeyRange, Operation, OperationResult, Refused, Txn, TxnResult } from '../types.js';
 import { DEPTH_MAX, validateOperation } from '../validation.js';
 import { COMPARE_TEXT, describeCompare, parseCompare } from './compare.js';
 import type { AnyWriteDefinition, Response, WriteDefinition } from './definition.js';
@@ -124,30 +116,29 @@ function parseTxn(
       'with those of the transactions within it. Split it.';
     return refused('too-many-operations', message);
   }
-  const compares: Compare[] = [];
-  for (const each of request.compare) {
-    const compare = parseCompare(each);
-    if ('kind' in compare) return compare;
-    compares.push(compare);
-  }
-  const success = parseBranch(request.success, limits, operationsMax - size);
-  if ('kind' in success) return success;
-  const failure = parseBranch(request.failure, limits, operationsMax - size);
-  return 'kind' in failure ? failure : { kind: 'txn', compares, success, failure };
+  const compares = parseAll(request.compare, parseCompare);
+  if (isRefused(compares)) return compares;
+  const parseNested = (step: RequestOp) => parseStep(step, limits, operationsMax - size);
+  const success = parseAll(request.success, parseNested);
+  if (isRefused(success)) return success;
+  const failure = parseAll(request.failure, parseNested);
+  return isRefused(failure) ? failure : { kind: 'txn', compares, success, failure };
 }
 
-function parseBranch(
-  requests: readonly RequestOp[],
-  limits: RequestLimits,
-  operationsMax: number,
-): Operation[] | Refused {
-  const steps: Operation[] = [];
+const isRefused = (parsed: object): parsed is Refused => 'code' in parsed;
+
+/** Returns the parsed list, or its first refusal. */
+function parseAll<Request, Parsed extends object>(
+  requests: readonly Request[],
+  parse: (request: Request) => Parsed | Refused,
+): Parsed[] | Refused {
+  const all: Parsed[] = [];
   for (const request of requests) {
-    const step = parseStep(request, limits, operationsMax);
-    if (step.kind === 'refused') return step;
-    steps.push(step);
+    const parsed = parse(request);
+    if (isRefused(parsed)) return parsed;
+    all.push(parsed);
   }
-  return steps;
+  return all;
 }
 
 function parseStep(

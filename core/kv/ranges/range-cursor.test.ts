@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { encodeCommand } from '../commands/command-encoding.js';
+import { encodeCommand } from '../commands/command-text.js';
 import { LONG_RANGE_KEYS } from './range-cursor.js';
 import { Store } from '../store.js';
 import { Choices, someCommand } from '../testing/commands.js';

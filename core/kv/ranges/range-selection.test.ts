@@ -1,6 +1,6 @@
 /** etcd's order of filter, sort and limit, in each way in which a range is read. */
 import fc from 'fast-check';
-import { compaction } from '../commands/command-encoding.js';
+import { compaction } from '../commands/command-text.js';
 import { SELECTING_FACTOR, type RangeCursor } from './range-cursor.js';
 import type { Store } from '../store.js';
 import { Choices, withSelection } from '../testing/commands.js';

@@ -8,11 +8,9 @@ import { ItemHeap, type IsBefore } from './item-heap.js';
 import { visibleVersion, type Keyspace } from '../data/keyspace.js';
 import type { Handle } from '../data/slabs.js';
 import { plainPair, type StoredPair } from '../data/stored-pair.js';
-import type { Pair, Range } from '../types.js';
+import { TARGET_FIELDS, type Pair, type Range } from '../types.js';
 import type { Steps, WorkCounter } from '../work.js';
 import { exclusiveEnd } from '../data/key-range.js';
-
-const SORT_FIELDS = { version: 'version', create: 'createRevision', mod: 'modRevision' } as const;
 
 /** The work of comparisons. Powers of two, so that fractions of units add up exactly. */
 const NUMBERS_COMPARED_PER_UNIT = 16;
@@ -121,7 +119,7 @@ export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery)
  */
 function computeRank({ sortTarget }: Range, pair: Pair, count: number): number {
   if (sortTarget === undefined) return count;
-  return sortTarget === 'value' ? 0 : pair[SORT_FIELDS[sortTarget]];
+  return sortTarget === 'value' ? 0 : pair[TARGET_FIELDS[sortTarget]];
 }
 
 /** Creates the comparison for the heap. It reads the pairs only if their ranks are equal. */
@@ -150,7 +148,7 @@ function isBefore(
     work.total += Math.min(a.valueLength, b.valueLength) / BYTES_COMPARED_PER_UNIT;
     order = copies.compare(a.valueBytes, b.valueBytes);
   } else if (sortTarget === undefined) order = a.compareKey(b);
-  else order = a[SORT_FIELDS[sortTarget]] - b[SORT_FIELDS[sortTarget]];
+  else order = a[TARGET_FIELDS[sortTarget]] - b[TARGET_FIELDS[sortTarget]];
   if (order === 0) return a.compareKey(b) < 0;
   return sortOrder === 'descend' ? order > 0 : order < 0;
 }

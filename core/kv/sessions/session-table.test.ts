@@ -1,5 +1,5 @@
 /** Exactly once: dissertation, 6.3; rule 39 of docs/rules.md. */
-import { encodeCommand } from '../commands/command-encoding.js';
+import { encodeCommand } from '../commands/command-text.js';
 import { productionRules } from '../rules.js';
 import { Driver, put, range, remove, storeFrom, txn } from '../testing/driver.js';
 

@@ -282,9 +282,10 @@ export class SessionsView {
   /** Returns the next session, or undefined after the last one. */
   next(): Session | undefined {
     while (this.#at < this.#length) {
-      const session = this.#find(this.#at++);
+      const opened = this.#order[this.#at++] as number;
+      const session = this.#copies.get(opened) ?? this.#sessions.get(opened);
       if (session === undefined) continue;
-      this.#copies.delete(session.opened);
+      this.#copies.delete(opened);
       return session;
     }
     this.close();
@@ -305,10 +306,5 @@ export class SessionsView {
     this.#at = this.#length;
     this.#copies.clear();
     this.#onClose();
-  }
-
-  #find(at: number): Session | undefined {
-    const opened = this.#order[at] as number;
-    return this.#copies.get(opened) ?? this.#sessions.get(opened);
   }
 }

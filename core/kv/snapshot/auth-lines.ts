@@ -4,7 +4,7 @@
  */
 import { Auth, type AuthContents, type User } from '../auth/auth.js';
 import * as text from '../text/json-fields.js';
-import { ACCESSES } from '../types.js';
+import { ACCESSES, type Permission } from '../types.js';
 import {
   asObject,
   readCount,
@@ -16,7 +16,6 @@ import {
   type JsonObject,
 } from '../text/json-readers.js';
 import { LoginTable, type Login } from '../auth/login-table.js';
-import type { Permission } from '../types.js';
 
 export const PERMISSION_TEXT = text.record<Permission>({
   key: text.bytes('key'),

@@ -1,5 +1,5 @@
 import { BackupCheck, backupHead, restoredLine, tableLines } from './backup.js';
-import { encodeCommand } from '../commands/command-encoding.js';
+import { encodeCommand } from '../commands/command-text.js';
 import { keyLine } from './state-lines.js';
 import { Store } from '../store.js';
 import type { Command } from '../commands/command.js';

@@ -35,7 +35,7 @@ const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
  * Returns the head of a backup. A backup of a running cluster passes no `tables`, because it reads them after the keys.
  */
 export function backupHead(revision: number, keys: number | null, tables = NO_TABLES): string {
-  return encodeHead({ ...createHead(revision, keys, tables), epochs: NO_EPOCHS });
+  return encodeHead(createHead(revision, keys, tables));
 }
 
 /** Returns the head for a restored cluster, whose first leader skips to a higher revision (`epoch.ts`). */
@@ -58,11 +58,7 @@ export function movedHead(
   return encodeHead({ ...createHead(revision, keys, tables), compacted, epochs });
 }
 
-function createHead(
-  revision: number,
-  keys: number | null,
-  tables: BackupTables,
-): Omit<StateHead, 'epochs'> {
+function createHead(revision: number, keys: number | null, tables: BackupTables): StateHead {
   const [leases, auth] = [tables.leases.size, authLineCount(tables.auth.withoutLogins())];
   const counts = { keys, sessions: 0, members: 0, leases, auth };
   return {
@@ -70,6 +66,8 @@ function createHead(
     compacted: revision,
     highestMember: 0,
     formatLevel: FIRST_RELEASE_FORMAT,
+    epochs: NO_EPOCHS,
+    alarms: [],
     ...counts,
   };
 }

@@ -17,10 +17,14 @@ import {
   encodeOldVersion,
   parseStateLine,
   encodeSession,
+  type StateHead,
 } from './state-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
-import type { ByteString, Pair } from '../types.js';
+import type { ByteString, LeaseView, Pair } from '../types.js';
 import { unitsOf } from '../work.js';
+import type { AuthContents } from '../auth/auth.js';
+import type { Member } from '../members.js';
+import type { SessionsView } from '../sessions/session-table.js';
 import type { State } from '../state.js';
 
 /** How many keys without a line a slice may skip, for each line that was requested. */
@@ -44,39 +48,24 @@ function add(slice: Slice, line: string): void {
 
 type Section = 'head' | 'keys' | 'old' | 'tables' | 'end';
 
-/** Captures the state at the marker, without copying keys, sessions or leases. */
-function captureState(state: State) {
-  const { keyspace, alarms, epochs, formatLevel, highestMember, nextCompact } = state;
-  return {
-    revision: keyspace.revision,
-    compacted: keyspace.compacted,
-    keys: keyspace.size,
-    sessions: state.sessions.view(),
-    leases: state.leases.view(),
-    auth: state.auth.contents(),
-    members: [...state.members].sort(([a], [b]) => a - b),
-    alarms,
-    epochs,
-    formatLevel,
-    highestMember,
-    nextCompact,
-  };
-}
-
-type CapturedState = ReturnType<typeof captureState>;
-
-function* tableLines({ sessions, leases, auth, members }: CapturedState): Generator<string, void> {
+function* tableLines(
+  sessions: SessionsView,
+  leases: Iterable<LeaseView>,
+  auth: AuthContents,
+  members: [node: number, Member][],
+): Generator<string, void> {
   for (let each = sessions.next(); each !== undefined; each = sessions.next()) {
     yield encodeSession(each);
   }
-  for (let each = leases.next(); each !== undefined; each = leases.next()) yield encodeLease(each);
+  for (const lease of leases) yield encodeLease(lease);
   yield* authLines(auth);
-  for (const member of members) yield encodeMemberLine(...member);
+  for (const member of members.sort(([a], [b]) => a - b)) yield encodeMemberLine(...member);
 }
 
 export class SnapshotCursor {
   readonly #keyspace: Keyspace;
-  readonly #state: CapturedState;
+  readonly #head: StateHead;
+  readonly #sessions: SessionsView;
   readonly #tables: Iterator<string>;
   readonly #onClose: (cursor: SnapshotCursor) => void;
   #section: Section = 'head';
@@ -87,15 +76,27 @@ export class SnapshotCursor {
   #lines = 0;
 
   constructor(state: State, onClose: (cursor: SnapshotCursor) => void) {
-    this.#keyspace = state.keyspace;
-    this.#state = captureState(state);
-    this.#tables = tableLines(this.#state);
+    const { keyspace, sessions, leases, members } = state;
+    const auth = state.auth.contents();
+    this.#keyspace = keyspace;
+    this.#head = {
+      ...state,
+      revision: keyspace.revision,
+      compacted: keyspace.compacted,
+      keys: keyspace.size,
+      sessions: sessions.size,
+      leases: leases.size,
+      auth: authLineCount(auth),
+      members: members.size,
+    };
+    this.#sessions = sessions.view();
+    this.#tables = tableLines(this.#sessions, leases.view(), auth, [...members]);
     this.#onClose = onClose;
   }
 
   /** Versions that are visible from this revision on stay in memory while the cursor is open. */
   get oldestRevision(): number {
-    return this.#state.compacted;
+    return this.#head.compacted;
   }
 
   /**
@@ -120,7 +121,7 @@ export class SnapshotCursor {
   /** Ends the read early. */
   close(): void {
     this.#section = 'end';
-    this.#state.sessions.close();
+    this.#sessions.close();
     this.#onClose(this);
   }
 
@@ -128,7 +129,7 @@ export class SnapshotCursor {
   #fill(slice: Slice): boolean {
     switch (this.#section) {
       case 'head':
-        this.#addChecked(slice, this.#head());
+        this.#addChecked(slice, encodeHead(this.#head));
         return this.#enter('keys');
       case 'keys':
         return this.#walk(slice) && this.#enter('old');
@@ -146,17 +147,6 @@ export class SnapshotCursor {
     this.#from = '';
     this.#after = 0;
     return true;
-  }
-
-  #head(): string {
-    const { sessions, leases, auth, members } = this.#state;
-    return encodeHead({
-      ...this.#state,
-      sessions: sessions.size,
-      leases: leases.size,
-      auth: authLineCount(auth),
-      members: members.length,
-    });
   }
 
   #addTables(slice: Slice): boolean {
@@ -194,7 +184,7 @@ export class SnapshotCursor {
       }
       if (isFull(slice) || visited++ === slice.linesMax * VISITED_KEYS_PER_LINE) return false;
       if (this.#section === 'keys') {
-        const pair = item.asOf(this.#state.revision);
+        const pair = item.asOf(this.#head.revision);
         if (pair !== undefined) add(slice, encodeChangedKey(pair, this.#subRevision(item, pair)));
       } else if (!this.#addOldVersions(item, slice)) return false;
     }
@@ -206,7 +196,7 @@ export class SnapshotCursor {
    * true if all of them are added.
    */
   #addOldVersions(item: Item, slice: Slice): boolean {
-    const last = item.findVersion(this.#state.revision);
+    const last = item.findVersion(this.#head.revision);
     for (let position = this.#firstOldPosition(item); position <= last; position++) {
       const version: Pair = item.versionAt(position);
       if (position === last && !isTombstone(version)) break;
@@ -219,15 +209,15 @@ export class SnapshotCursor {
 
   #firstOldPosition(item: Item): number {
     if (this.#after > 0) return item.findVersion(this.#after) + 1;
-    const base = item.findVersion(this.#state.compacted);
+    const base = item.findVersion(this.#head.compacted);
     if (base < 0) return 0;
     // A watch that begins at the compacted revision gets its deletions.
     const version = item.versionAt(base);
-    return isTombstone(version) && version.modRevision < this.#state.compacted ? base + 1 : base;
+    return isTombstone(version) && version.modRevision < this.#head.compacted ? base + 1 : base;
   }
 
   /** No watch sees changes before the compacted revision, so their order is left out. */
   #subRevision(item: Item, { modRevision }: Pair): number {
-    return modRevision < this.#state.compacted ? 0 : item.subAt(item.findVersion(modRevision));
+    return modRevision < this.#head.compacted ? 0 : item.subAt(item.findVersion(modRevision));
   }
 }

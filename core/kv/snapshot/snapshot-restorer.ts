@@ -20,14 +20,13 @@ import type { StateContents } from '../state.js';
 /** The lines are not a valid state. The message contains the number of the line, counted from 1, and the problem. */
 export class SnapshotMalformed extends Error {
   override readonly name = 'SnapshotMalformed';
-  readonly line: number;
-  /** The problem without its subject, such as "is out of order". */
-  readonly problem: string;
 
-  constructor(line: number, problem: string) {
+  constructor(
+    readonly line: number,
+    /** The problem without its subject, such as "is out of order". */
+    readonly problem: string,
+  ) {
     super(`line ${line} of the state ${problem}; take the snapshot of another node.`);
-    this.line = line;
-    this.problem = problem;
   }
 }
 
@@ -200,7 +199,7 @@ class StateBuilder {
       sessions,
       auth: auth.auth,
       members,
-      alarms: head.alarms ?? [],
+      alarms: head.alarms,
       formatLevel: head.formatLevel,
       epochs: head.epochs,
       highestMember: head.highestMember,

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import type { SnapshotCursor } from './snapshot-cursor.js';
 import { SnapshotMalformed, SnapshotRestorer } from './snapshot-restorer.js';
-import { compaction, encodeCommand } from '../commands/command-encoding.js';
+import { compaction, encodeCommand } from '../commands/command-text.js';
 import { productionRules, type StateRules } from '../rules.js';
 import { Store } from '../store.js';
 import { Choices, someCommand } from '../testing/commands.js';

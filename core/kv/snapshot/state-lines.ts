@@ -6,12 +6,12 @@
  * follow, then the older versions, the sessions, the leases, the users and the members. Equal states have equal lines,
  * so nodes can compare their snapshots by checksum.
  */
-import { ALARMS_TEXT, type Alarm } from '../alarms.js';
+import { ALARM_FIELDS, type Alarm } from '../alarms.js';
 import { decodeAuthLine, type AuthLine } from './auth-lines.js';
 import { decodeEpochs, encodeEpochs, type Epochs } from '../epoch.js';
 import { isRefusalCode } from '../../api/errors.js';
-import { encodeBytesField } from '../text/json-fields.js';
-import { encodeMember, decodeMember, type Member } from '../members.js';
+import * as fields from '../text/json-fields.js';
+import { MEMBER_FIELDS, type Member } from '../members.js';
 import { isTombstone, tombstone } from '../data/item.js';
 import {
   asCount,
@@ -47,7 +47,7 @@ export interface StateHead {
   readonly leases: number;
   /** The number of lines about users and roles. */
   readonly auth: number;
-  readonly alarms?: readonly Alarm[];
+  readonly alarms: readonly Alarm[];
   readonly formatLevel: number;
   readonly epochs: Epochs;
   readonly highestMember: number;
@@ -66,19 +66,29 @@ export type StateLine =
 export const nextCompactAfter = (compacted: number): number =>
   compacted === 0 ? 0 : compacted + 1;
 
+const HEAD_TEXT = fields.record<StateHead>({
+  revision: fields.requiredCount('revision'),
+  compacted: fields.requiredCount('compacted'),
+  nextCompact: fields.optional('nextCompact', fields.requiredCount),
+  keys: {
+    write: (keys) => `"keys":${keys}`,
+    read: (json) => (json['keys'] === null ? null : readCount(json, 'keys')),
+  },
+  sessions: fields.requiredCount('sessions'),
+  members: fields.requiredCount('members'),
+  leases: fields.count('leases'),
+  auth: fields.count('auth'),
+  formatLevel: fields.count('format', INITIAL_FORMAT),
+  highestMember: fields.count('highestMember'),
+  epochs: { write: encodeEpochs, read: decodeEpochs },
+  alarms: fields.list('alarms', fields.record(ALARM_FIELDS)),
+});
+
+const MEMBER_TEXT = fields.record(MEMBER_FIELDS);
+
 export function encodeHead(head: StateHead): string {
-  const { revision, compacted, keys, sessions, members, leases, auth, formatLevel } = head;
-  const leasesText = leases === 0 ? '' : `,"leases":${leases}`;
-  const authText = auth === 0 ? '' : `,"auth":${auth}`;
-  const format = formatLevel === INITIAL_FORMAT ? '' : `,"format":${formatLevel}`;
-  const highest = head.highestMember === 0 ? '' : `,"highestMember":${head.highestMember}`;
-  const alarms = head.alarms?.length ? `,${ALARMS_TEXT.write(head.alarms)}` : '';
-  const isUsual = (head.nextCompact ?? nextCompactAfter(compacted)) === nextCompactAfter(compacted);
-  const next = isUsual ? '' : `"nextCompact":${String(head.nextCompact)},`;
-  return (
-    `{"state":{"revision":${revision},"compacted":${compacted},${next}` +
-    `"keys":${keys},"sessions":${sessions},"members":${members}${leasesText}${authText}${format}${highest}${encodeEpochs(head.epochs)}${alarms}}}`
-  );
+  const isUsual = head.nextCompact === nextCompactAfter(head.compacted);
+  return `{"state":{${HEAD_TEXT.write(isUsual ? { ...head, nextCompact: undefined } : head)}}}`;
 }
 
 export function keyLine(pair: Pair): string {
@@ -93,14 +103,14 @@ export function encodeChangedKey(pair: Pair, sub: number): string {
 /** Returns the line of an old version or of a deletion. */
 export function encodeOldVersion(version: Pair, sub: number): string {
   if (!isTombstone(version)) return `{"old":{${encodePair(version)}${encodeSub(sub)}}}`;
-  return `{"old":{${encodeBytesField('key', version.key)},"mod":${version.modRevision},"deleted":true${encodeSub(sub)}}}`;
+  return `{"old":{${fields.encodeBytesField('key', version.key)},"mod":${version.modRevision},"deleted":true${encodeSub(sub)}}}`;
 }
 
 const encodeSub = (sub: number): string => (sub === 0 ? '' : `,"sub":${sub}`);
 
 function encodePair(pair: Pair): string {
   const { createRevision, modRevision, version, lease } = pair;
-  const bytes = `${encodeBytesField('key', pair.key)},${encodeBytesField('value', pair.value)}`;
+  const bytes = `${fields.encodeBytesField('key', pair.key)},${fields.encodeBytesField('value', pair.value)}`;
   const leaseText = lease === 0 ? '' : `,"lease":${encodeInt64(lease)}`;
   return `${bytes},"create":${createRevision},"mod":${modRevision},"version":${version}${leaseText}`;
 }
@@ -133,7 +143,7 @@ export function encodeLease({ lease, ttl, granted }: LeaseView): string {
 }
 
 export function encodeMemberLine(node: number, member: Member): string {
-  return `{"member":${node},${encodeMember(member)}}`;
+  return `{"member":${node},${MEMBER_TEXT.write(member)}}`;
 }
 
 const OLD_PREFIX = '{"old":';
@@ -167,7 +177,7 @@ export function parseAnyLine(text: string): StateLine {
   if (json['session'] !== undefined) return { kind: 'session', session: decodeSession(json) };
   const auth = decodeAuthLine(json);
   if (auth !== null) return auth;
-  const member = decodeMember(json);
+  const member = MEMBER_TEXT.read(json, 0);
   return { kind: 'member', node: readCount(json, 'member'), member };
 }
 
@@ -194,20 +204,7 @@ function parsePlainKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | 
 }
 
 function decodeHead(json: JsonObject): StateHead {
-  const head: StateHead = {
-    revision: readCount(json, 'revision'),
-    compacted: readCount(json, 'compacted'),
-    nextCompact: json['nextCompact'] === undefined ? undefined : readCount(json, 'nextCompact'),
-    keys: json['keys'] === null ? null : readCount(json, 'keys'),
-    sessions: readCount(json, 'sessions'),
-    members: readCount(json, 'members'),
-    leases: readOptionalCount(json, 'leases', 0),
-    auth: readOptionalCount(json, 'auth', 0),
-    formatLevel: readOptionalCount(json, 'format', INITIAL_FORMAT),
-    epochs: decodeEpochs(json),
-    highestMember: readOptionalCount(json, 'highestMember', 0),
-    ...(json['alarms'] !== undefined && { alarms: ALARMS_TEXT.read(json, 0) }),
-  };
+  const head = HEAD_TEXT.read(json, 0);
   if (head.revision < 1) throw new Malformed('has "revision" 0; revisions begin at 1');
   if (head.compacted > head.revision) throw new Malformed('has "compacted" after "revision"');
   return head;

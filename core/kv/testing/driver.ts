@@ -1,5 +1,5 @@
 /** A store and its log index, for tests. */
-import { encodeCommand } from '../commands/command-encoding.js';
+import { encodeCommand } from '../commands/command-text.js';
 import type { StateRules } from '../rules.js';
 import { SnapshotRestorer } from '../snapshot/snapshot-restorer.js';
 import { Store } from '../store.js';

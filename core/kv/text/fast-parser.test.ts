@@ -1,7 +1,11 @@
 import fc from 'fast-check';
 import { int64Of } from '../../protobuf/index.js';
-import { CommandMalformed, decodeAnyCommand, decodeCommand } from '../commands/command-text.js';
-import { encodeCommand } from '../commands/command-encoding.js';
+import {
+  CommandMalformed,
+  decodeAnyCommand,
+  decodeCommand,
+  encodeCommand,
+} from '../commands/command-text.js';
 import { Malformed } from './json-readers.js';
 import { COUNT, parseCount, TEXT } from './fast-parser.js';
 import {

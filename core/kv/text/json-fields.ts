@@ -1,10 +1,10 @@
 /**
- * Codecs for the JSON fields of operations. Each operation lists its fields once with these functions (see
+ * Codecs for the JSON fields of commands and snapshots. Each type lists its fields once with these functions (see
  * `operations/put.ts`), and gets both its encoder and its decoder. The log line around the fields is written by
  * core/storage/log/entry-line.ts.
  *
- * A field with its default value is omitted. Bytes are written as text if possible, and otherwise as base64 under
- * another name (`key64`). The result never contains a line feed.
+ * A field with its default value is omitted, unless its codec is a `required` one. Bytes are written as text if
+ * possible, and otherwise as base64 under another name (`key64`). The result never contains a line feed.
  */
 import type { Int64 } from '../../protobuf/index.js';
 import { toBase64 } from './base64.js';
@@ -64,16 +64,17 @@ export function record<Value extends object>(fields: FieldCodecs<Value>): FieldC
   };
 }
 
-/** Creates the codec of an operation, whose kind names the field: `"put":{...}`. */
+/** Creates the codec of an operation or a command. By default its kind names the field: `"put":{...}`. */
 export function operation<Value extends { readonly kind: string }>(
   kind: Value['kind'],
   fields: FieldCodecs<Omit<Value, 'kind'>>,
+  name: string = kind,
 ): FieldCodec<Value> {
   const implied: FieldCodec<string> = { write: () => '', read: () => kind };
   const body = record({ kind: implied, ...fields } as FieldCodecs<Value>);
   return {
-    write: (value) => `"${kind}":{${body.write(value)}}`,
-    read: (json, depth) => body.read(asObject(json[kind], `"${kind}"`), depth),
+    write: (value) => `"${name}":{${body.write(value)}}`,
+    read: (json, depth) => body.read(asObject(json[name], `"${name}"`), depth),
   };
 }
 
@@ -133,9 +134,9 @@ export const optionalFlag = (name: string): FieldCodec<true | undefined> => ({
 });
 
 /** Creates the codec for an integer from 0 to 2^53 - 1. */
-export const count = (name: string): FieldCodec<number> => ({
-  write: (value) => (value === 0 ? '' : `"${name}":${value}`),
-  read: (json) => readOptionalCount(json, name, 0),
+export const count = (name: string, fallback = 0): FieldCodec<number> => ({
+  write: (value) => (value === fallback ? '' : `"${name}":${value}`),
+  read: (json) => readOptionalCount(json, name, fallback),
 });
 
 /** Creates the codec for an integer from 1 to 2^53 - 1. */
@@ -162,6 +163,21 @@ export const integer = (name: string): FieldCodec<number> => ({
 export const int64 = (name: string): FieldCodec<Int64> => ({
   write: (value) => (value === 0 ? '' : `"${name}":${encodeInt64(value)}`),
   read: (json) => (json[name] === undefined ? 0 : asInt64(json[name], name)),
+});
+
+export const requiredCount = (name: string): FieldCodec<number> => ({
+  write: (value) => `"${name}":${value}`,
+  read: (json) => readCount(json, name),
+});
+
+export const requiredInt64 = (name: string): FieldCodec<Int64> => ({
+  write: (value) => `"${name}":${encodeInt64(value)}`,
+  read: (json) => asInt64(json[name], name),
+});
+
+export const requiredString = (name: string): FieldCodec<string> => ({
+  write: (value) => `"${name}":${JSON.stringify(value)}`,
+  read: (json) => readString(json, name),
 });
 
 export const choice = <const Value extends string>(

@@ -6,7 +6,7 @@ import {
   type Watch,
   type WatchResult,
 } from '../../../core/kv/index.js';
-import { compaction } from '../../../core/kv/commands/command-encoding.js';
+import { compaction } from '../../../core/kv/commands/command-text.js';
 import { logIndex, term } from '../../../core/raft/index.js';
 import { operationOf } from '../testing/operations.js';
 import { ReferenceStore } from './reference-store.js';

@@ -39,7 +39,7 @@ export function auditRecord(
     return null;
   const definition = guardedDefinition(operation);
   const act = definition.action?.(operation) ?? operation.kind;
-  const subject = definition.subject(operation, refusal);
+  const subject = definition.subject?.(operation, refusal) ?? '';
   const userName = user === LOGIN_ENDED ? undefined : user;
   return { act, subject, user: userName, address, refusal: refusal?.code };
 }

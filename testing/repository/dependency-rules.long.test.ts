@@ -19,7 +19,7 @@ const PLANTS: readonly Plant[] = [
   { file: 'core/raft/a.ts', text: "import '../kv/index.js';", rule: 'core-raft-imports' },
   {
     file: 'core/kv/a.ts',
-    text: "import type {} from '../power-cuts/index.js';",
+    text: "import type {} from '../storage/index.js';",
     rule: 'core-kv-imports',
   },
   {

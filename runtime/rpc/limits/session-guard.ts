@@ -36,6 +36,9 @@ interface OpenStream {
 
 /** Number of checks within `stalledReaderMs`. */
 const CHECKS_PER_TIMEOUT = 3;
+const CHECK_INTERVAL_MS_MAX = 1_000;
+/** The number of streams that Node may refuse between two checks. An honest client stays within the announced limits. */
+const REFUSED_STREAMS_MAX = 500;
 /** A call takes about twice as much in grpc-js as in our own HTTP/2. */
 const GRPC_JS_CALL_BYTES = 2 * CALL_BYTES;
 /**
@@ -56,6 +59,8 @@ export class SessionGuard implements HoldingConnection {
   readonly #budget = new FrameBudget();
   readonly #resets = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
   readonly #stalled: StalledStreams;
+  /** The streams that were opened before the last check, and those that Node has accepted since. */
+  #knownStreams = 0;
   #heldBytes = 0;
   #unreadBytes = 0;
   #isEnding = false;
@@ -81,8 +86,11 @@ export class SessionGuard implements HoldingConnection {
     session.settings({ maxHeaderListSize, initialWindowSize: windowBytes });
     session.setLocalWindowSize(windowBytes);
     const checkTimer = setInterval(
-      () => this.#checkStalledStreams(performance.now()),
-      stalledReaderMs / CHECKS_PER_TIMEOUT,
+      () => {
+        this.#checkRefusedStreams();
+        this.#checkStalledStreams(performance.now());
+      },
+      Math.min(stalledReaderMs / CHECKS_PER_TIMEOUT, CHECK_INTERVAL_MS_MAX),
     ).unref();
     session.on('ping', this.#countControlFrame);
     session.on('remoteSettings', this.#countControlFrame);
@@ -108,6 +116,7 @@ export class SessionGuard implements HoldingConnection {
     if (this.#streams.size === 0) this.#slot?.setIdle(false);
     const state: OpenStream = { heldBytes, unreadBytes: 0, sinceMs: 0 };
     this.#streams.set(stream, state);
+    this.#knownStreams += 1;
     // grpc-js writes only after its last write has completed. So a write is progress, even if it has the same size.
     const write = stream.write.bind(stream) as (...values: unknown[]) => boolean;
     stream.write = (...values: unknown[]): boolean => {
@@ -127,6 +136,17 @@ export class SessionGuard implements HoldingConnection {
       }, HALF_CLOSED_MS);
       stream.once('close', () => clearTimeout(timer));
     });
+  }
+
+  /**
+   * Node 20 decodes and refuses any number of streams with oversized headers (CVE-2016-6581), and emits no event for them. They show
+   * only in the stream ids, which a client counts as 1, 3, 5 and so on.
+   */
+  #checkRefusedStreams(): void {
+    const opened = Math.ceil((this.#session.state.lastProcStreamID ?? 0) / 2);
+    if (opened - this.#knownStreams > REFUSED_STREAMS_MAX)
+      this.#end('too many requests with invalid headers');
+    this.#knownStreams = opened;
   }
 
   /**

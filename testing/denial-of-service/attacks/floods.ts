@@ -99,6 +99,7 @@ const floods = FLOODS.map((flood): Attack => ({
     const told = goAway === null ? (error ?? '') : `GOAWAY ${goAway.code} ${goAway.text}`.trim();
     return finding(`${sent} frames sent until it was closed`, told, {
       'the connection stays': !isClosed,
+      'the server read the whole flood': sent >= FRAMES_MAX,
       'it got no reason':
         flood.told !== null && !(goAway?.text.startsWith(flood.told) ?? error !== null),
     });

@@ -252,7 +252,7 @@ export interface Lease {
 }
 
 export interface GrantOptions extends WriteOptions {
-  /** The id of the new lease, not 0. Default: the cluster chooses it. */
+  /** The id of the new lease. With the default, 0, the cluster chooses it. */
   readonly lease?: LeaseId;
 }
 

@@ -23,12 +23,12 @@ interface PendingTransfer {
   /** The node that should lead. With 0, Raft chooses the follower with the longest log. */
   readonly to: number;
   /** The term in which this node led at the request. */
-  readonly term: number;
+  readonly startTerm: number;
   readonly onEnd: (outcome: TransferOutcome) => void;
   attempts: number;
-  timer: NodeJS.Timeout | null;
-  /** The timer of the next attempt, or null during an attempt. */
-  retryTimer: NodeJS.Timeout | null;
+  readonly timer: NodeJS.Timeout;
+  /** The timer of the next attempt, or undefined during an attempt. */
+  retryTimer?: NodeJS.Timeout | undefined;
 }
 
 interface TransferReplica {
@@ -50,30 +50,23 @@ export class LeadershipTransfers {
    * `onEnd` is called once, within `timeoutMs`.
    */
   begin(to: number, timeoutMs: number, onEnd: (outcome: TransferOutcome) => void): void {
-    const { raft } = this.#replica;
-    const transfer: PendingTransfer = {
-      to,
-      term: raft.term,
-      onEnd,
-      attempts: 0,
-      timer: null,
-      retryTimer: null,
-    };
-    transfer.timer = setTimeout(() => this.#end(transfer, this.#outcomeAtTimeout()), timeoutMs);
+    const startTerm = this.#replica.raft.term;
+    const timer = setTimeout(() => this.#end(transfer, this.#outcomeAtTimeout()), timeoutMs);
+    const transfer: PendingTransfer = { to, startTerm, onEnd, timer, attempts: 0 };
     this.#running.add(transfer);
     this.#attempt(transfer);
   }
 
   #attempt(transfer: PendingTransfer): void {
     const { to } = transfer;
-    transfer.retryTimer = null;
+    transfer.retryTimer = undefined;
     transfer.attempts += 1;
     this.#handle({ type: 'transfer', to: to === 0 ? null : nodeId(to) });
   }
 
   /** Plans another attempt if one is allowed, and returns whether one follows. */
   #planRetry(transfer: PendingTransfer): boolean {
-    if (transfer.retryTimer !== null) return true;
+    if (transfer.retryTimer !== undefined) return true;
     if (transfer.to !== 0 || transfer.attempts === ATTEMPTS_MAX) return false;
     transfer.retryTimer = setTimeout(() => this.#attempt(transfer), RETRY_MS);
     return true;
@@ -97,18 +90,12 @@ export class LeadershipTransfers {
   }
 
   /** Returns how the transfer ended, or null if it is still running. */
-  #findOutcome({ to, term }: PendingTransfer, reason: string): TransferOutcome | null {
-    const { raft } = this.#replica;
-    if (raft.role !== 'leader') {
-      const { leader } = raft;
-      return leader === null || raft.term === term
-        ? null
-        : { type: 'done', leader, term: raft.term };
+  #findOutcome({ to, startTerm }: PendingTransfer, reason: string): TransferOutcome | null {
+    const { role, leader, term, transferTarget } = this.#replica.raft;
+    if (role !== 'leader') {
+      return leader === null || term === startTerm ? null : { type: 'done', leader, term };
     }
-    if (raft.term > term) {
-      return { type: 'kept', reason: `it was elected again, in term ${raft.term}` };
-    }
-    const { transferTarget } = raft;
+    if (term > startTerm) return { type: 'kept', reason: `it was elected again, in term ${term}` };
     if (transferTarget === null) return { type: 'kept', reason };
     return to === 0 || to === transferTarget
       ? null
@@ -123,8 +110,8 @@ export class LeadershipTransfers {
 
   #end(transfer: PendingTransfer, outcome: TransferOutcome): void {
     if (!this.#running.delete(transfer)) return;
-    clearTimeout(transfer.timer ?? undefined);
-    clearTimeout(transfer.retryTimer ?? undefined);
+    clearTimeout(transfer.timer);
+    clearTimeout(transfer.retryTimer);
     transfer.onEnd(outcome);
   }
 }

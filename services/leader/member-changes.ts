@@ -54,6 +54,12 @@ type MemberRecord = Extract<ReplicaEvent, { type: 'record-member' }>['member'];
 
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
 
+const RAFT_CHANGES: Readonly<Partial<Record<MemberChangeType, MembershipChange['type']>>> = {
+  [MemberChangeType.MEMBER_CHANGE_TYPE_ADD]: 'add-learner',
+  [MemberChangeType.MEMBER_CHANGE_TYPE_PROMOTE]: 'promote',
+  [MemberChangeType.MEMBER_CHANGE_TYPE_REMOVE]: 'remove',
+};
+
 /** The code for a change that does not fit the membership. */
 const REFUSAL_CODES = {
   'add-learner': 'not-changed',
@@ -185,19 +191,10 @@ function createEtcdRecord(
 /** Returns the change for Raft, or null if only the address changes. */
 function toRaftChange({ type, id }: MemberChange): MembershipChange | null {
   if (id === 0) throw invalid('expected the id of a node');
-  const node = nodeId(id);
-  switch (type) {
-    case MemberChangeType.MEMBER_CHANGE_TYPE_ADD:
-      return { type: 'add-learner', node };
-    case MemberChangeType.MEMBER_CHANGE_TYPE_PROMOTE:
-      return { type: 'promote', node };
-    case MemberChangeType.MEMBER_CHANGE_TYPE_REMOVE:
-      return { type: 'remove', node };
-    case MemberChangeType.MEMBER_CHANGE_TYPE_UPDATE:
-      return null;
-    default:
-      throw invalid(`this release does not know a change of type ${type}`);
-  }
+  if (type === UPDATE) return null;
+  const change = RAFT_CHANGES[type];
+  if (change === undefined) throw invalid(`this release does not know a change of type ${type}`);
+  return { type: change, node: nodeId(id) };
 }
 
 /** Throws if the change is not possible, or would stop the writes. */
@@ -216,11 +213,9 @@ function checkChange(
   const voters = change.type === 'promote' ? [...others, node] : others;
   const since =
     performance.now() - Math.max(SILENCE_MS_MIN, SILENCE_HEARTBEATS * config.heartbeatMs);
+  const active = raft.progress().filter(({ lastContactAt }) => lastContactAt >= since);
   const isAnswering = (voter: NodeId): boolean =>
-    peers.connectedTo(voter) &&
-    raft
-      .progress()
-      .some(({ node: peer, lastContactAt }) => peer === voter && lastContactAt >= since);
+    peers.connectedTo(voter) && active.some((peer) => peer.node === voter);
   const answering = voters.filter((voter) => voter === raft.leader || isAnswering(voter));
   if (!isQuorum(answering.length, voters.length)) {
     const silent = voters.filter((voter) => !answering.includes(voter));

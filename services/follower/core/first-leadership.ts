@@ -26,16 +26,12 @@ export class FirstLeadership {
    * the node must reach a majority. With one, it must have applied all committed entries.
    */
   begin(
-    {
-      role,
-      leader,
-      commitIndex,
-      membership,
-    }: Pick<Raft, 'role' | 'leader' | 'commitIndex' | 'membership'>,
+    raft: Pick<Raft, 'role' | 'leader' | 'commitIndex' | 'membership'>,
     appliedIndex: number,
     reachablePeers: Pick<ReadonlySet<NodeId>, 'has'>,
   ): Identity | null {
     if (this.#hasBegun) return null;
+    const { role, leader, commitIndex, membership } = raft;
     if (leader === null) {
       const { voters } = membership;
       const peers = voters.filter((id) => id !== this.#identity.nodeId && reachablePeers.has(id));

@@ -9,7 +9,14 @@
  */
 import type { NodeId } from '../../../core/raft/index.js';
 
-type ContactProblem = 'no-leader' | 'leader-silent' | 'behind';
+const PROBLEM_TEXTS = {
+  'no-leader': () =>
+    'it knows no leader: an election is in progress, or too few nodes are reachable.',
+  'leader-silent': (leader: number) =>
+    `its leader, node ${leader}, does not answer; check that node, and the network between the two.`,
+  behind: (leader: number) => `it is behind the leader, node ${leader}, and is catching up.`,
+};
+type ContactProblem = keyof typeof PROBLEM_TEXTS;
 
 /** The ReadIndex id of a probe. The ids for the reads of clients begin at 1. */
 export const PROBE_ID = 0;
@@ -56,7 +63,7 @@ export class LeaderContact {
   /** The problem that the last `check` found, or null. It is always null on the leader itself. */
   get problem(): { readonly code: ContactProblem; readonly message: string } | null {
     const code = this.#problem;
-    return code === null ? null : { code, message: describeProblem(code, this.#leader ?? 0) };
+    return code === null ? null : { code, message: PROBLEM_TEXTS[code](this.#leader ?? 0) };
   }
 
   /** Whether the leader is confirmed, and no probe is pending or due. */
@@ -159,16 +166,5 @@ export class LeaderContact {
     const isLate = !this.#isConfirmed || (this.#unansweredSince ?? Infinity) < since;
     if (isLate) return this.#readIndex === null ? 'leader-silent' : 'behind';
     return this.#isLagging ? 'behind' : null;
-  }
-}
-
-function describeProblem(problem: ContactProblem, leader: number): string {
-  switch (problem) {
-    case 'no-leader':
-      return 'it knows no leader: an election is in progress, or too few nodes are reachable.';
-    case 'leader-silent':
-      return `its leader, node ${leader}, does not answer; check that node, and the network between the two.`;
-    case 'behind':
-      return `it is behind the leader, node ${leader}, and is catching up.`;
   }
 }

@@ -163,7 +163,7 @@ export class PasswordChecks {
   #enqueue(
     origin: Origin,
     request: Request,
-    { user, password, write }: Pick<PasswordRequest, 'user' | 'password' | 'write'>,
+    job: Pick<PasswordRequest, 'user' | 'password' | 'write'>,
     auth: Auth,
     now: number,
   ): void {
@@ -175,15 +175,7 @@ export class PasswordChecks {
     }
     const { address = '', certificate } = request.caller ?? {};
     const dueAt = now + effectiveTimeoutMs(request, config.readTimeoutMs);
-    const rejected = this.#queue.add({
-      origin,
-      address,
-      certificate,
-      user,
-      password,
-      dueAt,
-      write,
-    });
+    const rejected = this.#queue.add({ ...job, origin, address, certificate, dueAt });
     if (rejected !== null) {
       const message = 'too many passwords wait for their check; send it again in a moment.';
       replies.notDone(rejected.origin, 'overloaded', message);

@@ -7,6 +7,8 @@ import type { EffectOf, RaftEvent, Raft } from '../../../core/raft/index.js';
 import type { Storage, StorageEvent } from '../../../core/storage/index.js';
 import type { Network } from '../../node/core/ports.js';
 
+export type ChunkRead = StorageEvent & { readonly type: 'snapshot-read' };
+
 const CHUNK_BYTES = 256 * 1024;
 
 export class SnapshotSender {
@@ -41,11 +43,7 @@ export class SnapshotSender {
    * Sends a chunk that was read, if this node still leads in the same term. Returns an event for Raft if the file no
    * longer exists, and otherwise null.
    */
-  send({
-    token,
-    offset,
-    data,
-  }: StorageEvent & { readonly type: 'snapshot-read' }): RaftEvent | null {
+  send({ token, offset, data }: ChunkRead): RaftEvent | null {
     const chunk = this.#reading.get(token);
     this.#reading.delete(token);
     if (chunk === undefined || this.#raft.role !== 'leader' || this.#raft.term !== chunk.term)

@@ -176,19 +176,14 @@ export type ReplicaEvent =
   | { readonly type: 'login-used'; readonly token: string }
   | { readonly type: 'connection-closed'; readonly connection: ConnectionId }
   /** A peer has opened a stream with its greeting. */
-  | {
+  | (Pick<Member, 'storeId' | 'name' | 'address' | 'capacity'> & {
       readonly type: 'peer-greeted';
       readonly peer: NodeId;
-      readonly storeId: string;
-      readonly name: string;
-      /** The address of the peer, in the form of NODES. */
-      readonly address: string;
-      readonly capacity: number;
       /** Whether the log of the peer has entries. */
       readonly hasHistory: boolean;
       /** The highest format level that the peer can read. */
       readonly formatMax: number;
-    }
+    })
   /** A peer has answered this node's connection. `refusal` is null if it accepted this node. */
   | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: string | null }
   /** A stream to or from this peer broke. The last messages, or the replies to them, may be lost. */

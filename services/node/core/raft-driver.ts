@@ -5,10 +5,10 @@
  * `Replica` steps Raft only through it.
  */
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
-import type { Storage, StorageEvent } from '../../../core/storage/index.js';
+import type { Storage } from '../../../core/storage/index.js';
 import { PROBE_ID } from '../../follower/core/leader-contact.js';
 import type { Leadership } from '../../leader/core/leadership.js';
-import { SnapshotSender } from '../../leader/core/snapshot-sender.js';
+import { SnapshotSender, type ChunkRead } from '../../leader/core/snapshot-sender.js';
 import type { Applier } from './apply/applier.js';
 import type { EventWork } from './apply/event-work.js';
 import type { NodeHealth } from './health/node-health.js';
@@ -62,7 +62,7 @@ export class RaftDriver {
   }
 
   /** Sends a chunk of a snapshot that the storage has read for a follower. */
-  sendChunk(chunk: StorageEvent & { readonly type: 'snapshot-read' }, now: number): void {
+  sendChunk(chunk: ChunkRead, now: number): void {
     this.#dependencies.work.countBytes(chunk.data.length);
     const event = this.#snapshotSender.send(chunk);
     if (event !== null) this.step(event, now);

@@ -28,7 +28,15 @@ export interface RecoveredReplica extends Recovered {
 
 /** Creates the consensus core with the recovered vote, log and snapshot. */
 export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
-  return new Raft(toRaftConfig(config), toRaftState(config, recovered));
+  const { vote, base, entries, commitIndex, snapshot } = recovered;
+  const isEmpty = entries.length === 0 && snapshot === null;
+  // An empty node that joins an existing cluster is muted: it does not campaign, also after a restart. Any other
+  // empty node with a term above 0 may have taken part in a first election without a winner, so it may campaign.
+  const isMuted = vote.muted === true || (vote.term === 0 && !config.clusterIsNew);
+  const mayCampaign = !isEmpty || !isMuted;
+  const membership = initialMembership(recovered);
+  const state = { vote, base, entries, commitIndex, snapshot, membership, mayCampaign };
+  return new Raft(toRaftConfig(config), state);
 }
 
 /**
@@ -90,25 +98,5 @@ function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>
     ...(config.batchBytesMax === undefined ? {} : { maxBatchBytes: config.batchBytesMax }),
     ...(config.rules?.raft === undefined ? {} : { rules: config.rules.raft }),
     ...(config.rules?.detector && { detectorRules: config.rules.detector }),
-  };
-}
-
-function toRaftState(
-  config: ReplicaConfig,
-  recovered: Recovered,
-): ConstructorParameters<typeof Raft>[1] {
-  const { vote, base, entries, commitIndex, snapshot } = recovered;
-  const isEmpty = entries.length === 0 && snapshot === null;
-  // An empty node that joins an existing cluster is muted: it does not campaign, also after a restart. Any other
-  // empty node with a term above 0 may have taken part in a first election without a winner, so it may campaign.
-  const isMuted = vote.muted === true || (vote.term === 0 && !config.clusterIsNew);
-  return {
-    vote,
-    base,
-    entries,
-    commitIndex,
-    snapshot,
-    membership: initialMembership(recovered),
-    mayCampaign: !isEmpty || !isMuted,
   };
 }

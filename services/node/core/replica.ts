@@ -36,7 +36,7 @@ import { Applier } from './apply/applier.js';
 import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
 import { Snapshots } from './apply/snapshots.js';
 import { Completeness } from './health/completeness.js';
-import { DivergenceGuard } from './health/divergence-guard.js';
+import { guardAgainstDivergence } from './health/divergence-guard.js';
 import { NodeHealth } from './health/node-health.js';
 import type { Failure } from './health/problems.js';
 import { StateCheck } from './health/state-check.js';
@@ -89,7 +89,7 @@ export class Replica {
   readonly #leadership: Leadership;
   readonly #driver: RaftDriver;
   readonly #snapshots: Snapshots;
-  readonly #divergenceGuard: DivergenceGuard;
+  readonly #checkDivergence: () => void;
   readonly #memberRecords: MemberRecords;
   readonly #snapshotInstall: SnapshotInstall;
   /** It is null unless this node should ask for the leadership after this start. */
@@ -112,27 +112,16 @@ export class Replica {
     const { reads, writes } = requests;
     const stateCheck = new StateCheck(config.nodeId, snapshotHash);
     const snapshots = new Snapshots({ ...base, stateCheck });
-    const applier = new Applier(
-      { ...base, writes, snapshots },
-      store,
-      initialMembership(recovered),
-    );
+    const membership = initialMembership(recovered);
+    const applier = new Applier({ ...base, writes, snapshots }, store, membership);
     const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
     completeness.onAppended(entries);
     const health = new NodeHealth(config, raft, completeness);
     const members = new Members(config, identity.storeId);
     members.onAppended(entries, store.appliedIndex);
     const records = new MemberRecords(config, identity.storeId, members.connected);
-    const leadership = new Leadership({ ...base, applier, records, writes });
-    const driver = new RaftDriver({
-      ...base,
-      applier,
-      work,
-      requests,
-      members,
-      health,
-      leadership,
-    });
+    const modules = { ...base, applier, work, requests, members, health };
+    const leadership = new Leadership({ ...modules, records, writes });
 
     this.firstVoters = identity.voters;
     this.raft = raft;
@@ -146,11 +135,11 @@ export class Replica {
     this.#health = health;
     this.#stateCheck = stateCheck;
     this.#leadership = leadership;
-    this.#driver = driver;
+    this.#driver = new RaftDriver({ ...modules, leadership });
     this.#snapshots = snapshots;
     this.#memberRecords = records;
-    this.#snapshotInstall = new SnapshotInstall({ ...base, applier }, incoming);
-    this.#divergenceGuard = new DivergenceGuard({ ...base, stateCheck, health, reads });
+    this.#snapshotInstall = new SnapshotInstall(modules, incoming);
+    this.#checkDivergence = () => guardAgainstDivergence({ ...modules, stateCheck, reads });
     const asksToLead = config.asksToLead && !identity.askedToLead;
     this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
 
@@ -328,11 +317,9 @@ export class Replica {
       case 'peer':
         for (const message of event.messages) this.#onPeerMessage(event.from, message);
         return;
-      case 'requests': {
-        const { connection, isProxy = false, address, requests } = event;
-        this.#backlog.add({ connection, isProxy, address, requests });
+      case 'requests':
+        this.#backlog.add(event);
         return;
-      }
       case 'connection-closed':
         this.#backlog.forget(event.connection);
         this.#requests.onConnectionClosed(event.connection);
@@ -551,31 +538,30 @@ export class Replica {
 
   /** Completes the work that the event caused: proposes, applies, and answers reads. */
   #advance(): void {
+    const { reads, writes } = this.#requests;
     if (this.#firstLeadership?.takeRetry(this.raft, this.#now) === true) this.#askToLead();
-    if (this.#requests.writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
+    if (writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
     const { origin } = this.store.epochs;
     const failure = this.#applier.applyCommitted(this.#leadership.duties);
     // Proxies wait for the origin of a new cluster.
     if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
     if (failure !== null) this.#fail(failure);
-    if (this.#requests.writes.hasPostponed)
-      this.#requests.resumePostponed(this.#requestContext(), this.#now);
+    if (writes.hasPostponed) this.#requests.resumePostponed(this.#requestContext(), this.#now);
 
     const { store } = this;
-    this.#requests.reads.watches.hold(store, this.#now);
+    reads.watches.hold(store, this.#now);
     if (this.#snapshotInstall.hasSecondState) store.history.makeRoomForState();
     const isCompacting = store.history.hasWork && store.work(unitsPerSlice(this.#config));
     this.#work.countAs('applied');
 
-    if (this.#requests.reads.shares.reads > 0 || !this.#health.contact.isSettled)
-      this.#requestReadIndex();
-    const isReading = this.#requests.reads.isActive && this.#answerReads();
+    if (reads.shares.reads > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();
+    const isReading = reads.isActive && this.#answerReads();
     if (this.#now >= this.#snapshots.deadline) {
       this.#snapshots.writeSlice(store.appliedIndex, this.#now);
       this.#work.countAs('saved');
     }
     const isApplying = this.raft.commitIndex > store.appliedIndex;
-    const isProposing = this.#requests.writes.proposals.queued.length > 0;
+    const isProposing = writes.proposals.queued.length > 0;
     this.#hasMoreWork = isCompacting || isReading || isApplying || isProposing;
   }
 
@@ -595,7 +581,7 @@ export class Replica {
   /** Sends the replies, and the state of this node if it is time. */
   #endEvent(): void {
     if (this.#now >= this.#health.checkAt && this.#health.failure === null) {
-      this.#divergenceGuard.check();
+      this.#checkDivergence();
     }
     this.#work.countReplies(this.#requests.replies.units);
     this.#requests.endEvent(this.#now);
@@ -609,8 +595,8 @@ export class Replica {
   /** Sends one ReadIndex request for all reads that arrived, and a follower's probe of its leader if one is due. */
   #requestReadIndex(): void {
     const { contact } = this.#health;
-    const batchId =
-      this.#requests.reads.shares.reads > 0 ? this.#requests.reads.closeBatch() : null;
+    const { reads } = this.#requests;
+    const batchId = reads.shares.reads > 0 ? reads.closeBatch() : null;
     if (batchId !== null) this.#step({ type: 'read', id: batchId });
     if (contact.beginProbe(batchId !== null, this.raft.lastIndex, this.#now))
       this.#step({ type: 'read', id: PROBE_ID });

@@ -18,44 +18,36 @@ export interface DivergenceDependencies {
   readonly reads: Pick<ReadHandler, 'abandonAll'>;
 }
 
-export class DivergenceGuard {
-  readonly #dependencies: DivergenceDependencies;
-
-  constructor(dependencies: DivergenceDependencies) {
-    this.#dependencies = dependencies;
+/** Exchanges and compares the hashes of the state, and acts on the result. Call it at each check of the health. */
+export function guardAgainstDivergence(dependencies: DivergenceDependencies): void {
+  const { stateCheck, raft, health, ports, reads } = dependencies;
+  stateCheck.sendHashes(raft.membership, (to, hashes) =>
+    ports.network.send(to, { type: 'state-hashes', hashes }),
+  );
+  const before = stateCheck.difference;
+  stateCheck.compare(raft.membership);
+  const { difference } = stateCheck;
+  const isNew = difference?.isOutvoted !== before?.isOutvoted;
+  if (difference === null) {
+    health.setDivergence(null);
+    if (isNew) ports.report({ type: 'state-agrees' });
+    return;
   }
+  const message = describeDifference(difference);
+  if (isNew) ports.report({ type: 'state-differs', message });
+  health.setDivergence(difference.isOutvoted ? message : null);
+  if (!difference.isOutvoted) return;
+  if (isNew) reads.abandonAll(message);
+  if (raft.role === 'leader' && raft.transferTarget === null)
+    handOver(dependencies, difference.others);
+}
 
-  /** Exchanges and compares the hashes of the state, and acts on the result. Call it at each check of the health. */
-  check(): void {
-    const { stateCheck, raft, health, ports, reads } = this.#dependencies;
-    stateCheck.sendHashes(raft.membership, (to, hashes) =>
-      ports.network.send(to, { type: 'state-hashes', hashes }),
-    );
-    const before = stateCheck.difference;
-    stateCheck.compare(raft.membership);
-    const { difference } = stateCheck;
-    const isNew = difference?.isOutvoted !== before?.isOutvoted;
-    if (difference === null) {
-      health.setDivergence(null);
-      if (isNew) ports.report({ type: 'state-agrees' });
-      return;
-    }
-    const message = describeDifference(difference);
-    if (isNew) ports.report({ type: 'state-differs', message });
-    health.setDivergence(difference.isOutvoted ? message : null);
-    if (!difference.isOutvoted) return;
-    if (isNew) reads.abandonAll(message);
-    if (raft.role === 'leader' && raft.transferTarget === null) this.#handOver(difference.others);
-  }
-
-  /** A leader answers writes from its state, and sends it to other nodes. So one of the majority must lead. */
-  #handOver(majority: readonly NodeId[]): void {
-    const { raft, stepRaft } = this.#dependencies;
-    const { voters } = raft.membership;
-    const [lastActive] = raft
-      .progress()
-      .filter(({ node }) => majority.includes(node) && voters.includes(node))
-      .sort((a, b) => b.lastContactAt - a.lastContactAt);
-    stepRaft({ type: 'transfer', to: lastActive?.node ?? null });
-  }
+/** A leader answers writes from its state, and sends it to other nodes. So one of the majority must lead. */
+function handOver({ raft, stepRaft }: DivergenceDependencies, majority: readonly NodeId[]): void {
+  const { voters } = raft.membership;
+  const [lastActive] = raft
+    .progress()
+    .filter(({ node }) => majority.includes(node) && voters.includes(node))
+    .sort((a, b) => b.lastContactAt - a.lastContactAt);
+  stepRaft({ type: 'transfer', to: lastActive?.node ?? null });
 }

@@ -3,7 +3,7 @@ import { formatProblem, PROGRAM } from '../../../../core/session/versions.js';
 import type { ReplicaConfig } from '../replica-config.js';
 
 /**
- * All problems that a node can have, the most serious first. The proxy sends no linearizable reads to a node with a
+ * All problems that a node can have. `NodeHealth.problem` ranks them. The proxy sends no linearizable reads to a node with a
  * problem, and sends the pending ones to other nodes.
  */
 export type ProblemCode =

@@ -1,9 +1,9 @@
 /**
- * Compares the state of this node with that of the others, for `DivergenceGuard`. The snapshots of one index have
+ * Compares the state of this node with that of the others, for `divergence-guard.ts`. The snapshots of one index have
  * the same bytes on all nodes, so the checksum of the file is a free hash of the state. Each node sends its newest
  * hashes to all members, and verifies only its own state. docs/decisions/state-hashes.md has the reasons.
  */
-import { type Membership, type NodeId, allMembers } from '../../../../core/raft/index.js';
+import { type Membership, type NodeId, allMembers, isQuorum } from '../../../../core/raft/index.js';
 import type { SnapshotHash } from '../../../../core/storage/index.js';
 
 /** The state of this node differs from that of another one. */
@@ -101,7 +101,7 @@ export class StateCheck {
   /** The newest snapshot with a majority decides. After it, any other hash is a difference. */
   #findNewestDifference({ voters }: Membership): Difference | null {
     const isMajority = (nodes: readonly NodeId[]): boolean =>
-      2 * nodes.filter((node) => voters.includes(node)).length > voters.length;
+      isQuorum(nodes.filter((node) => voters.includes(node)).length, voters.length);
     let undecided: Difference | null = null;
     for (const { index, hash } of this.#own) {
       const groups = this.#nodesByHash(index);

@@ -69,7 +69,9 @@ export class PendingReads {
 
   /** Adds the read to the next batch. */
   collect(read: WaitingRead): void {
-    this.#enter(this.#collected, read);
+    this.#shares.enter(read);
+    this.#collected.reads.push(read);
+    this.#collected.dueAt = Math.min(this.#collected.dueAt, read.dueAt);
   }
 
   /** Closes the batch of collected reads. Returns the id for its ReadIndex request, or null if it is empty. */
@@ -166,12 +168,6 @@ export class PendingReads {
     return [this.#collected, ...this.#unconfirmed.values(), ...this.#confirmed];
   }
 
-  #enter(batch: Batch, read: WaitingRead): void {
-    this.#shares.enter(read);
-    batch.reads.push(read);
-    if (read.dueAt < batch.dueAt) batch.dueAt = read.dueAt;
-  }
-
   /** Ends the wait of these reads. Returns those whose connection is still open. */
   #leave(reads: readonly WaitingRead[]): WaitingRead[] {
     return reads.filter((read) => this.#shares.leave(read));
@@ -197,7 +193,7 @@ function emptyBatch(): Batch {
   return { reads: [], dueAt: Infinity };
 }
 
-/** A connection with more unsent bytes of replies than this gets no further message of a range or a watch. */
+/** A connection with more unsent bytes of replies than this gets no further large answer, and no message of a watch. */
 export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Whether the client allows another message. `open.credit` is the remaining credit. */

@@ -59,15 +59,6 @@ export function encodePosition(position: Position, seen: SeenRevision): Uint8Arr
   return encode(PositionMessage, { ...position, ...seen, count: position.count ?? undefined });
 }
 
-/** Throws `MalformedMessage`. */
-function decodePosition(encoded: Uint8Array): [Position, SeenRevision] {
-  const { seenRevision, seenEpoch, ...position } = decode(PositionMessage, encoded);
-  return [
-    { ...position, count: position.count ?? null },
-    { seenRevision, seenEpoch },
-  ];
-}
-
 /** Returns the operation that continues after `encoded`, which is a `Request.position`. Never throws, whatever its bytes. */
 export function resume(
   operation: AnyOperation | Refused,
@@ -80,7 +71,9 @@ export function resume(
   let position: Position;
   let seen: SeenRevision;
   try {
-    [position, seen] = decodePosition(encoded);
+    const { seenRevision, seenEpoch, count = null, ...rest } = decode(PositionMessage, encoded);
+    position = { ...rest, count };
+    seen = { seenRevision, seenEpoch };
   } catch (error) {
     if (!(error instanceof MalformedMessage)) throw error;
     return refused('malformed', `the position can't be read: ${error.message}.`);

@@ -130,7 +130,7 @@ export class ReadHandler {
     if (denial !== null) this.#refuse(read, denial, store);
     else if (failure !== null && (isUserUnknown || !hasRevision)) {
       const message = `this node is at revision ${store.revision} and applies no more entries; ask another node.`;
-      this.#replies.notDone({ connection, id: request.id }, 'no-follower', message);
+      this.#replies.notDone(read, 'no-follower', message);
     } else if (this.#rules.asksLeader(linearizable) || isUserUnknown) this.#pending.collect(read);
     else if (hasRevision) this.#answer(read, context, now);
     else this.#pending.awaitRevision(read);
@@ -173,14 +173,8 @@ export class ReadHandler {
       skipsLeader && operation.seen?.seenEpoch === 0 && this.#counters.leadersSeen > 0;
     const seen = isUnchecked ? undefined : operation.seen;
     const minRevision = skipsLeader ? seen?.seenRevision : 0;
-    const read = this.#createRead(
-      connection,
-      request,
-      { ...operation, from, seen },
-      now,
-      true,
-      minRevision,
-    );
+    const watch = { ...operation, from, seen };
+    const read = this.#createRead(connection, request, watch, now, true, minRevision);
     if (!this.#checkLimits(read)) return;
     if (!skipsLeader && this.#rules.watchAsksLeader()) this.#pending.collect(read);
     else this.#pending.awaitRevision(read);
@@ -257,7 +251,9 @@ export class ReadHandler {
     let read = this.#pending.next(applied, store.revision);
     while (read !== null) {
       try {
-        this.#answerIfAllowed(read, context, now);
+        const denial = this.#checkRights(read, store);
+        if (denial !== null) this.#refuse(read, denial, store);
+        else this.#answer(read, context, now);
       } catch (error) {
         this.#failUnexpectedly(read, error);
       }
@@ -321,12 +317,6 @@ export class ReadHandler {
     for (const read of [...reads, ...postponed]) {
       this.#replies.notDone(read, 'stopping', message);
     }
-  }
-
-  #answerIfAllowed(read: WaitingRead, context: AnswerContext, now: number): void {
-    const denial = this.#checkRights(read, context.store);
-    if (denial !== null) this.#refuse(read, denial, context.store);
-    else this.#answer(read, context, now);
   }
 
   #failUnexpectedly(read: WaitingRead, error: unknown): void {
@@ -394,12 +384,8 @@ export class ReadHandler {
 
   /** `refused` is null if the read was answered. */
   #audit({ operation, caller }: WaitingRead, refused: Refused | null, { auth }: Store): void {
-    const record = auditRecord(
-      operation,
-      findUser(caller, auth, this.#ports),
-      caller.address,
-      refused,
-    );
+    const user = findUser(caller, auth, this.#ports);
+    const record = auditRecord(operation, user, caller.address, refused);
     if (record !== null) this.#ports.audit?.(record);
   }
 

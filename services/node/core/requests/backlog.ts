@@ -4,7 +4,7 @@
  */
 import { RequestKind, type Request } from '../../../../core/session/frames.js';
 import { BYTES_OF_UNIT } from '../../../../core/kv/index.js';
-import type { ConnectionId } from '../ports.js';
+import type { ConnectionId, ReplicaEvent } from '../ports.js';
 import { NEW_WATCH_UNITS } from './replies.js';
 
 /** The most requests that one event handles (a few ms of work), and the most from one connection while others wait. */
@@ -12,13 +12,7 @@ const REQUESTS_MAX = 1_024;
 const REQUESTS_PER_TURN = 256;
 
 /** The waiting requests of one connection. */
-export interface Burst {
-  readonly connection: ConnectionId;
-  /** True for a proxy, which limits the sessions of its clients itself. */
-  readonly isProxy: boolean;
-  readonly address?: string | undefined;
-  readonly requests: readonly Request[];
-}
+export type Burst = Omit<Extract<ReplicaEvent, { type: 'requests' }>, 'type'>;
 
 /** Returns the work to parse a request, in units. A small request counts as 0, because `REQUESTS_MAX` limits those. */
 export function unitsToParse({ kind, payload }: Request): number {

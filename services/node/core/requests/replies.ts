@@ -213,7 +213,7 @@ export class Replies {
 
   /** Passes on the reply of another node. */
   forwarded({ connection, id }: Requester, reply: Reply): void {
-    this.#add(connection, { ...reply, id });
+    this.#add(connection, { ...reply, id }, reply.servedBy);
   }
 
   /** Returns and removes all collected replies. */
@@ -225,17 +225,11 @@ export class Replies {
   }
 
   #ok({ connection, id }: Requester): Reply {
-    const reply = emptyReply(id, Outcome.ok);
-    reply.servedBy = this.#nodeId;
-    this.#add(connection, reply);
-    return reply;
+    return this.#add(connection, emptyReply(id, Outcome.ok));
   }
 
   #error({ connection, id }: Requester, outcome: number, code: ErrorCode, message: string): Reply {
-    const reply = failure(id, outcome, code, message);
-    reply.servedBy = this.#nodeId;
-    this.#add(connection, reply);
-    return reply;
+    return this.#add(connection, failure(id, outcome, code, message));
   }
 
   /**
@@ -263,10 +257,12 @@ export class Replies {
     return unread + this.#units * BYTES_OF_UNIT > BACKLOG_BYTES_MAX;
   }
 
-  #add(connection: ConnectionId, reply: Reply): void {
+  #add(connection: ConnectionId, reply: Reply, servedBy = this.#nodeId): Reply {
+    reply.servedBy = servedBy;
     const replies = this.#byConnection.get(connection);
     if (replies === undefined) this.#byConnection.set(connection, [reply]);
     else replies.push(reply);
+    return reply;
   }
 }
 

@@ -71,7 +71,7 @@ export class RequestHandler {
     context: RequestContext,
     now: number,
   ): void {
-    const { connection, isProxy } = sender;
+    const { connection, isProxy = false } = sender;
     const refusal = isProxy ? null : this.#sessionLimit.check(sender, request, now);
     if (refusal === null) this.handle(connection, request, context, now);
     else this.replies.notDone({ connection, id: request.id }, 'too-many-sessions', refusal);

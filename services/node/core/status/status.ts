@@ -14,7 +14,6 @@ import { NodeRole, type LeaderTimeout, type NodeState } from '../../../../core/s
 import { PROGRAM } from '../../../../core/session/versions.js';
 import { withoutVerifiers } from '../../../../core/text/hidden-verifiers.js';
 import type {
-  ElectionStatus,
   LogCell,
   NodeStatus,
   TimerStatus,
@@ -134,23 +133,26 @@ function formatMembers({ raft, members, store }: StatusView): string {
 /** Returns the status with at most `cells` of the newest log entries. `now` is the clock of the replica, in ms. */
 export function buildStatus(view: StatusView, now: number, cells: number): NodeStatus {
   const { config, raft, store, health } = view;
+  const { role, election, snapshot } = raft;
   const { voters, learners } = raft.membership;
   return {
     node: config.nodeId,
     name: config.name,
     incarnation: config.incarnation,
-    role: learners.includes(config.nodeId) ? 'learner' : raft.role,
+    role: learners.includes(config.nodeId) ? 'learner' : role,
     term: raft.term,
     votedFor: raft.votedFor ?? 0,
     leader: raft.leader ?? 0,
-    election: describeElection(raft),
+    election: election ? { preVote: role === 'pre-candidate', granted: [...election] } : undefined,
     firstIndex: raft.firstIndex,
     lastIndex: raft.lastIndex,
     lastTerm: raft.lastTerm,
     durableIndex: raft.durableIndex,
     commitIndex: raft.commitIndex,
     appliedIndex: store.appliedIndex,
-    snapshot: describeSnapshot(raft),
+    snapshot: snapshot
+      ? { index: snapshot.index, term: snapshot.term, bytes: snapshot.size }
+      : undefined,
     timers: describeTimers(config, raft, now),
     log: describeLog(raft, cells),
     peers: raft.progress().map(({ node, matchIndex, nextIndex, state, lastContactAt }) => {
@@ -167,17 +169,6 @@ export function buildStatus(view: StatusView, now: number, cells: number): NodeS
     transferTo: raft.transferTarget ?? 0,
     timeout: describeTimeout(view),
   };
-}
-
-function describeElection({ election, role }: Raft): ElectionStatus | undefined {
-  if (election === null) return undefined;
-  return { preVote: role === 'pre-candidate', granted: [...election] };
-}
-
-function describeSnapshot({ snapshot }: Raft): NodeStatus['snapshot'] {
-  if (snapshot === null) return undefined;
-  const { index, term, size } = snapshot;
-  return { index, term, bytes: size };
 }
 
 function describeTimers(config: ReplicaConfig, raft: Raft, now: number): TimerStatus[] {

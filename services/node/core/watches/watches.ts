@@ -96,12 +96,8 @@ export class Watches {
   }
 
   /** The token of each watch that has one. */
-  *tokens(): Iterable<string> {
-    for (const open of this.#open.values()) {
-      for (const { read } of open.values()) {
-        if (read.caller.token !== undefined) yield read.caller.token;
-      }
-    }
+  tokens(): string[] {
+    return this.#listReads().flatMap(({ caller }) => caller.token ?? []);
   }
 
   /** When `next` is due if nothing changes before, in ms. */
@@ -181,9 +177,7 @@ export class Watches {
 
   /** Ends all watches, and returns them. */
   takeAll(): WatchRead[] {
-    const reads = [...this.#open.values()].flatMap((open) =>
-      [...open.values()].map(({ read }) => read),
-    );
+    const reads = this.#listReads();
     for (const connection of [...this.#open.keys()]) this.forget(connection);
     return reads;
   }
@@ -196,11 +190,8 @@ export class Watches {
     if (now >= this.#progressAt && this.#live.queueProgress()) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
-    this.#live.read(
-      store,
-      this.#readUnits,
-      now < this.#gatherUntil && this.#progressRequests.size === 0,
-    );
+    const gathers = now < this.#gatherUntil && this.#progressRequests.size === 0;
+    this.#live.read(store, this.#readUnits, gathers);
     this.#readLate(store);
     const trySend = (watch: OpenWatch): boolean => this.#trySend(watch, now);
     const messages = this.#live.takeMessages(MESSAGES_PER_EVENT, trySend);
@@ -229,6 +220,10 @@ export class Watches {
   hold(store: Store, now: number): void {
     const recent = this.#recent.before(store.revision, now) + 1;
     store.history.holdChanges(this.#size === 0 ? recent : Math.min(recent, this.#live.at.revision));
+  }
+
+  #listReads(): WatchRead[] {
+    return [...this.#open.values()].flatMap((open) => [...open.values()].map(({ read }) => read));
   }
 
   #nextWorkAt({ revision }: Store): number {

@@ -97,13 +97,8 @@ export class ActiveFaults implements FaultInjector {
 
   #cut(to: number, lastsMs: number): void {
     this.#restoreLink(to);
-    this.#cuts.set(
-      to,
-      setTimeout(() => {
-        this.#restoreLink(to);
-        this.#onChange();
-      }, lastsMs).unref(),
-    );
+    const timer = this.#planEnd(lastsMs, () => this.#restoreLink(to));
+    this.#cuts.set(to, timer);
   }
 
   #restoreLink(to: number): void {
@@ -113,11 +108,14 @@ export class ActiveFaults implements FaultInjector {
 
   #breakDisk(how: DiskFault, lastsMs: number): void {
     this.#restoreDisk();
-    const timer = setTimeout(() => {
-      this.#restoreDisk();
+    this.#disk = { how, timer: this.#planEnd(lastsMs, () => this.#restoreDisk()) };
+  }
+
+  #planEnd(afterMs: number, restore: () => void): NodeJS.Timeout {
+    return setTimeout(() => {
+      restore();
       this.#onChange();
-    }, lastsMs).unref();
-    this.#disk = { how, timer };
+    }, afterMs).unref();
   }
 
   #restoreDisk(): void {

@@ -33,7 +33,7 @@ export class BreakableDisk implements NodeDisk {
   readonly #deliver: (completions: DiskCompletion[]) => void;
   readonly #faults: ActiveFaults;
   /** The requests that wait until the disk no longer hangs. */
-  #held: DiskRequest[] = [];
+  readonly #held: DiskRequest[] = [];
 
   constructor(
     inner: NodeDisk,
@@ -44,9 +44,7 @@ export class BreakableDisk implements NodeDisk {
     this.#deliver = deliver;
     this.#faults = faults;
     faults.onDiskRestored(() => {
-      const held = this.#held;
-      this.#held = [];
-      for (const request of held) this.submit(request);
+      for (const request of this.#held.splice(0)) this.submit(request);
     });
   }
 

@@ -7,11 +7,9 @@ import { CALLERS, type ActiveFaults } from './active-faults.js';
 
 export function breakableNetwork(inner: Network, faults: ActiveFaults): Network {
   /** Replies are delayed instead of lost, as with TCP, because the streams of proxies and clients stay open. */
-  let held: Parameters<Network['reply']>[] = [];
+  const held: Parameters<Network['reply']>[] = [];
   faults.onCallersRestored(() => {
-    const late = held;
-    held = [];
-    for (const reply of late) inner.reply(...reply);
+    for (const reply of held.splice(0)) inner.reply(...reply);
   });
   return {
     ...inner,

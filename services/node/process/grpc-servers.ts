@@ -54,3 +54,8 @@ export function createGrpcServers(
   });
   return { clients, peers };
 }
+
+/** Returns a listener that logs the rejected streams or messages of a server as warnings with this name. */
+export function logRejections(log: Log, event: string): (report: RejectionReport) => void {
+  return ({ address, why, count }) => log('warn', event, { address, message: why, count });
+}

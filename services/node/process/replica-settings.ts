@@ -10,10 +10,7 @@ import type { ReplicaConfig } from '../core/replica-config.js';
 
 /** The limit on the number of revisions spares those of this time, so that a watch can resume at another node. */
 const SPARED_MS = 10_000;
-/**
- * Changes stay in memory for this time: the position of an idle watch may be 5 s old, and an election may take 10
- * s.
- */
+/** Changes stay in memory this long: the position of an idle watch may be 5 s old, and an election may take 10 s. */
 const HELD_MS = 20_000;
 /**
  * The limit on the size spares this much history. Kubernetes needs 10 minutes, and 15 if its compacting API server

@@ -19,19 +19,22 @@ import {
   StartRefused,
   type DirectoryLock,
   type EventDurations,
-  type StateMachine,
 } from '../../../runtime/lifecycle/index.js';
-import { ClientStreams, type RejectionReport } from '../../../runtime/rpc/session/index.js';
-import type { Request, Welcome } from '../../../core/session/frames.js';
+import { ClientStreams } from '../../../runtime/rpc/session/index.js';
 import { PROGRAM, type Program } from '../../../core/session/versions.js';
 import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
 import { Refused } from '../../../core/storage/index.js';
-import { adminService, type AdminDependencies } from './admin/admin-service.js';
+import { adminService } from './admin/admin-service.js';
 import { detachLog } from './files/detach-log.js';
 import { refuseSingleNodeData } from './peers/find-cluster.js';
 import { FileChecks } from './files/file-checks.js';
-import { createGrpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
+import {
+  createGrpcServers,
+  logRejections,
+  type GrpcServers,
+  type Identities,
+} from './grpc-servers.js';
 import { KeysFile } from './files/keys-file.js';
 import { LeadershipTransfers } from '../../leader/leadership-transfers.js';
 import { Observation } from './admin/observation.js';
@@ -39,7 +42,7 @@ import { Operators } from './admin/operators.js';
 import { observerService } from './admin/observer-service.js';
 import { PasswordThreads } from '../../leader/password-threads.js';
 import { Peers } from './peers/peers.js';
-import type { AuditRecord, Network, Ports, ReplicaEvent, Report } from '../core/ports.js';
+import type { AuditRecord, Network, Ports, ReplicaEvent } from '../core/ports.js';
 import { Replica } from '../core/replica.js';
 import type { Names } from '../core/status/report-text.js';
 import { prepareDirectory, explainRefusal, recoverDirectory } from './open-directory.js';
@@ -168,7 +171,9 @@ async function startLocked(
       transfers?.report(report);
       if (report.type === 'membership') peers.connect();
       if (report.type === 'disk-full') keysFile.diskFull();
-      endOnFailure(report, options.fatal);
+      // A restart recovers from a failed disk, but would stop at an unreadable entry again.
+      if (report.type === 'failed') options.fatal(new Error(report.message));
+      if (report.type === 'unreadable-entry') options.fatal(new StartRefused(report.message));
     },
   };
   const unsent = (peer: number): number => peers.pendingBytes(peer);
@@ -191,16 +196,12 @@ async function startLocked(
     removed: options.fatal,
     log,
   });
-  const node: OperatedNode = {
-    config,
-    replica,
-    handle,
-    transfers,
-    peers,
-    observation,
-    faultInjector,
-  };
-  addOperatorServices(servers.clients, node, options, log);
+  const operators = new Operators(replica, handle, options.audit);
+  const admin = { config, replica, handle, transfers, peers, operators };
+  servers.clients.addService(AdminService, adminService({ ...admin, identity: identities.client }));
+  const observer = observerService({ ...config, operators, observation, faultInjector });
+  servers.clients.addService(ObserverService, observer);
+  if (faultInjector !== null) reportFaults(faultInjector, observation, handle, log);
   options.extend?.(servers.clients);
 
   await listen(config, servers);
@@ -216,7 +217,15 @@ async function startLocked(
   }
   const files = { directory: config.dataDirectory, owner: identity, lease: lock, disk, keysFile };
   const checks = new FileChecks({ ...files, fatal: options.fatal });
-  eventLoop.run(withFiles(replica, keysFile, checks));
+  eventLoop.run({
+    handle: (event, now) => {
+      replica.handle(event, now);
+      // Any event may change the keys or commit entries.
+      keysFile.update(now);
+      checks.noteCommitted(replica.storage.durablyCommitted);
+    },
+    deadline: () => replica.deadline(),
+  });
   eventLoop.handle({ type: 'tick' });
   peers.connect();
 
@@ -232,53 +241,6 @@ async function startLocked(
     await lock.release();
   };
   return { replica, disk, keysFile, clients, peers, durations: eventLoop.durations, handle, stop };
-}
-
-/** Updates keys.txt and committed.json after each event, because any event may change the keys or commit entries. */
-function withFiles(
-  replica: Replica,
-  keysFile: KeysFile,
-  checks: FileChecks,
-): StateMachine<ReplicaEvent> {
-  return {
-    handle: (event, now) => {
-      replica.handle(event, now);
-      keysFile.update(now);
-      checks.noteCommitted(replica.storage.durablyCommitted);
-    },
-    deadline: () => replica.deadline(),
-  };
-}
-
-/**
- * Ends the process after a failure. A restart recovers from a failed disk, but would stop at an unreadable entry
- * again.
- */
-function endOnFailure(report: Report, fatal: StartOptions['fatal']): void {
-  if (report.type === 'failed') fatal(new Error(report.message));
-  if (report.type === 'unreadable-entry') fatal(new StartRefused(report.message));
-}
-
-interface OperatedNode extends Omit<AdminDependencies, 'operators' | 'identity'> {
-  readonly observation: Observation;
-  readonly faultInjector: FaultInjector | null;
-}
-
-function addOperatorServices(
-  server: Server,
-  node: OperatedNode,
-  { audit, identities = NO_TLS }: StartOptions,
-  log: Log,
-): void {
-  const { config, replica, observation, faultInjector, handle } = node;
-  const operators = new Operators(replica, handle, audit);
-  server.addService(
-    AdminService,
-    adminService({ ...node, operators, identity: identities.client }),
-  );
-  if (faultInjector !== null) reportFaults(faultInjector, observation, handle, log);
-  const dependencies = { ...config, operators, observation, faultInjector };
-  server.addService(ObserverService, observerService(dependencies));
 }
 
 /** `peers` is a function because the replica is created before the connections to its peers. */
@@ -331,31 +293,21 @@ function serveClients(
   log: Log,
   handle: RunningNode['handle'],
 ): ClientStreams {
-  const events = {
-    proxies: hasClusterTls(config) ? ('proxy' as const) : ('plaintext-proxy' as const),
+  return new ClientStreams(server, {
+    proxies: hasClusterTls(config) ? 'proxy' : 'plaintext-proxy',
     versions,
-    refused: ({ address, why, count }: RejectionReport) => {
-      log('warn', 'client refused', { address, message: why, count });
-    },
-    welcome: () => createWelcome(config),
-    requests: (connection: number, requests: Request[], isProxy: boolean, address: string) => {
-      handle({ type: 'requests', connection, isProxy, address, requests });
-    },
-    closed: (connection: number) => {
-      handle({ type: 'connection-closed', connection });
-    },
-  };
-  return new ClientStreams(server, events);
-}
-
-function createWelcome(config: NodeConfig): Omit<Welcome, 'protocol' | 'release'> {
-  return {
-    clusterId: config.clusterId,
-    name: config.name,
-    nodeId: config.nodeId,
-    requestsMax: config.requestsPerConnection,
-    bytesMax: config.bytesPerConnection,
-    requestBytesMax: config.requestBytesMax,
-    sessionTimeoutMs: config.sessionTimeoutMs,
-  };
+    refused: logRejections(log, 'client refused'),
+    welcome: () => ({
+      clusterId: config.clusterId,
+      name: config.name,
+      nodeId: config.nodeId,
+      requestsMax: config.requestsPerConnection,
+      bytesMax: config.bytesPerConnection,
+      requestBytesMax: config.requestBytesMax,
+      sessionTimeoutMs: config.sessionTimeoutMs,
+    }),
+    requests: (connection, requests, isProxy, address) =>
+      handle({ type: 'requests', connection, isProxy, address, requests }),
+    closed: (connection) => handle({ type: 'connection-closed', connection }),
+  });
 }

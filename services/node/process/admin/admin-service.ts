@@ -67,9 +67,7 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
   const changes = new MemberChanges(dependencies);
   return {
     hashKeys: hashKeysHandler(dependencies),
-    cluster: (_call, callback) => {
-      callback(null, describeCluster(dependencies));
-    },
+    cluster: (_call, callback) => callback(null, describeCluster(dependencies)),
     transferLeadership: (call, callback) => {
       const { to } = call.request;
       const refusal = operators.checkRights(call, TRANSFER) ?? checkTransferee(dependencies, to);
@@ -87,9 +85,7 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
         client.transferLeadership({ to }, ...others),
       );
     },
-    listMembers: (_call, callback) => {
-      callback(null, memberList(dependencies));
-    },
+    listMembers: (_call, callback) => callback(null, memberList(dependencies)),
     changeMember: (call, callback) => {
       const action = MEMBER_ACTIONS[call.request.type] ?? 'change member';
       const refusal = operators.checkRights(call, action);
@@ -206,20 +202,16 @@ type View = Omit<ReportedNode, 'address'>;
 
 function describeSelf({ replica, peers }: AdminDependencies): View {
   const { readsServed, staleReadsServed, proposed } = replica.counters;
-  const counts = { reads: readsServed + staleReadsServed, writes: proposed };
-  return {
-    state: peers.withProblems(replica.state()),
-    connected: true,
-    silentMs: 0,
-    ...counts,
-  };
+  const reads = readsServed + staleReadsServed;
+  const state = peers.withProblems(replica.state());
+  return { state, connected: true, silentMs: 0, reads, writes: proposed };
 }
 
 /**
  * The state of a peer as this node knows it. Every node knows the leader, but only the leader knows the progress of the
  * others. A connected peer is assumed to follow the same leader.
  */
-function describePeer({ config, replica, peers }: AdminDependencies, id: number): View {
+function describePeer({ config, replica, peers }: AdminDependencies, id: NodeId): View {
   const { raft, store } = replica;
   const state = unknownNodeState(id, store.memberOf(id)?.name ?? '');
   const refusal = peers.checkPeer(id);
@@ -235,14 +227,11 @@ function describePeer({ config, replica, peers }: AdminDependencies, id: number)
   state.leader = raft.leader ?? 0;
   if (raft.leader === id) state.role = NodeRole.NODE_ROLE_LEADER;
   else if (progress !== undefined) {
-    state.role = isLearner(replica, id) ? NodeRole.NODE_ROLE_LEARNER : NodeRole.NODE_ROLE_FOLLOWER;
+    const isLearner = raft.membership.learners.includes(id);
+    state.role = isLearner ? NodeRole.NODE_ROLE_LEARNER : NodeRole.NODE_ROLE_FOLLOWER;
     state.lastIndex = progress.matchIndex;
   }
   return { state, connected: peers.connectedTo(id), silentMs, reads: 0, writes: 0 };
-}
-
-function isLearner({ raft }: Replica, id: number): boolean {
-  return raft.membership.learners.some((learner) => learner === id);
 }
 
 /** Why node `to` can't become leader, or null if it can. */

@@ -25,36 +25,32 @@ export class KeysHasher {
 
   /** Answers Admin.HashKeys. The hash is empty if `revision` is 0 or cannot be read, or if the call is cancelled. */
   async hash(revision: number, isCancelled: () => boolean): Promise<HashKeysResponse> {
-    if (revision === 0) return this.#emptyResponse();
+    if (revision === 0) return this.#createResponse();
     const deadline = performance.now() + CATCH_UP_MS_MAX;
     while (this.#source.store.revision < revision && performance.now() < deadline)
       await pause(POLL_MS);
     const response = this.#queue.then(() => this.#hash(revision, isCancelled));
-    this.#queue = Promise.allSettled([response]).then(() => undefined);
+    this.#queue = response.catch(() => undefined);
     return response;
   }
 
   async #hash(revision: number, isCancelled: () => boolean): Promise<HashKeysResponse> {
     const listing = isCancelled() ? null : KeyListing.at(this.#source.store, revision);
-    if (listing === null) return this.#emptyResponse();
+    if (listing === null) return this.#createResponse();
     const hash = createHash('sha256');
     try {
       for (let lines = listing.next(); lines !== null; lines = listing.next()) {
         hash.update(lines);
         await pause(PAUSE_MS);
-        if (isCancelled()) return this.#emptyResponse();
+        if (isCancelled()) return this.#createResponse();
       }
     } finally {
       listing.close();
     }
-    return {
-      revision: this.#source.store.revision,
-      keys: listing.keys,
-      sha256: hash.digest('hex'),
-    };
+    return this.#createResponse(listing.keys, hash.digest('hex'));
   }
 
-  #emptyResponse(): HashKeysResponse {
-    return { revision: this.#source.store.revision, keys: 0, sha256: '' };
+  #createResponse(keys = 0, sha256 = ''): HashKeysResponse {
+    return { revision: this.#source.store.revision, keys, sha256 };
   }
 }

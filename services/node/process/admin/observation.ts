@@ -27,14 +27,6 @@ const IDLE_REPORT_EVERY_MS = 1_000;
 /** The number of log entries in a report, by default and at most. */
 const CELLS = 60;
 const CELLS_MAX = 500;
-const NO_COUNTERS: CountersStatus = {
-  syncs: 0,
-  syncMs: 0,
-  elections: 0,
-  reads: 0,
-  commits: 0,
-  commitMs: 0,
-};
 /** The number of past decisions that a new subscriber gets. */
 const LINES_KEPT = 200;
 /** The maximum number of streams. A proxy needs one. */
@@ -74,7 +66,7 @@ export class Observation {
   /** The number and the total time of the log's syncs at the last report. */
   #syncs = 0;
   #syncMs = 0;
-  #counters = NO_COUNTERS;
+  #counters = { syncs: 0, syncMs: 0, elections: 0, reads: 0, commits: 0, commitMs: 0 };
 
   /** `observed` is called when there is a stream. Reports may come earlier, while the replica is created. */
   constructor(node: number, observed: () => Observed) {
@@ -128,9 +120,7 @@ export class Observation {
       this.#subscribers.delete(subscriber);
       if (this.#subscribers.size === 0) this.#stopTimer();
     };
-    call.on('cancelled', unsubscribe);
-    call.on('error', unsubscribe);
-    call.on('close', unsubscribe);
+    for (const end of ['cancelled', 'error', 'close']) call.on(end, unsubscribe);
     call.on('drain', () => {
       subscriber.isFull = false;
     });
@@ -214,19 +204,7 @@ export class Observation {
 function fingerprint({ raft, store, failure, completeness }: Replica): string {
   const { role, term, leader, lastIndex, durableIndex, commitIndex, election } = raft;
   const due = raft.timers().map((timer) => Math.round(timer.due));
-  return [
-    role,
-    term,
-    raft.votedFor,
-    leader,
-    lastIndex,
-    durableIndex,
-    commitIndex,
-    store.appliedIndex,
-    raft.snapshot?.index,
-    failure,
-    completeness.knowsRights,
-    election?.length,
-    ...due,
-  ].join();
+  const vote = [role, term, raft.votedFor, leader, election?.length];
+  const indexes = [lastIndex, durableIndex, commitIndex, store.appliedIndex, raft.snapshot?.index];
+  return [...vote, ...indexes, failure, completeness.knowsRights, ...due].join();
 }

@@ -32,6 +32,15 @@ interface Refusal {
   readonly details: string;
 }
 
+const TOO_MANY_SUBSCRIBERS: Refusal = {
+  code: status.RESOURCE_EXHAUSTED,
+  details: `this node has its maximum of ${SUBSCRIBERS_MAX} Observe streams; close one, or use the dashboard of a proxy that has one`,
+};
+const NO_FAULTS: Refusal = {
+  code: status.PERMISSION_DENIED,
+  details: 'this node does not accept injected faults; only the nodes of npm start do',
+};
+
 export function observerService(dependencies: ObserverDependencies): ObserverServer {
   const { dataDirectory, observation, faultInjector, operators } = dependencies;
   return {
@@ -39,7 +48,7 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
       const refusal = operators.checkRightsLeniently(call, 'observe');
       if (refusal !== null) call.emit('error', refusal);
       else if (observation.subscriberCount < SUBSCRIBERS_MAX) observation.add(call);
-      else call.emit('error', tooManySubscribers());
+      else call.emit('error', TOO_MANY_SUBSCRIBERS);
     },
     listFiles: (call, callback) => {
       const check = () => operators.checkRights(call, 'list files');
@@ -55,12 +64,8 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
       const { request } = call;
       // An injected fault may be the reason why the state is incomplete, so it must be possible to end it.
       const denial = operators.checkRightsLeniently(call, 'inflict fault');
-      if (denial !== null) {
-        callback(denial);
-        return;
-      }
-      if (faultInjector === null) {
-        callback(notAllowed());
+      if (denial !== null || faultInjector === null) {
+        callback(denial ?? NO_FAULTS);
         return;
       }
       const refusal = faultInjector.inflict(request.fault, request.lastsMs);
@@ -107,14 +112,4 @@ function toGrpcError(error: unknown): Refusal {
   if (error instanceof Error && 'details' in error && 'code' in error)
     return error as Error & Refusal;
   return { code: status.INTERNAL, details: error instanceof Error ? error.message : String(error) };
-}
-
-function tooManySubscribers(): Refusal {
-  const details = `this node has its maximum of ${SUBSCRIBERS_MAX} Observe streams; close one, or use the dashboard of a proxy that has one`;
-  return { code: status.RESOURCE_EXHAUSTED, details };
-}
-
-function notAllowed(): Refusal {
-  const details = 'this node does not accept injected faults; only the nodes of npm start do';
-  return { code: status.PERMISSION_DENIED, details };
 }

@@ -38,11 +38,6 @@ function holdsOnlyEtcd(directory: string): boolean {
   return has('member', 'snap', 'db') && !has('identity.json');
 }
 
-/** Returns a message if files of the node belong to another user, as after a start as root, and otherwise null. */
-export function checkOwners(directory: string): string | null {
-  return checkOwnersIn(directory, directory);
-}
-
 /** Returns a warning if this process runs as root in the directory of another user, and otherwise null. */
 export function warnIfRoot(directory: string): string | null {
   const { uid } = statSync(directory);
@@ -58,14 +53,15 @@ export function warnIfRoot(directory: string): string | null {
 const OWN_NAMES =
   /^(?:log|data|quarantine|(?:identity|vote|lock|committed)\.json|cut\.json|\d{20}\.jsonl)$/;
 
-function checkOwnersIn(directory: string, root: string): string | null {
+/** Returns a message if files of the node belong to another user, as after a start as root, and otherwise null. */
+export function checkOwners(directory: string, root = directory): string | null {
   const own = ownerProblem(directory, 'write', root);
   if (own !== null) return own;
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     if (!OWN_NAMES.test(entry.name)) continue;
     const path = join(directory, entry.name);
     const problem = entry.isDirectory()
-      ? checkOwnersIn(path, root)
+      ? checkOwners(path, root)
       : ownerProblem(path, 'write', root);
     if (problem !== null) return problem;
   }

@@ -6,7 +6,7 @@
  * delay the log. Completions are delivered in batches. Written files stay open, and are repaired if another
  * program changes them (`guarded-file.ts`).
  */
-import { link, mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises';
+import { link, mkdir, open, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -70,8 +70,7 @@ export class FileDisk implements Disk {
   readonly #lease: DirectoryLease;
   readonly #lanes = new Map<DiskLane, Lane>();
   readonly #open = new Map<string, GuardedFile>();
-  #done: DiskCompletion[] = [];
-  #isScheduled = false;
+  readonly #done: DiskCompletion[] = [];
   readonly #warn: DiskWarning;
   readonly #repairs: RepairPorts;
   /** Set when a file could not be repaired. All later operations fail with it. */
@@ -163,15 +162,8 @@ export class FileDisk implements Disk {
 
   #finish(completion: DiskCompletion): void {
     this.#done.push(completion);
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    // In a microtask instead of the next turn of the event loop, because commits wait for these completions.
-    queueMicrotask(() => {
-      const done = this.#done;
-      this.#done = [];
-      this.#isScheduled = false;
-      this.#deliver(done);
-    });
+    // The batch leaves in a microtask instead of the next turn of the event loop, because commits wait for it.
+    if (this.#done.length === 1) queueMicrotask(() => this.#deliver(this.#done.splice(0)));
   }
 
   async #attempt(operation: DiskOperation): Promise<DiskResult> {
@@ -218,7 +210,7 @@ export class FileDisk implements Disk {
         await mkdir(this.#resolve(operation.path), { recursive: true, mode: DIRECTORY_MODE });
         return DONE;
       case 'list':
-        return { ok: true, names: await list(this.#resolve(operation.path)) };
+        return { ok: true, names: await listDirectory(this.#resolve(operation.path)) };
       case 'read':
         return { ok: true, data: await this.#read(operation) };
     }
@@ -267,13 +259,8 @@ export class FileDisk implements Disk {
 
   async #read(operation: DiskOperation & { op: 'read' }): Promise<Uint8Array | null> {
     await this.#open.get(operation.path)?.check();
-    let handle: FileHandle;
-    try {
-      handle = await open(this.#resolve(operation.path), 'r');
-    } catch (error) {
-      if (errorCode(error) === 'ENOENT') return null;
-      throw error;
-    }
+    const handle = await open(this.#resolve(operation.path), 'r').catch(ignoreMissing);
+    if (handle === null) return null;
     try {
       const { size } = await handle.stat();
       const wanted = Math.max(0, Math.min(operation.length, size - operation.offset));
@@ -346,9 +333,7 @@ export class FileDisk implements Disk {
     // With a link, the name exists at every moment. Not every file system or owner allows one.
     await link(foreign, kept)
       .catch(() => replaceFile(foreign, kept))
-      .catch((error: unknown) => {
-        if (errorCode(error) !== 'ENOENT') throw error;
-      });
+      .catch(ignoreMissing);
     await this.#repairStep({ op: 'sync-directory', path: QUARANTINE });
     return step.value;
   }
@@ -384,22 +369,23 @@ const isForPeople = (name: string): boolean => name === README || path.dirname(n
 
 /** Syncs a directory, so that new names in it are durable. Windows can't do this; its file system journals them. */
 export async function syncDirectory(name: string): Promise<void> {
-  if (process.platform === 'win32') return;
-  const handle = await open(name, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  if (process.platform !== 'win32') await syncPath(name, 'r');
 }
 
-async function list(name: string): Promise<string[]> {
-  try {
-    return (await readdir(name)).sort();
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return [];
-    throw error;
-  }
+/** Opens a file or a directory with these flags, only to sync it. */
+export async function syncPath(name: string, flags: 'r' | 'r+'): Promise<void> {
+  const handle = await open(name, flags);
+  await handle.sync().finally(() => handle.close());
+}
+
+/** Returns the sorted names in a directory. A missing one counts as empty. */
+export async function listDirectory(name: string): Promise<string[]> {
+  return (await readdir(name).catch(ignoreMissing))?.sort() ?? [];
+}
+
+function ignoreMissing(error: unknown): null {
+  if (errorCode(error) === 'ENOENT') return null;
+  throw error;
 }
 
 /** Returns the code of a system error, such as `ENOENT`, or an empty string. */

@@ -323,21 +323,13 @@ async function openWithDsync(path: string): Promise<FileHandle | null> {
   return open(path, constants.O_RDWR | constants.O_DSYNC).catch(() => null);
 }
 
-// The write path uses file descriptors and callbacks, because the promises of a FileHandle cost several times as much.
+// The write path uses file descriptors, because the methods of a FileHandle cost several times as much.
 
 async function writeAll(file: number, data: Uint8Array, position: number): Promise<void> {
   for (let done = 0; done < data.length;) {
-    done += await writeSome(file, data, done, position + done);
+    done += (await writeSome(file, data, done, data.length - done, position + done)).bytesWritten;
   }
 }
 
-function writeSome(file: number, data: Uint8Array, from: number, at: number): Promise<number> {
-  return new Promise((resolve, reject) =>
-    write(file, data, from, data.length - from, at, (error, written) => {
-      if (error === null) resolve(written);
-      else reject(error);
-    }),
-  );
-}
-
+const writeSome = promisify(write);
 const syncData = promisify(fdatasync);

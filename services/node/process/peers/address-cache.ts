@@ -18,7 +18,8 @@ export async function openAddressCache(directory: string, log: Log): Promise<Hos
     remembered: await readAddresses(path),
     changed: (addresses) => {
       writing = writing
-        .then(() => writeAddresses(path, addresses))
+        .then(() => writeFile(`${path}.tmp`, `${JSON.stringify(addresses)}\n`, { mode: FILE_MODE }))
+        .then(() => rename(`${path}.tmp`, path))
         .catch((error: unknown) =>
           log('warn', 'addresses not kept', { path, message: String(error) }),
         );
@@ -30,21 +31,12 @@ export async function openAddressCache(directory: string, log: Log): Promise<Hos
 
 /** A missing or invalid file counts as empty, because DNS can provide all addresses again. */
 async function readAddresses(path: string): Promise<Record<string, string>> {
-  const text = await readFile(path, 'utf8').catch(() => '{}');
   try {
-    const found: unknown = JSON.parse(text);
+    const found: unknown = JSON.parse(await readFile(path, 'utf8'));
     if (typeof found !== 'object' || found === null) return {};
     const entries = Object.entries(found);
     return Object.fromEntries(entries.filter(([, address]) => typeof address === 'string'));
   } catch {
     return {};
   }
-}
-
-async function writeAddresses(
-  path: string,
-  addresses: Readonly<Record<string, string>>,
-): Promise<void> {
-  await writeFile(`${path}.tmp`, `${JSON.stringify(addresses)}\n`, { mode: FILE_MODE });
-  await rename(`${path}.tmp`, path);
 }

@@ -47,6 +47,7 @@ import type { PeerMessage, ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import { PeerTraffic } from '../../core/status/peer-traffic.js';
 import { fromWire, toWire } from './peer-codec.js';
+import { logRejections } from '../grpc-servers.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,
@@ -81,9 +82,7 @@ export class Peers {
   readonly #address: string;
   /** Ends the incoming stream of a peer. */
   readonly #disconnect: (peer: number) => void;
-  readonly #malformed = new RejectionLog(({ address, why, count }) => {
-    this.#dependencies.log('warn', 'malformed peer message', { address, message: why, count });
-  });
+  readonly #malformed: RejectionLog;
   /** The peers that have a stream to this node. */
   readonly #incoming = new Set<number>();
   readonly #traffic = new Map<number, PeerTraffic>();
@@ -94,21 +93,17 @@ export class Peers {
     server: GrpcServer,
     config: PeersConfig,
     replica: Replica,
-    events: PeersDependencies,
+    dependencies: PeersDependencies,
   ) {
     this.#config = config;
-    this.#dependencies = events;
+    this.#dependencies = dependencies;
     this.#replica = replica;
     const own = config.nodes.find(({ id }) => id === config.nodeId);
     this.#address = own === undefined ? '' : formatNodeAddress(own);
-    this.#watch = new ConnectionWatch(
-      () => this.#findMissingConnections(),
-      events.names,
-      events.log,
-    );
-    const refusals = new RejectionLog(({ address, why, count }) => {
-      events.log('warn', 'peer refused', { address, message: why, count });
-    });
+    const { identity, names, event, log } = dependencies;
+    this.#watch = new ConnectionWatch(() => this.#findMissingConnections(), names, log);
+    this.#malformed = new RejectionLog(logRejections(log, 'malformed peer message'));
+    const refusals = new RejectionLog(logRejections(log, 'peer refused'));
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(0),
       refusal: (greeting) => replica.checkDirectory(nodeId(greeting.nodeId), greeting),
@@ -121,23 +116,18 @@ export class Peers {
         this.#receiveGreeting(greeting);
         this.#links.get(greeting.nodeId)?.reconnectNow();
       },
-      messages: (from, messages) => {
-        this.#receive(nodeId(from), messages);
-      },
-      receiving: (from) => events.event({ type: 'peer-receiving', peer: nodeId(from) }),
+      messages: (from, messages) => this.#receive(nodeId(from), messages),
+      receiving: (from) => event({ type: 'peer-receiving', peer: nodeId(from) }),
       closed: (from) => {
         this.#incoming.delete(from);
         this.trafficOf(from).broken();
-        events.log('info', 'peer stream closed', { peer: from });
-        events.event({ type: 'peer-broken', peer: nodeId(from) });
+        log('info', 'peer stream closed', { peer: from });
+        event({ type: 'peer-broken', peer: nodeId(from) });
         // Ends the link to a peer that is not a member.
         if (this.#links.has(from) && !this.#isClosed) this.connect();
       },
-      refused: (address, message) => {
-        refusals.addOnce(address, message);
-      },
+      refused: (address, message) => refusals.addOnce(address, message),
     };
-    const { identity } = events;
     const certified = { certifiedNode: (peer: string) => server.certifiedNode(peer) };
     this.#disconnect = servePeers(server, handler, identity === null ? {} : certified);
   }

@@ -101,28 +101,20 @@ export function addEtcdMetrics(metrics: Metrics, node: RunningNode, self: number
 }
 
 function addPeerMetrics(metrics: Metrics, peers: () => (readonly [number, PeerTraffic])[]): void {
-  const totals = [
-    [
-      'etcd_network_peer_sent_bytes_total',
-      'Bytes of the messages to this peer.',
-      'To',
-      'sentBytes',
-    ],
-    [
-      'etcd_network_peer_received_bytes_total',
-      'Bytes of the messages from this peer.',
-      'From',
-      'receivedBytes',
-    ],
-  ] as const;
-  for (const [name, help, label, field] of totals) {
-    const read = () =>
-      peers().map(([id, traffic]) => ({
-        labels: { [label]: memberLabel(id) },
-        value: traffic[field],
-      }));
-    metrics.counter(name, help, read, [label]);
-  }
+  const readBytes = (label: string, field: 'sentBytes' | 'receivedBytes') =>
+    peers().map(([id, bytes]) => ({ labels: { [label]: memberLabel(id) }, value: bytes[field] }));
+  metrics.counter(
+    'etcd_network_peer_sent_bytes_total',
+    'Bytes of the messages to this peer.',
+    () => readBytes('To', 'sentBytes'),
+    ['To'],
+  );
+  metrics.counter(
+    'etcd_network_peer_received_bytes_total',
+    'Bytes of the messages from this peer.',
+    () => readBytes('From', 'receivedBytes'),
+    ['From'],
+  );
   metrics.bucketed(
     'etcd_network_peer_round_trip_time_seconds',
     'Time from a heartbeat to its reply, while this node leads.',

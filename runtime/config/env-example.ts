@@ -86,41 +86,25 @@ export function envExample(): string {
 
 /** Returns the --help text of a node. `program` is the command as the user types it. */
 export function nodeUsage(program: string): string {
-  const { nodes, nodeId, name, dataDirectory, electionTimeout, tlsDirectory, plaintext, logLevel } =
-    NODE_SETTINGS;
+  const { nodeId, name, dataDirectory, electionTimeout } = NODE_SETTINGS;
   const about =
     'Runs one node of a Relevo cluster. On one machine it needs no flag: the leader becomes ada, ' +
     'and two followers become bob and cy. A leader that returns to a running cluster is a follower.';
   return formatUsage(program, about, [
-    [nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
     [nodeId, 'ID', 'which of them this node is (default: found by its address)'],
     [name, 'NAME', 'its name in logs and tables'],
     [dataDirectory, 'DIR', 'the directory of its text files (default: data/NAME)'],
     [electionTimeout, 'TIME', 'auto (default), 10s, or a range such as 300-600ms'],
-    [tlsDirectory, 'DIR', 'its certificates, made by relevo certs'],
-    [plaintext, 'all', 'allow connections from other hosts without TLS'],
-    [logLevel, 'LEVEL', 'error, warn, info (default) or debug'],
   ]);
 }
 
 /** Returns the --help text of a proxy. `program` is the command as the user types it. */
 export function proxyUsage(program: string): string {
-  const {
-    nodes,
-    host,
-    port,
-    httpPort,
-    backend,
-    queueTimeoutMs,
-    tlsDirectory,
-    plaintext,
-    logLevel,
-  } = PROXY_SETTINGS;
+  const { host, port, httpPort, backend, queueTimeoutMs } = PROXY_SETTINGS;
   const about =
     'Runs the proxy of a Relevo cluster. It sends writes to the leader, spreads reads over the healthy followers, and ' +
     'holds requests during an election. On one machine it needs no flag.';
   return formatUsage(program, about, [
-    [nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
     [host, 'ADDRESS', `where it listens (default: ${host.defaultText})`],
     [port, 'PORT', `for clients (default: ${port.defaultText})`],
     [httpPort, 'PORT', `for the dashboard and metrics (default: ${httpPort.defaultText})`],
@@ -130,15 +114,20 @@ export function proxyUsage(program: string): string {
       'TIME',
       `how long a request waits for a leader (default: ${queueTimeoutMs.defaultText})`,
     ],
-    [tlsDirectory, 'DIR', 'its certificates, made by relevo certs'],
-    [plaintext, 'all', 'allow connections from other hosts without TLS'],
-    [logLevel, 'LEVEL', 'error, warn, info (default) or debug'],
   ]);
 }
 
 type UsageRow = readonly [setting: Setting<unknown>, value: string, text: string];
 
-function formatUsage(program: string, about: string, rows: readonly UsageRow[]): string {
+/** Lists `ownRows` among the flags that nodes and proxies have in common. */
+function formatUsage(program: string, about: string, ownRows: readonly UsageRow[]): string {
+  const rows: UsageRow[] = [
+    [CLUSTER_SETTINGS.nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
+    ...ownRows,
+    [SERVICE_SETTINGS.tlsDirectory, 'DIR', 'its certificates, made by relevo certs'],
+    [SERVICE_SETTINGS.plaintext, 'all', 'allow connections from other hosts without TLS'],
+    [SERVICE_SETTINGS.logLevel, 'LEVEL', 'error, warn, info (default) or debug'],
+  ];
   const indent = ' '.repeat(27);
   const lines = rows.map(
     ([{ flag }, value, text]) =>

@@ -21,8 +21,7 @@ export {
   quorumSize,
   shortenNodeList,
 } from './node-list.js';
-export { name as nodeName } from './parsers.js';
-export { parseEndpoint, endpointText } from './parsers.js';
+export { name as nodeName, parseEndpoint, endpointText } from './parsers.js';
 export { ConfigError, type Problem } from './problem.js';
 export {
   loadProxyConfig,

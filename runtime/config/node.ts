@@ -52,8 +52,13 @@ const WELL_KNOWN_NAMES: ReadonlyMap<number, string> = new Map([
 type NodeValues = ValuesOf<typeof NODE_SETTINGS>;
 
 /** The settings (settings/node.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
-export interface NodeConfig
-  extends Omit<NodeValues, keyof DerivedDefaults>, DerivedDefaults, NodeLimits {
+export interface NodeConfig extends NodeValues, NodeLimits {
+  readonly nodeId: number;
+  readonly host: string;
+  readonly port: number;
+  readonly peerPort: number;
+  readonly httpPort: number;
+  readonly heartbeatMs: number;
   readonly name: string;
   /** NODES in its canonical form: `id=host:port` entries, sorted by id and separated by commas. */
   readonly nodeList: string;
@@ -72,16 +77,6 @@ export interface NodeConfig
   readonly warnings: readonly string[];
 }
 
-/** Settings whose default depends on others. */
-interface DerivedDefaults {
-  readonly nodeId: number;
-  readonly host: string;
-  readonly port: number;
-  readonly peerPort: number;
-  readonly httpPort: number;
-  readonly heartbeatMs: number;
-}
-
 /**
  * Loads the settings. The order of precedence: flags (`argv` without the program's name), `environment`, `.env` in
  * `directory`, defaults. The result is frozen. Throws a ConfigError that names every wrong setting.
@@ -97,15 +92,44 @@ export function loadNodeConfig(
   const values = reader.read(NODE_SETTINGS);
   const ownEntry = findOwnEntry(values.nodes, values.nodeId, machine);
   const { port, warnings } = choosePort(sources, values, ownEntry);
-  const derived = deriveDefaults(values, ownEntry, port);
   const tlsWarnings = checkNodeTls(reader, values, [NODE_SETTINGS.host, values.host], values.nodes);
+  const timeout =
+    values.electionTimeout === 'auto' ? TIMEOUT_WITHOUT_LEADER : values.electionTimeout;
+  const heartbeatMsMax = Math.floor(timeout.min / HEARTBEATS_MIN);
+  // Without `ownEntry`, some values are placeholders. They are never used, because `checkEntry` then reports an error.
+  const nodeId = ownEntry?.id ?? 0;
+  const name = values.name ?? WELL_KNOWN_NAMES.get(nodeId) ?? `node-${nodeId}`;
+  const config: NodeConfig = {
+    ...values,
+    ...deriveNodeLimits(values),
+    ...resolveTlsPaths(values, directory),
+    nodeId,
+    name,
+    host: values.host ?? (ownEntry === undefined ? '' : defaultListenAddress(ownEntry)),
+    port,
+    peerPort: values.peerPort ?? ownEntry?.peerPort ?? 0,
+    httpPort: values.httpPort ?? port + HTTP_PORT_OFFSET,
+    nodeList: formatNodeList(values.nodes),
+    clusterId: computeClusterId(values.clusterName, values.nodes),
+    clusterIsNew: values.clusterState === 'new',
+    dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
+    heartbeatMs: values.heartbeatMs ?? Math.min(HEARTBEAT_MS, heartbeatMsMax),
+    adaptive: values.electionTimeout === 'auto',
+    electionTimeoutMsMin: timeout.min,
+    electionTimeoutMsMax: timeout.max,
+    warnings: [...sources.warnings, ...warnings, ...tlsWarnings],
+  };
   checkQuorum(reader, values);
   checkEntry(reader, values, ownEntry, machine);
-  checkPorts(reader, derived, ownEntry);
-  checkTimes(reader, values, derived.heartbeatMs);
+  checkPorts(reader, config, ownEntry);
+  reader.check([NODE_SETTINGS.heartbeatMs, NODE_SETTINGS.electionTimeout], () =>
+    config.heartbeatMs <= heartbeatMsMax
+      ? null
+      : `expected at most ${heartbeatMsMax}ms, a third of the shortest ELECTION_TIMEOUT ` +
+        `(${timeout.min}ms); or raise ELECTION_TIMEOUT`,
+  );
   reader.finish();
-  const config = assembleConfig(values, derived, directory);
-  return deepFreeze({ ...config, warnings: [...reader.warnings, ...warnings, ...tlsWarnings] });
+  return deepFreeze(config);
 }
 
 /**
@@ -129,33 +153,7 @@ export function loadNodeChoices(
   const hasPort = (sources.given('PORT')?.from ?? 'environment') !== 'environment';
   const isSelected = hasPort || NODE_SELECTORS.some((name) => sources.given(name) !== undefined);
   if (isSelected || localIds.length < 2) return [load()];
-  return localIds.sort((a, b) => a - b).map((id) => load(`--node-id=${id}`));
-}
-
-function assembleConfig(
-  values: NodeValues,
-  derived: DerivedDefaults,
-  directory: string,
-): Omit<NodeConfig, 'warnings'> {
-  const { nodes, clusterName } = values;
-  const electionTimeout = electionTimeoutRange(values);
-  const { nodeId } = derived;
-  const nodeList = formatNodeList(nodes);
-  const name = values.name ?? WELL_KNOWN_NAMES.get(nodeId) ?? `node-${nodeId}`;
-  return {
-    ...values,
-    ...derived,
-    ...deriveNodeLimits(values),
-    name,
-    nodeList,
-    clusterId: computeClusterId(clusterName, nodes),
-    clusterIsNew: values.clusterState === 'new',
-    dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
-    adaptive: values.electionTimeout === 'auto',
-    electionTimeoutMsMin: electionTimeout.min,
-    electionTimeoutMsMax: electionTimeout.max,
-    ...resolveTlsPaths(values, directory),
-  };
+  return localIds.map((id) => load(`--node-id=${id}`));
 }
 
 function checkQuorum(reader: SettingsReader, values: NodeValues): void {
@@ -197,7 +195,7 @@ function checkEntry(
 
 function checkPorts(
   reader: SettingsReader,
-  { port: client, peerPort: peers, httpPort: http }: DerivedDefaults,
+  { port: client, peerPort: peers, httpPort: http }: NodeConfig,
   ownEntry: NodeAddress | undefined,
 ): void {
   const { nodeId, nodes, port, peerPort, httpPort } = NODE_SETTINGS;
@@ -219,21 +217,6 @@ function checkPorts(
   );
 }
 
-function electionTimeoutRange({ electionTimeout }: NodeValues): MsRange {
-  return electionTimeout === 'auto' ? TIMEOUT_WITHOUT_LEADER : electionTimeout;
-}
-
-function checkTimes(reader: SettingsReader, values: NodeValues, heartbeatMs: number): void {
-  const { heartbeatMs: heartbeat, electionTimeout } = NODE_SETTINGS;
-  const heartbeatMsMax = Math.floor(electionTimeoutRange(values).min / HEARTBEATS_MIN);
-  reader.check([heartbeat, electionTimeout], () =>
-    heartbeatMs <= heartbeatMsMax
-      ? null
-      : `expected at most ${heartbeatMsMax}ms, a third of the shortest ELECTION_TIMEOUT ` +
-        `(${electionTimeoutRange(values).min}ms); or raise ELECTION_TIMEOUT`,
-  );
-}
-
 /** Proxies look for this node at its port in NODES, so another PORT is usually a mistake. */
 function choosePort(
   sources: Sources,
@@ -249,21 +232,4 @@ function choosePort(
     return { port: listed, warnings: [`${differs}; ${remedy}`] };
   }
   return { port, warnings: [`${differs}; remove PORT, unless port ${listed} is forwarded to it`] };
-}
-
-/** Without `ownEntry`, some results are placeholders. They are never used, because `checkEntry` then reports an error. */
-function deriveDefaults(
-  values: NodeValues,
-  ownEntry: NodeAddress | undefined,
-  port: number,
-): DerivedDefaults {
-  const heartbeatMsMax = Math.floor(electionTimeoutRange(values).min / HEARTBEATS_MIN);
-  return {
-    nodeId: ownEntry?.id ?? 0,
-    host: values.host ?? (ownEntry === undefined ? '' : defaultListenAddress(ownEntry)),
-    port,
-    peerPort: values.peerPort ?? ownEntry?.peerPort ?? 0,
-    httpPort: values.httpPort ?? port + HTTP_PORT_OFFSET,
-    heartbeatMs: values.heartbeatMs ?? Math.min(HEARTBEAT_MS, heartbeatMsMax),
-  };
 }

@@ -90,7 +90,6 @@ export function loadProxyConfig(
       : null,
   );
   reader.finish();
-  const nodeList = formatNodeList(values.nodes);
   const isGeneral = ([key]: [string, unknown]): boolean => !(key in BACKEND_SETTINGS);
   const general = Object.fromEntries(Object.entries(values).filter(isGeneral));
   const leavesLimitToEtcd =
@@ -102,9 +101,9 @@ export function loadProxyConfig(
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,
     name: values.name ?? `proxy-${values.port}`,
-    nodeList,
+    nodeList: formatNodeList(values.nodes),
     ...resolveTlsPaths(values, directory),
-    warnings: [...reader.warnings, ...tlsWarnings],
+    warnings: [...sources.warnings, ...tlsWarnings],
     backend: buildBackend(values, directory),
     dashboard: {
       isEnabled: values.dashboard,

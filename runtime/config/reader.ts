@@ -40,11 +40,6 @@ export class SettingsReader {
     return this.#problems;
   }
 
-  /** Ignored variables of the environment, as sentences for the log. */
-  get warnings(): readonly string[] {
-    return [...this.#sources.warnings];
-  }
-
   /** Throws a ConfigError if there was any problem. */
   finish(): void {
     if (this.#problems.length > 0) throw new ConfigError(this.#problems);

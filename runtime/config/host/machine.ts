@@ -60,3 +60,14 @@ export function readSystemFile(path: string): string {
     return '';
   }
 }
+
+/** Returns whether a process with this id exists on this machine. */
+export function isAlive(processId: number): boolean {
+  try {
+    process.kill(processId, 0);
+    return true;
+  } catch (error) {
+    // The process exists, but belongs to another user.
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}

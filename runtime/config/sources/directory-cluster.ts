@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { DIRECTORY_MODE, FILE_MODE } from '../host/file-modes.js';
+import { isAlive } from '../host/machine.js';
 import { formatNodeList, PEER_PORT_OFFSET } from '../node-list.js';
 import type { GivenValue, Sources } from './sources.js';
 
@@ -159,15 +160,5 @@ function readJson(file: string): unknown {
     return JSON.parse(readFileSync(file, 'utf8'));
   } catch {
     return null;
-  }
-}
-
-function isAlive(processId: number): boolean {
-  try {
-    process.kill(processId, 0);
-    return true;
-  } catch (error) {
-    // The process exists, but belongs to another user.
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }

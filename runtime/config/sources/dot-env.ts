@@ -64,13 +64,19 @@ export function readDotEnv(
     text = readFileSync(file, 'utf8');
   } catch (error) {
     const { code = 'an error' } = error as NodeJS.ErrnoException;
-    if (code !== 'ENOENT') problems.push(explainReadError(file, code));
+    if (code === 'ENOENT') return {};
+    const remedy = ownerProblem(file, 'read') ?? 'make it a readable file, or remove it';
+    problems.push({
+      name: DOT_ENV,
+      given: '',
+      expected: `cannot read ${file} (${code}); ${remedy}`,
+    });
     return {};
   }
   const values = parse(text);
   for (const name of Object.keys(values)) {
-    const problem = owner === 'ours' ? checkName(name) : checkClientName(name);
-    if (problem !== null) problems.push({ ...problem, given: `in ${file}` });
+    const expected = owner === 'ours' ? checkName(name) : checkClientName(name);
+    if (expected !== null) problems.push({ name, given: `in ${file}`, expected });
   }
   problems.push(...findInvalidLines(text, file, owner));
   // The loop above misses the name __proto__, because it never becomes a key of the parsed object.
@@ -81,17 +87,17 @@ export function readDotEnv(
   return values;
 }
 
-function checkName(name: string): Pick<Problem, 'name' | 'expected'> | null {
+function checkName(name: string): string | null {
   if (ALL_NAMES.includes(name)) return null;
   const advice = adviceForVariable(name);
-  if (advice !== null) return { name, expected: advice };
+  if (advice !== null) return advice;
   const near = nearest(name.toUpperCase(), ALL_NAMES);
   const remedy =
     near === null ? 'remove the line; .env.example lists all settings' : `did you mean ${near}?`;
-  return { name, expected: `no setting has this name; ${remedy}` };
+  return `no setting has this name; ${remedy}`;
 }
 
-function checkClientName(name: string): Pick<Problem, 'name' | 'expected'> | null {
+function checkClientName(name: string): string | null {
   const isForRelevo = name.startsWith(PREFIX) || nearest(name, CLIENT_NAMES) !== null;
   return isForRelevo ? checkName(name) : null;
 }
@@ -125,15 +131,6 @@ export function misspeltVariables(environment: Environment): readonly string[] {
       ? []
       : [`${name} in the environment is ignored; did you mean ${PREFIX}${near}?`];
   });
-}
-
-function explainReadError(file: string, code: string): Problem {
-  const remedy = ownerProblem(file, 'read') ?? 'make it a readable file, or remove it';
-  return {
-    name: DOT_ENV,
-    given: '',
-    expected: `cannot read ${file} (${code}); ${remedy}`,
-  };
 }
 
 function listNames(table: Readonly<Record<string, { readonly name: string }>>): readonly string[] {

@@ -46,38 +46,27 @@ export function openSources(
     ...ignoredEtcdVariables(environment),
     ...misspeltVariables(environment),
   ]);
-  const given = (name: string): GivenValue | undefined =>
-    flags.get(name) ?? fromEnvironment(environment, name, warnings) ?? fromDotEnv(file, name);
+  const given = (setting: string): GivenValue | undefined => {
+    if (flags.has(setting)) return flags.get(setting);
+    for (const found of findVariables(environment, 'environment', setting)) {
+      if (!isServiceLink(found.name, found.text)) return found;
+      warnings.add(
+        `${found.name}=${JSON.stringify(found.text)} in the environment is ignored, because a container platform set it for a ` +
+          `service with that name; to override it, set ${prefixedName(setting)} yourself`,
+      );
+    }
+    return findVariables(file, DOT_ENV, setting)[0];
+  };
   return { given, problems, warnings };
 }
 
-function fromEnvironment(
-  environment: Environment,
-  setting: string,
-  warnings: Set<string>,
-): GivenValue | undefined {
-  for (const name of variableNames(setting)) {
-    const found = nonEmpty(environment[name], describeSource('environment', name, setting));
-    if (found === undefined) continue;
-    if (!isServiceLink(name, found.text)) return found;
-    warnings.add(
-      `${name}=${JSON.stringify(found.text)} in the environment is ignored, because a container platform set it for a ` +
-        `service with that name; to override it, set ${prefixedName(setting)} yourself`,
-    );
-  }
-  return undefined;
-}
-
-function fromDotEnv(file: Environment, setting: string): GivenValue | undefined {
-  for (const name of variableNames(setting)) {
-    const found = nonEmpty(file[name], describeSource(DOT_ENV, name, setting));
-    if (found !== undefined) return found;
-  }
-  return undefined;
-}
-
-function describeSource(source: string, name: string, setting: string): string {
-  return name === setting ? source : `${name}, ${source}`;
+/** Returns the variables of `source` that give the setting a value, in order of precedence. */
+function findVariables(variables: Environment, source: string, setting: string) {
+  return variableNames(setting).flatMap((name) => {
+    const text = variables[name]?.trim() ?? '';
+    const from = name === setting ? source : `${name}, ${source}`;
+    return text === '' ? [] : [{ name, text, from }];
+  });
 }
 
 /** Reads `--name value` and `--name=value`. A boolean flag needs no value. */
@@ -92,6 +81,7 @@ function readFlags(
   let isAfterSecret = false;
   for (let at = 0; at < rest.length; at += 1) {
     const argument = rest[at] ?? '';
+    const next = rest[at + 1];
     const equals = argument.indexOf('=');
     const flag = equals < 0 ? argument : argument.slice(0, equals);
     const found = settings.get(flag);
@@ -100,12 +90,10 @@ function readFlags(
       const redacted = isAfterSecret && !flag.startsWith('--') ? '...' : withoutSecrets(argument);
       problems.push(explainUnknownFlag(redacted.replace(/[=\s].*/s, ''), [...settings.keys()]));
       // The value of an unknown flag is skipped, so that it does not cause a second error.
-      const next = rest[at + 1];
       if (equals < 0 && flag.startsWith('-') && next?.startsWith('-') === false) at += 1;
       continue;
     }
     isAfterSecret = found.parser.isSecret === true;
-    const next = rest[at + 1];
     let text = '';
     if (equals >= 0) text = argument.slice(equals + 1);
     else if (next !== undefined && !next.startsWith('--')) {
@@ -139,9 +127,4 @@ function explainUnknownFlag(flag: string, known: readonly string[]): Problem {
   const near = samePrefix ?? nearest(flag, known);
   const hint = near === null ? 'see --help' : `did you mean ${near}? See --help`;
   return { name: flag, given: '', expected: `this program has no such flag; ${hint}` };
-}
-
-function nonEmpty(text: string | undefined, from: string): GivenValue | undefined {
-  const trimmed = text?.trim() ?? '';
-  return trimmed === '' ? undefined : { text: trimmed, from };
 }

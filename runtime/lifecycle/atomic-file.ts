@@ -19,6 +19,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
 import { FILE_MODE } from '../config/host/file-modes.js';
+import { isAlive } from '../config/host/machine.js';
 
 /** A file or a stream could not be written. The message names it, and the cause. */
 export class WriteFailed extends Error {
@@ -169,19 +170,11 @@ function renameToNewName(from: string, to: string): void {
 function removeStaleTemporaries(path: string): void {
   for (const name of readdirSync(dirname(path))) {
     const [, target, processId] = TEMPORARY_NAME.exec(name) ?? [];
-    if (target !== basename(path) || !isDead(Number(processId))) continue;
+    if (target !== basename(path) || isAlive(Number(processId))) continue;
     try {
       rmSync(join(dirname(path), name));
     } catch {
       // The file may belong to another user. It does no harm if it stays.
     }
-  }
-}
-
-function isDead(processId: number): boolean {
-  try {
-    return !process.kill(processId, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ESRCH';
   }
 }

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { getHeapStatistics } from 'node:v8';
-import type { ConnectionLimits } from '../rpc/limits/connection-limit.js';
+import { rejectedMaxFor, type ConnectionLimits } from '../rpc/limits/connection-limit.js';
 import { StartRefused } from './exit.js';
 
 export interface PortLimits {
@@ -47,13 +47,6 @@ const OPEN_FILES_MIN = 128;
 /** The peer port and the HTTP port may each use a share of the descriptors, but at least this many. */
 const SIDE_PORT_FILES_MIN = 16;
 const SIDE_PORT_SHARE = 1 / 8;
-/**
- * A rejected connection stays open for a moment, so that its client can read the error. These three numbers limit how many do.
- * They must equal those in ../rpc/server/connection-gate.ts.
- */
-const CONNECTIONS_PER_REJECTED = 8;
-const REJECTED_MIN = 4;
-const REJECTED_MAX = 64;
 /** By default, each connection is allowed this much of the heap limit. A connection with TLS needs about half of it. */
 const CONNECTION_BYTES = 128 * 1024;
 /** Without MAX_CONNECTIONS, there is a warning if the files allow fewer connections than this. */
@@ -108,13 +101,10 @@ function readOpenFilesLimit(): number {
 }
 
 const countDescriptors = ({ connectionsMax }: ConnectionLimits): number =>
-  connectionsMax === 0 ? 0 : connectionsMax + countRejected(connectionsMax);
-
-const countRejected = (connections: number): number =>
-  Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, Math.ceil(connections / CONNECTIONS_PER_REJECTED)));
+  connectionsMax === 0 ? 0 : connectionsMax + rejectedMaxFor(connectionsMax);
 
 /** Returns the configured limits if `files` suffice; else lower ones. */
 function fitToDescriptors(requested: ConnectionLimits, files: number): ConnectionLimits {
   if (countDescriptors(requested) <= files) return requested;
-  return { connectionsMax: files - countRejected(files), isCapped: true };
+  return { connectionsMax: files - rejectedMaxFor(files), isCapped: true };
 }

@@ -6,13 +6,13 @@
  * process is gone. An accepted connection proves that it exists, even if it is paused.
  */
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { chmod, statfs } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { FILE_MODE } from '../../config/index.js';
+import { readSystemFile } from '../../config/host/machine.js';
 
 /** Socket paths are limited to 104 to 108 bytes, including the final zero. */
 const PATH_BYTES_MAX = 103;
@@ -21,11 +21,7 @@ const KERNEL_ID_DIGITS = 32;
 /** Returns an id that differs for any two kernels that run at the same time, or null if there is none. */
 export function readKernelId(): string | null {
   if (process.platform === 'linux') {
-    try {
-      return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-    } catch {
-      return null;
-    }
+    return readSystemFile('/proc/sys/kernel/random/boot_id').trim() || null;
   }
   const interfaces = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
   const addresses = new Set(interfaces.filter(({ internal }) => !internal).map(({ mac }) => mac));

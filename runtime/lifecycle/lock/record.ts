@@ -2,7 +2,7 @@
  * Reads and writes lock.json, which says which process holds a data directory, or held it last. The file is one line of a fixed
  * length, so that its owner can overwrite it in place. Other processes only replace the whole file.
  */
-import { open, type FileHandle } from 'node:fs/promises';
+import { readFile, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 
 export const LOCK_FILE = 'lock.json';
@@ -51,18 +51,12 @@ export async function writeRecord(file: FileHandle, record: LockRecord): Promise
 
 /** Reads lock.json. It opens the file each time, because only then does a network file system show the changes of other hosts. */
 export async function readLock(directory: string): Promise<LockFile> {
-  let file: FileHandle;
   try {
-    file = await open(path.join(directory, LOCK_FILE), 'r');
+    const text = await readFile(path.join(directory, LOCK_FILE), 'utf8');
+    return { text, record: parseRecord(text) };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { text: null, record: null };
     throw error;
-  }
-  try {
-    const text = await file.readFile('utf8');
-    return { text, record: parseRecord(text) };
-  } finally {
-    await file.close();
   }
 }
 

@@ -34,6 +34,16 @@ interface AddressGroup {
 /** An address with at most this many connections keeps its busy ones. So a flood cannot evict the links between nodes. */
 export const FEW_CONNECTIONS = 8;
 
+const CONNECTIONS_PER_REJECTED = 8;
+const REJECTED_MIN = 4;
+const REJECTED_MAX = 64;
+
+/** Returns how many rejected connections may stay open to read their error. Others are reset, to save file descriptors. */
+export function rejectedMaxFor(connectionsMax: number): number {
+  const share = Math.ceil(connectionsMax / CONNECTIONS_PER_REJECTED);
+  return Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, share));
+}
+
 export class ConnectionLimit {
   readonly #limits: ConnectionLimits;
   readonly #groups = new Map<string, AddressGroup>();

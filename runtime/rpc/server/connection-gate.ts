@@ -11,7 +11,12 @@ import {
   type Socket,
 } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { admit, ConnectionLimit, type ConnectionLimits } from '../limits/connection-limit.js';
+import {
+  admit,
+  ConnectionLimit,
+  type ConnectionLimits,
+  rejectedMaxFor,
+} from '../limits/connection-limit.js';
 import { TlsGate, type TlsIdentity } from '../../tls/index.js';
 import {
   goAwayBytes,
@@ -49,13 +54,6 @@ export interface ConnectionGateEvents {
 
 /** How long a rejected peer may take to read the error. */
 const REJECTED_OPEN_MS = 1_000;
-/**
- * How many rejected connections may stay open to read their error at the same time: one for every 8 allowed
- * connections, within these bounds. Others are reset, so that rejected connections do not use up the file descriptors.
- */
-const REJECTED_MIN = 4;
-const REJECTED_MAX = 64;
-const CONNECTIONS_PER_REJECTED = 8;
 /** How many connections may wait to be accepted. Node's default is 511. The kernel lowers it to its own limit, which Go uses too. */
 const BACKLOG = 65_535;
 /** Node and gRPC in Go have the same timeout for a TLS handshake. */
@@ -79,8 +77,7 @@ export class ConnectionGate {
     clusterIdentity: TlsIdentity | null = null,
   ) {
     this.#events = events;
-    const share = Math.ceil(limits.connectionsMax / CONNECTIONS_PER_REJECTED);
-    this.#rejectedMax = Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, share));
+    this.#rejectedMax = rejectedMaxFor(limits.connectionsMax);
     this.#limit = new ConnectionLimit(limits);
     const handshake = {
       handshakeTimeoutMs: HANDSHAKE_TIMEOUT_MS,

@@ -76,16 +76,6 @@ export function addEtcdServerMetrics(
     ['To', ...Object.keys(senderLabels)],
   );
   const help = "Always 1. The label has the version of etcd's API.";
-  metrics.gauge(
-    'etcd_server_version',
-    help,
-    () => [{ labels: { server_version: ETCD_VERSION }, value: 1 }],
-    ['server_version'],
-  );
-  metrics.gauge(
-    'etcd_cluster_version',
-    help,
-    () => [{ labels: { cluster_version: ETCD_CLUSTER_VERSION }, value: 1 }],
-    ['cluster_version'],
-  );
+  metrics.info('etcd_server_version', help, { server_version: ETCD_VERSION });
+  metrics.info('etcd_cluster_version', help, { cluster_version: ETCD_CLUSTER_VERSION });
 }

@@ -43,9 +43,9 @@ export function guardedHttp(
   return (request, response) => {
     const fail = failResponse(response, context);
     const begin = (): void => {
-      const place = findSlot(request.socket);
-      place?.setIdle(false);
-      response.once('close', () => place?.setIdle(true));
+      const slot = findSlot(request.socket);
+      slot?.setIdle(false);
+      response.once('close', () => slot?.setIdle(true));
       guardListeners(request, fail);
       guardListeners(response, fail);
       try {

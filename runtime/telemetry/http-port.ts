@@ -89,34 +89,21 @@ function route(
       403,
       `${path.slice(0, QUOTED_PATH_MAX)} requires a client certificate of this cluster; /livez and /readyz do not\n`,
     );
-    return;
-  }
-  if (!HEALTH_PATHS.has(path) && path !== '/metrics') {
+  } else if (!HEALTH_PATHS.has(path) && path !== '/metrics') {
     if (options.handleOtherPath?.(request, response, keepOpen) !== true) {
       send(response, 404, 'no such page; try /livez, /readyz or /metrics\n');
     }
-    return;
-  }
-  if (request.method !== 'GET' && request.method !== 'HEAD') {
+  } else if (request.method !== 'GET' && request.method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');
     send(response, 405, `${path} accepts only GET requests\n`);
-    return;
-  }
-  switch (path) {
-    case '/livez':
-    case '/healthz':
-      send(response, 200, 'ok\n');
-      return;
-    case '/readyz': {
-      const reason = options.notReady();
-      send(response, reason === null ? 200 : 503, reason === null ? 'ok\n' : `${reason}\n`);
-      return;
-    }
-    case '/metrics':
-      options.metrics
-        .text()
-        .then((text) => send(response, 200, text, options.metrics.contentType))
-        .catch(failResponse(response, path));
+  } else if (path === '/metrics') {
+    options.metrics
+      .text()
+      .then((text) => send(response, 200, text, options.metrics.contentType))
+      .catch(failResponse(response, path));
+  } else {
+    const reason = path === '/readyz' ? options.notReady() : null;
+    send(response, reason === null ? 200 : 503, `${reason ?? 'ok'}\n`);
   }
 }
 

@@ -92,12 +92,11 @@ function formatJson(info: winston.Logform.TransformableInfo): string {
   const { time, name, fields } = info['line'] as LogRecord;
   const head = { time, level: info.level, node: name, event: String(info.message) };
   const { term, request, ...others } = convertFields(fields);
-  const ordered = {
-    ...head,
-    ...(term === undefined ? {} : { term }),
-    ...(request === undefined ? {} : { request }),
-    ...renameReserved(others, head),
-  };
+  // A field with the name of a standard field would hide it.
+  const renamed = Object.entries(others).map(
+    ([key, value]) => [key in head ? `${key}_` : key, value] as const,
+  );
+  const ordered = { ...head, term, request, ...Object.fromEntries(renamed) };
   // JSON escapes only the characters below a space. Terminals also interpret others.
   return escapeControl(JSON.stringify(ordered));
 }
@@ -133,21 +132,9 @@ function convertFields(fields: LogFields): Record<string, JsonValue> {
   return Object.fromEntries(given.map(([key, value]) => [key, toJson(value)]));
 }
 
-/** Renames fields that have the name of a standard field, which they would hide. */
-function renameReserved(
-  fields: Record<string, JsonValue>,
-  head: object,
-): Record<string, JsonValue> {
-  return Object.fromEntries(
-    Object.entries(fields).map(([key, value]) => [key in head ? `${key}_` : key, value]),
-  );
-}
-
 function formatValue(value: JsonValue): string {
-  const text = typeof value === 'string' ? value : JSON.stringify(value);
-  return escapeControl(
-    /[\s"=]/.test(text) && typeof value === 'string' ? JSON.stringify(text) : text,
-  );
+  const isPlainWord = typeof value === 'string' && !/[\s"=]/.test(value);
+  return escapeControl(isPlainWord ? value : JSON.stringify(value));
 }
 
 /** Returns the error's stack, which is the only value that takes several lines. */

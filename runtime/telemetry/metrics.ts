@@ -3,14 +3,7 @@
  * value. So hot paths and pure code only count in plain fields, which are read when /metrics is requested.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  collectDefaultMetrics,
-  Counter,
-  Gauge,
-  Histogram,
-  type MetricValueWithName,
-  Registry,
-} from 'prom-client';
+import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { PROGRAM } from '../../core/session/versions.js';
 
 /** A single number, or one number for each set of labels. An empty list omits the metric. */
@@ -25,49 +18,20 @@ export interface BucketReading {
   readonly sum: number;
 }
 
-interface HistogramSettings {
-  readonly name: string;
-  readonly help: string;
-  readonly buckets: number[];
-  readonly labelNames: string[];
-}
-
-/** The type declaration of prom-client lacks this method. */
-const GET_FOR_PROM_STRING = (
-  Histogram.prototype as unknown as {
-    getForPromString: (this: Histogram) => ReturnType<Histogram['get']>;
-  }
-).getForPromString;
-
-/** Shows existing counts. prom-client's own histogram accepts only single observations. */
-class BucketedHistogram extends Histogram {
-  readonly #settings: HistogramSettings;
-  readonly #read: () => readonly BucketReading[];
-
-  constructor(settings: HistogramSettings, read: () => readonly BucketReading[]) {
-    super({ ...settings, registers: [] });
-    this.#settings = settings;
-    this.#read = read;
-  }
-
-  /** prom-client calls this for both the text and the JSON format. */
-  async getForPromString(): ReturnType<Histogram['get']> {
-    const metric = await GET_FOR_PROM_STRING.call(this);
-    return { ...metric, values: this.#read().flatMap((reading) => this.#values(reading)) };
-  }
-
-  #values({ labels, buckets, sum }: BucketReading): MetricValueWithName<string>[] {
-    const { name, buckets: bounds } = this.#settings;
-    let count = 0;
-    const values = buckets.map((bucket, at) => {
-      count += bucket;
-      const le = bounds[at] ?? '+Inf';
-      return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count };
-    });
-    values.push({ metricName: `${name}_sum`, labels: { ...labels } as never, value: sum });
-    values.push({ metricName: `${name}_count`, labels: { ...labels } as never, value: count });
-    return values;
-  }
+/** Converts a reading to the samples of a Prometheus histogram, whose buckets are cumulative. */
+function toSamples(name: string, bounds: readonly number[], reading: BucketReading) {
+  const { labels, buckets, sum } = reading;
+  let count = 0;
+  const cumulative = buckets.map((bucket, at) => {
+    count += bucket;
+    const le = bounds[at] ?? '+Inf';
+    return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count };
+  });
+  return [
+    ...cumulative,
+    { metricName: `${name}_sum`, labels, value: sum },
+    { metricName: `${name}_count`, labels, value: count },
+  ];
 }
 
 /**
@@ -98,12 +62,10 @@ export class Metrics {
       register: this.#standard,
       eventLoopMonitoringPrecision: EVENT_LOOP_SAMPLE_MS,
     });
-    const build = { release: PROGRAM.release, commit: COMMIT, nodejs: process.versions.node };
-    this.gauge(
+    this.info(
       'relevo_build_info',
       'Always 1. The labels have the release, its commit if it is known, and the version of Node.js.',
-      () => [{ labels: build, value: 1 }],
-      Object.keys(build),
+      { release: PROGRAM.release, commit: COMMIT, nodejs: process.versions.node },
     );
   }
 
@@ -125,6 +87,11 @@ export class Metrics {
     labelNames: readonly string[] = [],
   ): void {
     this.#add(Gauge, name, help, read, labelNames);
+  }
+
+  /** Registers a gauge that is always 1, and has its information in its labels. */
+  info(name: string, help: string, labels: Labels): void {
+    this.gauge(name, help, () => [{ labels, value: 1 }], Object.keys(labels));
   }
 
   #add(
@@ -159,12 +126,14 @@ export class Metrics {
     labelNames: readonly string[],
     read: () => readonly BucketReading[],
   ): void {
-    this.#chooseRegistry(name).registerMetric(
-      new BucketedHistogram(
-        { name, help, buckets: [...bounds], labelNames: [...labelNames] },
-        read,
-      ),
-    );
+    const registers = [this.#chooseRegistry(name)];
+    // prom-client's histogram accepts only single observations. So this replaces the method by which the registry reads it.
+    Object.assign(new Histogram({ name, help, labelNames, registers }), {
+      getForPromString() {
+        const values = read().flatMap((reading) => toSamples(name, bounds, reading));
+        return { name, help, type: 'histogram', values };
+      },
+    });
   }
 
   /**

@@ -14,12 +14,8 @@ export function nodeUri(nodeId: number): string {
 
 /** Returns the node id in a `subjectAltName` as Node prints it; null if it contains none or several. */
 export function parseNodeId(subjectAltName: string | undefined): number | null {
-  const ids = splitAltNames(subjectAltName).flatMap((name) => {
-    const [, id] = NODE_URI.exec(name) ?? [];
-    return id === undefined ? [] : [Number(id)];
-  });
-  const [only] = ids;
-  return ids.length === 1 && only !== undefined ? only : null;
+  const ids = splitAltNames(subjectAltName).flatMap((name) => NODE_URI.exec(name)?.[1] ?? []);
+  return ids.length === 1 ? Number(ids[0]) : null;
 }
 
 /** Returns no names if any has special characters. Node quotes such a name, and it could be mistaken for several names. */

@@ -8,9 +8,8 @@ import { isIP } from 'node:net';
  * Says where connections without TLS are allowed. `loopback` allows them within this host. `http` also allows health checks and
  * metrics, which contain no stored data, on any address. `all` allows every connection.
  */
-export type Plaintext = 'loopback' | 'http' | 'all';
-
-export const PLAINTEXT: readonly Plaintext[] = ['loopback', 'http', 'all'];
+export const PLAINTEXT = ['loopback', 'http', 'all'] as const;
+export type Plaintext = (typeof PLAINTEXT)[number];
 
 /** Returns whether `host` is localhost or a loopback address. It does not resolve names. */
 export function isLoopback(host: string): boolean {

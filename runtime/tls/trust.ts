@@ -80,11 +80,7 @@ function verifyClient(
   if (hostnames.length > 0 && !hostnames.some((host) => hasHost(certificate, host, true))) {
     return `the certificate ${formatSubject(certificate)} has no name that is in CLIENT_CERT_ALLOWED_HOSTNAME`;
   }
-  return {
-    nodeId: null,
-    isService: false,
-    name: commonNameIsUser ? readCommonName(certificate) : '',
-  };
+  return { ...ANONYMOUS_CLIENT, name: commonNameIsUser ? readCommonName(certificate) : '' };
 }
 
 /** Names must match exactly. Otherwise a client's certificate for `*.example.org` would pass as the node `ada.example.org`. */

@@ -3,7 +3,7 @@
  * `CertificateDirectory`, so that users need no OpenSSL. Node.js itself can only read certificates.
  */
 import 'reflect-metadata';
-import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
+import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 
@@ -32,16 +32,15 @@ export const DAY_MS = 86_400_000;
 x509.cryptoProvider.set(webcrypto);
 
 export class Authority {
+  /** The authority's certificate and key, to be stored. Keep the key secret: it can sign any certificate. */
+  readonly keyAndCertificate: KeyAndCertificate;
   readonly #certificate: x509.X509Certificate;
-  readonly #keys: { readonly privateKey: webcrypto.CryptoKey; readonly pem: string };
+  readonly #privateKey: webcrypto.CryptoKey;
 
-  private constructor(
-    certificate: x509.X509Certificate,
-    privateKey: webcrypto.CryptoKey,
-    pem: string,
-  ) {
+  private constructor(certificate: x509.X509Certificate, privateKey: webcrypto.CryptoKey) {
+    this.keyAndCertificate = toPem(certificate, privateKey);
     this.#certificate = certificate;
-    this.#keys = { privateKey, pem };
+    this.#privateKey = privateKey;
   }
 
   /** Creates a self-signed authority that is valid for `days` from `now` (ms since 1970). It cannot sign further authorities. */
@@ -62,19 +61,14 @@ export class Authority {
         await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
       ],
     });
-    return new Authority(certificate, keys.privateKey, await exportKey(keys.privateKey));
+    return new Authority(certificate, keys.privateKey);
   }
 
   /** Loads an authority from the value of `keyAndCertificate`. Throws if the certificate or key is invalid. */
   static async load({ certificate, key }: KeyAndCertificate): Promise<Authority> {
     const der = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
     const privateKey = await webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, true, ['sign']);
-    return new Authority(new x509.X509Certificate(certificate), privateKey, key);
-  }
-
-  /** The authority's certificate and key, to be stored. Keep the key secret: it can sign any certificate. */
-  get keyAndCertificate(): KeyAndCertificate {
-    return { certificate: pem(this.#certificate), key: this.#keys.pem };
+    return new Authority(new x509.X509Certificate(certificate), privateKey);
   }
 
   /** Creates a key and a certificate for `subject`, valid for `days` from now. */
@@ -86,11 +80,11 @@ export class Authority {
       issuer: this.#certificate.subjectName,
       ...validity(days, now),
       publicKey: keys.publicKey,
-      signingKey: this.#keys.privateKey,
+      signingKey: this.#privateKey,
       signingAlgorithm: ALGORITHM,
       extensions: await buildExtensions(subject, keys.publicKey, this.#certificate),
     });
-    return { certificate: pem(certificate), key: await exportKey(keys.privateKey) };
+    return toPem(certificate, keys.privateKey);
   }
 }
 
@@ -132,9 +126,9 @@ async function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
   return await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
 }
 
-async function exportKey(privateKey: webcrypto.CryptoKey): Promise<string> {
-  const der = await webcrypto.subtle.exportKey('pkcs8', privateKey);
-  return `${x509.PemConverter.encode(der, x509.PemConverter.PrivateKeyTag)}\n`;
+function toPem(certificate: x509.X509Certificate, key: webcrypto.CryptoKey): KeyAndCertificate {
+  return {
+    certificate: `${certificate.toString('pem')}\n`,
+    key: KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString(),
+  };
 }
-
-const pem = (certificate: x509.X509Certificate): string => `${certificate.toString('pem')}\n`;

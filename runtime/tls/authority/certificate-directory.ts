@@ -10,6 +10,7 @@ import { DIRECTORY_MODE } from '../../config/host/file-modes.js';
 import { writeAtomically, type TextFile } from '../../lifecycle/atomic-file.js';
 import { hasSigned } from '../chains.js';
 import { readCommonName, parseNodeId, nodeUri, PROXY_URI } from '../names.js';
+import type { Role } from '../profiles.js';
 import { Authority, DAY_MS, type KeyAndCertificate, type Subject } from './authority.js';
 import {
   endRotation,
@@ -63,10 +64,9 @@ const THIS_MACHINE = ['localhost', '127.0.0.1', '::1'];
 const PUBLIC_MODE = 0o644;
 
 type AuthorityName = 'peer' | 'client';
-type CertificateName = 'peer' | 'server' | 'client';
 
 /** Which authority signs which certificate. Nodes have an authority of their own for connections among themselves. */
-const SIGNER: Readonly<Record<CertificateName, AuthorityName>> = {
+const SIGNER: Readonly<Record<Role, AuthorityName>> = {
   peer: 'peer',
   server: 'client',
   client: 'client',
@@ -88,7 +88,6 @@ export class CertificateDirectory {
   readonly #directory: string;
   readonly #options: CertificateOptions;
   readonly #results: Certificate[] = [];
-  readonly #authorities = new Map<AuthorityName, Signing>();
 
   constructor(directory: string, options: CertificateOptions) {
     this.#directory = directory;
@@ -122,7 +121,10 @@ export class CertificateDirectory {
     // The rotation is already complete.
     if (step === 'drop' && reached === null) return this.ensure(this.listProcesses());
     this.#checkAuthoritiesExist();
-    if (step === 'trust') await this.#createNextAuthorities();
+    for (const name of AUTHORITIES) {
+      const path = nextAuthorityPath(name);
+      if (step === 'trust' && this.#read(path) === null) await this.#createAuthority(name, path);
+    }
     if (step !== reached) {
       this.#writeFiles(rotationFile(step));
     }
@@ -133,14 +135,11 @@ export class CertificateDirectory {
     return done;
   }
 
-  /** Creates both new authorities. They sign all certificates from the step `issue` on. */
-  async #createNextAuthorities(): Promise<void> {
+  async #createAuthority(name: AuthorityName, path: string): Promise<KeyAndCertificate> {
     const { authorityDays, now } = this.#options;
-    for (const name of AUTHORITIES) {
-      if (this.#read(nextAuthorityPath(name)) !== null) continue;
-      const authority = await Authority.create(`relevo ${name}s`, authorityDays, now);
-      this.#write(nextAuthorityPath(name), authority.keyAndCertificate);
-    }
+    const { keyAndCertificate } = await Authority.create(`relevo ${name}s`, authorityDays, now);
+    this.#write(path, keyAndCertificate);
+    return keyAndCertificate;
   }
 
   /** Throws OutOfOrder if a certificate in the directory was not signed by the new authority. */
@@ -150,7 +149,7 @@ export class CertificateDirectory {
         const next = this.#read(nextAuthorityPath(SIGNER[name]));
         const path = join(SUBDIRECTORIES[process.kind], process.name, name);
         const found = this.#read(path);
-        if (next === null || found === null || isSignedBy(found, next.certificate)) continue;
+        if (next === null || found === null || isSignedBy(found, next)) continue;
         throw new OutOfOrder(
           `the old authority signed ${path}.pem; run ${rotationCommand('issue')} again, and copy each directory to its host`,
         );
@@ -178,10 +177,13 @@ export class CertificateDirectory {
     this.#checkAuthoritiesExist();
     this.#results.length = 0;
     const step = readLastStep(this.#directory);
-    for (const name of AUTHORITIES) await this.#ensureAuthority(name, step);
+    const signing = {
+      peer: await this.#ensureAuthority('peer', step),
+      client: await this.#ensureAuthority('client', step),
+    };
     for (const process of processes) {
       for (const name of requiredCertificates(process))
-        await this.#ensureCertificate(process, name);
+        await this.#ensureCertificate(process, name, signing[SIGNER[name]]);
     }
     return [...this.#results];
   }
@@ -195,33 +197,21 @@ export class CertificateDirectory {
     );
   }
 
-  async #ensureAuthority(name: AuthorityName, step: RotationStep | null): Promise<void> {
+  async #ensureAuthority(name: AuthorityName, step: RotationStep | null): Promise<Signing> {
     const path = currentAuthorityPath(name);
     const found = this.#read(path);
-    const authority =
-      found === null
-        ? await Authority.create(`relevo ${name}s`, this.#options.authorityDays, this.#options.now)
-        : await Authority.load(found);
-    if (found === null) this.#write(path, authority.keyAndCertificate);
-    this.#addResult(`${path}.pem`, authority.keyAndCertificate, found === null ? 'made' : 'kept');
+    const authority = await Authority.load(found ?? (await this.#createAuthority(name, path)));
+    const current = authority.keyAndCertificate;
+    this.#addResult(`${path}.pem`, current, found === null ? 'made' : 'kept');
     const next = this.#read(nextAuthorityPath(name));
-    if (next === null) {
-      this.#authorities.set(name, {
-        signer: authority,
-        trusted: authority.keyAndCertificate.certificate,
-      });
-      return;
-    }
+    if (next === null) return { signer: authority, trusted: current.certificate };
     this.#addResult(`${nextAuthorityPath(name)}.pem`, next, 'kept');
     const signer = step === 'trust' ? authority : await Authority.load(next);
-    const trusted = authority.keyAndCertificate.certificate + next.certificate;
-    this.#authorities.set(name, { signer, trusted });
+    return { signer, trusted: current.certificate + next.certificate };
   }
 
-  async #ensureCertificate(process: Process, name: CertificateName): Promise<void> {
-    const found = this.#authorities.get(SIGNER[name]);
-    if (found === undefined) throw new Error(`there is no authority for ${name}`);
-    const { signer: authority, trusted } = found;
+  async #ensureCertificate(process: Process, name: Role, signing: Signing): Promise<void> {
+    const { signer: authority, trusted } = signing;
     const directory = join(SUBDIRECTORIES[process.kind], process.name);
     const path = join(directory, name);
     const subject = buildSubject(process, name);
@@ -239,24 +229,16 @@ export class CertificateDirectory {
   }
 
   /** True if the certificate belongs to its key, is valid for long enough, has these names, and was signed by this authority. */
-  #canKeep(
-    { certificate, key }: KeyAndCertificate,
-    subject: Subject,
-    authority: Authority,
-  ): boolean {
-    const existing = new X509Certificate(certificate);
-    if (!existing.checkPrivateKey(createPrivateKey(key))) return false;
+  #canKeep(found: KeyAndCertificate, subject: Subject, authority: Authority): boolean {
+    const existing = new X509Certificate(found.certificate);
+    if (!existing.checkPrivateKey(createPrivateKey(found.key))) return false;
     if (readCommonName(existing) !== subject.name) return false;
     const { now, renewDays } = this.#options;
     const isValidLongEnough = Date.parse(existing.validTo) > now + renewDays * DAY_MS;
     const names = new Set(listAltNames(existing));
     const wanted = [...subject.hosts.map(normalizeHost), ...subject.uris];
     const hasSameNames = wanted.length === names.size && wanted.every((each) => names.has(each));
-    return (
-      isValidLongEnough &&
-      hasSameNames &&
-      isSignedBy({ certificate }, authority.keyAndCertificate.certificate)
-    );
+    return isValidLongEnough && hasSameNames && isSignedBy(found, authority.keyAndCertificate);
   }
 
   #readProcess(kind: Process['kind'], name: string): Process {
@@ -270,7 +252,7 @@ export class CertificateDirectory {
       );
     };
     const hosts = listAltNames(readCertificate('server.pem')).filter(
-      (host) => !isThisMachine(host),
+      (host) => !THIS_MACHINE.includes(host),
     );
     if (kind === 'proxy') return { kind, name, hosts };
     const nodeId = parseNodeId(readCertificate('peer.pem').subjectAltName);
@@ -313,22 +295,16 @@ export class CertificateDirectory {
   }
 }
 
-function isSignedBy(
-  { certificate }: Pick<KeyAndCertificate, 'certificate'>,
-  authority: string,
-): boolean {
-  return hasSigned(new X509Certificate(authority), new X509Certificate(certificate));
+function isSignedBy({ certificate }: KeyAndCertificate, authority: KeyAndCertificate): boolean {
+  return hasSigned(new X509Certificate(authority.certificate), new X509Certificate(certificate));
 }
 
-function requiredCertificates({ kind }: Process): readonly CertificateName[] {
+function requiredCertificates({ kind }: Process): readonly Role[] {
   if (kind === 'node') return ['peer', 'server', 'client'];
   return kind === 'proxy' ? ['server', 'client'] : ['client'];
 }
 
-function buildSubject(
-  { kind, name, nodeId, hosts }: Process,
-  certificate: CertificateName,
-): Subject {
+function buildSubject({ kind, name, nodeId, hosts }: Process, certificate: Role): Subject {
   // The name of a client can be the name of a user.
   const commonName = kind === 'client' ? name : `${kind} ${name}`;
   const nodeUris = nodeId === undefined ? [] : [nodeUri(nodeId)];
@@ -358,5 +334,3 @@ function normalizeHost(host: string): string {
     ? new URL(`http://[${host}]`).hostname.slice(1, -1)
     : host.toLowerCase();
 }
-
-const isThisMachine = (host: string): boolean => THIS_MACHINE.includes(host);

@@ -17,7 +17,7 @@ import {
   type MemberList,
 } from '../../../proto/generated/relevo/v1/admin.js';
 import { NodeState } from '../../../proto/generated/relevo/v1/session.js';
-import { unaryError, type UnaryError } from '../errors.js';
+import { OUTCOME_TRAILER, unaryError, type UnaryError } from '../errors.js';
 import { ANONYMOUS, NO_BYTES } from '../../../core/session/frames.js';
 import { callerOf, metadataOf, type Caller } from '../caller.js';
 import { dialSecurity } from '../transport/client-tls.js';
@@ -76,7 +76,7 @@ function forward<Response>(
   callback: (error: UnaryError | null, response?: Response) => void,
 ): void {
   if (address === '') {
-    callback(noLeaderError());
+    callback(noLeaderError('there is no leader at the moment; try again'));
     return;
   }
   const client = adminClient(address, identity);
@@ -90,8 +90,7 @@ function forward<Response>(
       client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE;
     client.close();
     if (error === null) callback(null, response);
-    else if (isUnreachable) callback(unreachableError(address, error.details));
-    else callback(toForwardedError(error, address));
+    else callback(explainError(error, address, isUnreachable));
   });
 }
 
@@ -150,24 +149,17 @@ export function wasForwarded(metadata: Metadata): boolean {
 
 /** The milliseconds until a call's deadline, at most `ADMIN_TIMEOUT_MS_MAX`. */
 export function timeLeft(deadline: Date | number): number {
-  const left = Number(deadline) - Date.now();
-  return Number.isFinite(left)
-    ? Math.max(1, Math.min(left, ADMIN_TIMEOUT_MS_MAX))
-    : ADMIN_TIMEOUT_MS_MAX;
+  return Math.max(1, Math.min(Number(deadline) - Date.now(), ADMIN_TIMEOUT_MS_MAX));
 }
 
-function noLeaderError(): UnaryError {
-  const message = 'there is no leader at the moment; try again';
-  return unaryError({ code: 'no-leader', outcome: 'not-done', message });
-}
-
-function unreachableError(address: string, reason: string): UnaryError {
-  const message = `the request to the leader at ${address} failed: ${reason}`;
+function noLeaderError(message: string): UnaryError {
   return unaryError({ code: 'no-leader', outcome: 'not-done', message });
 }
 
 /** An error of the leader itself is returned unchanged. An error of gRPC gets the leader's address added. */
-function toForwardedError({ code, details, metadata }: ServiceError, address: string): UnaryError {
-  if (metadata.get('relevo-outcome').length > 0) return { code, details, metadata };
-  return { code, metadata, details: `the request to the leader at ${address} failed: ${details}` };
+function explainError(error: ServiceError, address: string, isUnreachable: boolean): UnaryError {
+  const { code, details, metadata } = error;
+  const message = `the request to the leader at ${address} failed: ${details}`;
+  if (isUnreachable) return noLeaderError(message);
+  return { code, metadata, details: metadata.get(OUTCOME_TRAILER).length > 0 ? details : message };
 }

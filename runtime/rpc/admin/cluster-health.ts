@@ -136,10 +136,7 @@ function checkLeader({ state }: ReportedNode, leadership: Leadership | null): Pr
         'it knows no leader; an election needs a majority of nodes that can reach each other',
     };
   }
-  if (follows(state, leadership)) return null;
+  if (state.leader === leadership.leader && state.term === leadership.term) return null;
   const message = `it follows node ${state.leader} in term ${state.term}, but the others follow node ${leadership.leader} in term ${leadership.term}`;
   return { code: 'other-leader', message };
 }
-
-const follows = (state: NodeState, { leader, term }: Leadership): boolean =>
-  state.leader === leader && state.term === term;

@@ -1,5 +1,6 @@
 /** Describes the timeouts of the nodes and the last failover, for `relevo cluster`. */
 import type { Failover, LeaderTimeout } from '../../../proto/generated/relevo/v1/status.js';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../config/settings/units.js';
 
 /** Each part fits into a line of 80 columns. `details` may be empty. */
 export interface Explanation {
@@ -81,9 +82,6 @@ export function explainFailover(
 const msText = (ms: number): string => `${ms.toLocaleString('en-US')} ms`;
 
 const SECOND_MS = 1_000;
-const MINUTE_MS = 60 * SECOND_MS;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
 
 /** Uses the largest unit that fits at least twice. */
 function agoText(ms: number): string {

@@ -2,7 +2,7 @@
  * A client for the Observer service of a node (observe.proto). The dashboard uses it to follow the node's state, to
  * read its files, and to inject faults.
  */
-import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
+import type { CallOptions, ClientReadableStream, Metadata, ServiceError } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../tls/index.js';
 import {
   ObserverClient,
@@ -38,15 +38,11 @@ export class NodeObserver {
   }
 
   listFiles(): Promise<ListFilesResponse> {
-    return callAsPromise((done) =>
-      this.#client.listFiles({}, metadataOf({ token: this.#token }), deadline(), done),
-    );
+    return this.#call((...rest) => this.#client.listFiles({}, ...rest));
   }
 
   readFile(request: ReadFileRequest): Promise<ReadFileResponse> {
-    return callAsPromise((done) =>
-      this.#client.readFile(request, metadataOf({ token: this.#token }), deadline(), done),
-    );
+    return this.#call((...rest) => this.#client.readFile(request, ...rest));
   }
 
   /**
@@ -54,9 +50,8 @@ export class NodeObserver {
    * active.
    */
   async inflict(fault: InflictRequest['fault'], lastsMs = 0): Promise<readonly string[]> {
-    const request = { fault, lastsMs };
-    const { faults } = await callAsPromise<{ readonly faults: readonly string[] }>((done) =>
-      this.#client.inflict(request, metadataOf({ token: this.#token }), deadline(), done),
+    const { faults } = await this.#call<{ readonly faults: readonly string[] }>((...rest) =>
+      this.#client.inflict({ fault, lastsMs }, ...rest),
     );
     return faults;
   }
@@ -64,19 +59,19 @@ export class NodeObserver {
   close(): void {
     this.#client.close();
   }
+
+  /** Makes one call, with the login and the timeout. */
+  #call<Answer>(
+    send: (metadata: Metadata, options: CallOptions, done: Done<Answer>) => unknown,
+  ): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const options = { deadline: Date.now() + TIMEOUT_MS };
+      send(metadataOf({ token: this.#token }), options, (error, answer) => {
+        if (error === null) resolve(answer);
+        else reject(new Error(error.details));
+      });
+    });
+  }
 }
 
 type Done<Answer> = (error: ServiceError | null, answer: Answer) => void;
-
-function callAsPromise<Answer>(call: (done: Done<Answer>) => unknown): Promise<Answer> {
-  return new Promise((resolve, reject) => {
-    call((error, answer) => {
-      if (error === null) resolve(answer);
-      else reject(new Error(error.details));
-    });
-  });
-}
-
-function deadline(): { readonly deadline: number } {
-  return { deadline: Date.now() + TIMEOUT_MS };
-}

@@ -19,7 +19,6 @@ import { encode, encodedBytes, Reader } from '../transport/generated-codecs.js';
 
 /** A message between nodes in its generated form: a term, and one of the kinds of message. */
 export type Envelope = PeerMessage;
-export type PeerBatch = PeerMessages;
 
 const GREETING_BYTES_MAX = 64 * 1024;
 /** `decodedBytes` counts about 4 KiB for a forwarded request that has all its fields. So a full batch of them passes. */
@@ -44,7 +43,7 @@ export function encodeEnvelopes(
 }
 
 /** Decodes PeerMessages. Bytes in the result are views of `batch`. Throws MalformedMessage or TooComplex. */
-export function decodeBatch(batch: Buffer): PeerBatch {
+export function decodeBatch(batch: Buffer): PeerMessages {
   decodedBytes(shapeOfType('relevo.v1.PeerMessages'), batch, DECODED_BATCH_BYTES_MAX);
   const { greeting, items: messages } = decodeItems(PeerMessage, batch);
   if (greeting === null) return { messages };

@@ -3,13 +3,13 @@
  * greeting. The service verifies that greeting and the peer's certificate before it passes any message to the node.
  */
 import { type Server, status } from '@grpc/grpc-js';
-import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
+import type { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
 import { GrpcServer, type GrpcServerOptions } from '../server/grpc-server.js';
 import { PEER_SERVER_OPTIONS } from '../server/port-options.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';
-import { decodeBatch, encodePeerAnswer, type PeerBatch, type Envelope } from './codec.js';
+import { decodeBatch, encodePeerAnswer, type Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 
 export const PEER_PATH = '/relevo.v1.Peer/Connect';
@@ -101,7 +101,7 @@ export function servePeers(
 }
 
 /** Decodes a message. If it is malformed, this ends the stream and returns null. */
-function decodeOrRefuse(port: PeerPort, stream: PeerStream, message: Buffer): PeerBatch | null {
+function decodeOrRefuse(port: PeerPort, stream: PeerStream, message: Buffer): PeerMessages | null {
   try {
     return decodeBatch(message);
   } catch (error) {

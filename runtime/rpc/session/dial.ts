@@ -80,10 +80,6 @@ export function dialSession(
   let requestBytesMax = REQUEST_BYTES_DEFAULT;
   const fits = (request: Request): boolean =>
     countedRequestBytes(request) + ENVELOPE_BYTES_MAX <= messageBytesMaxFor(requestBytesMax);
-  const connected = (welcome: Welcome): void => {
-    requestBytesMax = welcome.requestBytesMax ?? requestBytesMax;
-    events.connected(welcome);
-  };
   /** Refuses the requests for which the other side would end the stream, and returns the others. */
   const refuseTooLarge = (requests: readonly Request[]): readonly Request[] => {
     if (requests.every(fits)) return requests;
@@ -94,48 +90,42 @@ export function dialSession(
     });
     return requests.filter(fits);
   };
+  const receive = (message: Buffer): void => {
+    let decoded: RepliesMessage;
+    try {
+      decoded = decodeReplies(message);
+    } catch (error) {
+      if (!(error instanceof MalformedMessage)) throw error;
+      const details = `a message of ${message.length} bytes from it is malformed: ${error.message}`;
+      stream.lose({ code: status.INTERNAL, details });
+      return;
+    }
+    const { welcome, state, replies } = decoded;
+    if (welcome !== null && !stream.isGreeted) {
+      const problem = checkProtocol(welcome, greeting);
+      if (problem !== null) {
+        stream.lose({ code: status.FAILED_PRECONDITION, details: problem });
+        return;
+      }
+      stream.greeted(welcome.nodeId === 0 ? 'proxy' : 'node', welcome.name);
+      requestBytesMax = welcome.requestBytesMax ?? requestBytesMax;
+      events.connected(welcome);
+    }
+    // Each event handler may close the session.
+    if (state !== null && !stream.isOver) events.state(state);
+    if (replies.length > 0 && !stream.isOver) events.replies(replies);
+  };
   const stream: DialedSession = dial(
     { address, path: SESSION_PATH, security, names, greetingTimeoutMs },
     {
       encode: (requests, push) => encodeRequests(refuseTooLarge(requests), push),
-      received: (message) => receive(stream, message, greeting, events, connected),
+      received: receive,
       receiving: () => events.receiving?.(),
       ended: (reason) => events.lost(streamEnd(address, reason)),
     },
   );
   stream.push(encodeGreeting({ ...greeting, takesSameData: true }));
   return stream;
-}
-
-function receive(
-  stream: DialedSession,
-  message: Buffer,
-  greeting: Greeting,
-  events: SessionEvents,
-  connected: SessionEvents['connected'],
-): void {
-  let decoded: RepliesMessage;
-  try {
-    decoded = decodeReplies(message);
-  } catch (error) {
-    if (!(error instanceof MalformedMessage)) throw error;
-    const details = `a message of ${message.length} bytes from it is malformed: ${error.message}`;
-    stream.lose({ code: status.INTERNAL, details });
-    return;
-  }
-  const { welcome, state, replies } = decoded;
-  if (welcome !== null && !stream.isGreeted) {
-    const problem = checkProtocol(welcome, greeting);
-    if (problem !== null) {
-      stream.lose({ code: status.FAILED_PRECONDITION, details: problem });
-      return;
-    }
-    stream.greeted(welcome.nodeId === 0 ? 'proxy' : 'node', welcome.name);
-    connected(welcome);
-  }
-  // Each event handler may close the session.
-  if (state !== null && !stream.isOver) events.state(state);
-  if (replies.length > 0 && !stream.isOver) events.replies(replies);
 }
 
 /** Returns an error if the other side chose a protocol version that this side did not offer, else null. */

@@ -1,6 +1,6 @@
 /**
- * The trust boundary of a session stream. It replaces what a sender says about the caller with what its connection proves.
- * Behind it, all code believes the envelope of a request.
+ * The trust boundary of a session stream. The envelope of a request names its caller, and a sender can write anything there.
+ * `ClientStreams` replaces these claims with what the connection proves, so all later code can trust the envelope.
  */
 import { isIP } from 'node:net';
 import { ANONYMOUS, type Caller, type Request } from '../../../core/session/frames.js';
@@ -9,12 +9,12 @@ import { boundedToken } from '../caller.js';
 /**
  * The identity of the other end of a stream.
  * - `client`: only its token is taken from it.
- * - `proxy`: it has shown the certificate of a server, and speaks for its clients.
+ * - `proxy`: it has presented the certificate of a proxy or node, and may act for its clients.
  * - `plaintext-proxy`: without TLS, it only says that it is a proxy. None of its clients can have a certificate.
  */
 export type Sender = 'client' | 'proxy' | 'plaintext-proxy';
 
-/** Changes the envelopes of the requests. `connection`: the address and the certificate of the sender itself. */
+/** Overwrites the callers of the requests in place. `connection` has the address and the certificate of the sender itself. */
 export function sealEnvelopes(
   requests: readonly Request[],
   sender: Sender,
@@ -22,17 +22,17 @@ export function sealEnvelopes(
 ): void {
   if (sender === 'proxy') return;
   let claimed: Caller | undefined;
-  let proved: Caller | undefined;
+  let verified: Caller | undefined;
   for (const request of requests) {
     const { caller = ANONYMOUS } = request;
-    if (caller !== claimed) proved = provedOf(caller, sender, connection);
+    if (caller !== claimed) verified = verifyCaller(caller, sender, connection);
     claimed = caller;
-    request.caller = proved;
+    request.caller = verified;
     if (sender === 'client') request.inProxySession = undefined;
   }
 }
 
-function provedOf(claimed: Caller, sender: Sender, { address, certificate }: Caller): Caller {
+function verifyCaller(claimed: Caller, sender: Sender, { address, certificate }: Caller): Caller {
   const token = boundedToken(claimed.token);
   if (sender === 'client') return { token, address, certificate };
   const isAddress = isIP(claimed.address ?? '') !== 0;

@@ -155,8 +155,8 @@ function serveCall(
         if (greeting?.takesSameData === true) encode = encodeSharedReplies;
         handler.opened(connection, callerOf(call));
       }
-      const count = countLimitedRequests(requests, requestsMax);
-      if (count > requestsMax) endForTooManyRequests(connection, count, requestsMax);
+      const problem = checkRequestCount(requests, requestsMax);
+      if (problem !== null) connection.end({ code: status.RESOURCE_EXHAUSTED, details: problem });
       else if (requests.length > 0) handler.requests(connection, requests);
     },
     ended: () => {
@@ -182,17 +182,15 @@ function decodeOrEnd(connection: SessionConnection, message: Buffer): RequestsMe
   }
 }
 
-function endForTooManyRequests(
-  connection: SessionConnection,
-  count: number,
-  requestsMax: number,
-): void {
-  connection.end({
-    code: status.RESOURCE_EXHAUSTED,
-    details:
-      `a session message has ${count} requests, and this connection may have ${requestsMax} in ` +
-      'flight (Welcome, requests_max); wait for replies before sending more',
-  });
+/** Returns an error message if one message has more requests than may be in flight, and otherwise null. */
+function checkRequestCount(requests: readonly Request[], requestsMax: number): string | null {
+  if (requests.length <= requestsMax) return null;
+  const count = requests.filter(({ kind }) => isLimited(kind)).length;
+  if (count <= requestsMax) return null;
+  return (
+    `a session message has ${count} requests, and this connection may have ${requestsMax} in ` +
+    'flight (Welcome, requests_max); wait for replies before sending more'
+  );
 }
 
 /**
@@ -244,10 +242,4 @@ function checkCluster(
     `you expect cluster ${clusterId.slice(0, QUOTED_LENGTH_MAX)}, but ${ours.name} belongs to cluster ${ours.clusterId}; ` +
     'check the address and CLUSTER_NAME'
   );
-}
-
-/** Counts the requests that the limit applies to. The exact number matters only if it is above `requestsMax`. */
-function countLimitedRequests(requests: readonly Request[], requestsMax: number): number {
-  if (requests.length <= requestsMax) return requests.length;
-  return requests.filter(({ kind }) => isLimited(kind)).length;
 }

@@ -1,7 +1,6 @@
 /**
- * Parses and carries out the actions that a user can apply to a running cluster (`POST /api/action`): requests on keys,
- * control of processes, and injected faults. They have the same JSON form as the playground's actions, so the same
- * buttons work for both.
+ * Parses and performs a user's actions on a running cluster (`POST /api/action`): requests on keys, control of
+ * processes, and injected faults. The simulated cluster accepts the same JSON, so the same buttons work for both.
  */
 import { z } from 'zod';
 import { phrase, type Phrase } from '../../core/events/phrase.js';
@@ -14,6 +13,7 @@ import { PROCESS_ACTIONS, type ProcessAction } from './supervisor.js';
 
 const KEY_CHARACTERS_MAX = 4_096;
 const VALUE_CHARACTERS_MAX = 65_536;
+const NO_NODE = 0;
 
 const key = z.string().min(1).max(KEY_CHARACTERS_MAX);
 const value = z.string().max(VALUE_CHARACTERS_MAX);
@@ -110,7 +110,7 @@ function dispatch(
         sendKeyRequest(action, relevo, client.access.nameOf),
       );
     case 'add-node':
-      return controlProcess(action.type, 0, client);
+      return controlProcess(action.type, NO_NODE, client);
     case 'transfer':
       return client.transferLeadership(action.to).then(() => ({ ok: true }));
     case 'heal':
@@ -155,6 +155,7 @@ async function sendKeyRequest(
     }
     case 'cas': {
       const { expected, value } = action;
+      // Null expects that the key does not exist. A missing key has version 0.
       const compare: Compare =
         expected === null
           ? { key, result: 'equal', target: 'version', number: 0 }
@@ -226,7 +227,7 @@ async function inflict(
   }
 }
 
-/** Describes an action for the feed. It leaves out values, because all viewers see the feed. */
+/** Describes an action for the list of events. It leaves out values, because all viewers see that list. */
 export function describeAction(action: LiveAction): Phrase {
   if ('via' in action) {
     const values = { type: action.type, key: JSON.stringify(action.key), node: action.via };

@@ -13,7 +13,7 @@ import type { Link, Transport } from '../../services/client/index.js';
 
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Wraps a transport. An answer in parts that becomes too long is refused immediately, and the rest of it is cancelled. */
+/** A long answer arrives in parts. This transport refuses and cancels it as soon as the parts exceed the limit. */
 export function withAnswerLimit(transport: Transport): Transport {
   return {
     dial: (endpoint, events) => {
@@ -32,7 +32,6 @@ export function withAnswerLimit(transport: Transport): Transport {
   };
 }
 
-/** The long answers that are arriving over one link. */
 class PartialAnswers {
   readonly #cancel: (id: number) => void;
   /** The bytes received so far, by request id. Null marks a refused answer, whose remaining parts are dropped. */
@@ -48,7 +47,7 @@ class PartialAnswers {
     const receivedBytes = this.#answers.get(id);
     if (!more) this.#answers.delete(id);
     if (receivedBytes === null) {
-      // Another node took over the request, and starts the answer again.
+      // Part 0 means that another node took over the request and answers again, so cancel that answer too.
       if (more && part === 0) this.#cancel(id);
       return null;
     }

@@ -11,6 +11,7 @@ import type { ClusterAccess } from './status/cluster-watch.js';
 /** A call must end before the HTTP server closes the browser's connection (server.ts). */
 const CALL_TIMEOUT_MS = 20_000;
 const REPLICA_KEYS_MAX = 100;
+const CLOSE_WAIT_MS = 0;
 
 /** Where a request goes: through this proxy, or directly to the node with this id. */
 export type Via = 'proxy' | number;
@@ -35,7 +36,7 @@ export class ClusterClient {
     try {
       return await use(relevo);
     } finally {
-      void relevo.close(0);
+      void relevo.close(CLOSE_WAIT_MS);
     }
   }
 
@@ -66,10 +67,7 @@ export class ClusterClient {
     });
   }
 
-  /**
-   * Returns the number of keys with a prefix, and the first of them in base64. The read is stale on purpose: the dashboard
-   * compares what each replica has.
-   */
+  /** Counts the keys with a prefix, and lists the first ones in base64. A stale read shows one replica's own data. */
   async readReplicaKeys(via: Via, prefix: string) {
     const options = { consistency: 'stale', keysOnly: true, limit: REPLICA_KEYS_MAX } as const;
     const { count, pairs } = await this.withClient(via, (relevo) =>

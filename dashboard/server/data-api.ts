@@ -32,28 +32,27 @@ const READ_METHODS: ReadonlySet<MethodName> = new Set([
 ]);
 const WRITE_METHODS: ReadonlySet<MethodName> = new Set(['Txn']);
 
-/** The methods and the limits of the port for clients. */
+/** The methods and limits of the proxy's client port. Calls from the dashboard share them. */
 export interface ClientPort extends Pick<Exchange, 'limits' | 'bodyBytesMax'> {
   readonly endpoints: readonly Endpoint[];
   readonly stalled: StalledReaders;
 }
 
 export class DataApi {
-  readonly #port: ClientPort;
+  readonly #clientPort: ClientPort;
   readonly #byPath: ReadonlyMap<string, Endpoint>;
 
-  constructor(port: ClientPort) {
-    this.#port = port;
+  constructor(clientPort: ClientPort) {
+    this.#clientPort = clientPort;
     this.#byPath = new Map(
-      port.endpoints
+      clientPort.endpoints
         .filter(({ method }) => READ_METHODS.has(method.name) || WRITE_METHODS.has(method.name))
         .map(withoutAlarmChanges)
         .flatMap((each) => (each.method.http ?? []).map((path) => [DATA_PATH + path, each])),
     );
   }
 
-  /** Whether a call of this path can change the data. */
-  changes(path: string): boolean {
+  isWrite(path: string): boolean {
     const endpoint = this.#byPath.get(path);
     return endpoint !== undefined && !READ_METHODS.has(endpoint.method.name);
   }
@@ -62,8 +61,16 @@ export class DataApi {
   answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     const endpoint = this.#byPath.get(path);
     if (endpoint === undefined) return false;
-    const output = new GatewayResponse(response, this.#port.stalled);
-    answerCall({ ...this.#port, origins: [], endpoint, request, body: request, response, output });
+    const output = new GatewayResponse(response, this.#clientPort.stalled);
+    answerCall({
+      ...this.#clientPort,
+      origins: [],
+      endpoint,
+      request,
+      body: request,
+      response,
+      output,
+    });
     return true;
   }
 }

@@ -17,10 +17,10 @@ export interface Denial {
 
 export class Guard {
   readonly #config: DashboardConfig;
-  /** The port can be reached only from this machine. */
+  /** Whether only this machine can reach the dashboard. */
   readonly #isLoopback: boolean;
 
-  /** The port for clients may ask for a certificate. Other users of this machine must not get around that here. */
+  /** With TLS, clients may need a certificate. Local readers then need the token, or they could bypass that check. */
   readonly #hasTls: boolean;
 
   constructor(config: DashboardConfig, host: string, hasTls = false) {
@@ -39,14 +39,12 @@ export class Guard {
     return this.#checkCrossSite(request);
   }
 
-  /** Checks a request that reads the data or the state of the cluster. */
   checkRead(request: IncomingMessage, query: URLSearchParams): Denial | null {
     if (this.#isLoopback && !this.#hasTls) return null;
     // An EventSource can't set headers, so the token may be in the query.
     return this.#checkToken(request, query.get('token'));
   }
 
-  /** Checks a request that changes the cluster. */
   checkWrite(request: IncomingMessage): Denial | null {
     if (!this.#config.control) {
       return {
@@ -55,6 +53,7 @@ export class Guard {
       };
     }
     const { 'sec-fetch-site': site, origin } = request.headers;
+    // `checkOrigin` allows navigations from other sites. Such a request must not change anything.
     if (origin === undefined && site !== undefined && site !== 'same-origin') return CROSS_SITE;
     return this.#checkToken(request, null);
   }

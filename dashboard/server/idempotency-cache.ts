@@ -9,10 +9,7 @@ export class IdempotencyCache<Answer> {
   /** A Map keeps the order of insertion, so its first key is the oldest. */
   readonly #answers = new Map<string, Promise<Answer>>();
 
-  /**
-   * Returns the answer for `key`, and calls `perform` only if the key is new. A request without a key is always
-   * performed.
-   */
+  /** Returns the cached answer for `key`. Calls `perform` if the key is new, or if the request has none. */
   answer(
     key: string | readonly string[] | undefined,
     perform: () => Promise<Answer>,

@@ -1,7 +1,6 @@
 /**
  * Decides who may see the state of a cluster that has users. Only the role root may, because the state includes the log
- * and the files of every node. The dashboard logs in through etcd's API, and sends its token with each request. In
- * front of etcd, etcd decides instead.
+ * and the files of every node. If the proxy's backend is etcd, `Viewers` asks etcd instead.
  */
 import { METHODS } from '../../core/api/methods.js';
 import { encode } from '../../core/protobuf/index.js';
@@ -11,8 +10,8 @@ import { createEnvelope } from '../../services/proxy/api/upstream.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
 import type { ClusterAccess } from './status/cluster-watch.js';
 
-/** How long a viewer stays admitted while no node answers. */
-const ADMITTED_MS = 60_000;
+/** While the cluster does not answer, a token stays valid for this time after its last successful check. */
+const OUTAGE_GRACE_MS = 60_000;
 const CHECK_TIMEOUT_MS = 1_000;
 const VIEWERS_MAX = 1_000;
 /** A token must be printable ASCII, because it travels as gRPC metadata. */
@@ -21,8 +20,8 @@ const TOKEN = /^[ -~]{1,4096}$/;
 const ROOT_CHECK_REQUEST = encode(METHODS.CheckRights.request, { purpose: 'dashboard' });
 
 /**
- * Returns whether authentication is enabled, from what was known and what the nodes report now, or null if that is
- * unknown. Only a healthy node can report its end, because another one may have a state from before it was enabled.
+ * Returns whether authentication is enabled, or null if that is unknown. `known` is the previous result. Only a healthy
+ * node can change it from true to false, because an unhealthy node may have a state from before it was enabled.
  */
 export function authEnabledAfter(
   known: boolean | null,
@@ -39,8 +38,8 @@ export class DashboardLogin {
   readonly #view: ClusterAccess['view'];
   #isAuthEnabled: boolean | null = null;
   /** When the cluster last confirmed each token, the oldest first. */
-  readonly #admittedAt = new Map<string, number>();
-  /** The login of the last admitted user. It is used only for the reports of the nodes, which all dashboards share. */
+  readonly #authorisedAt = new Map<string, number>();
+  /** The token of the last authorised user. It is used only to request the node reports that all viewers share. */
   token: string | undefined;
 
   constructor(calls: Calls, viewers: Viewers | undefined, view: ClusterAccess['view']) {
@@ -49,8 +48,8 @@ export class DashboardLogin {
     this.#calls = calls;
   }
 
-  /** Returns whether each request must pass `admits`. */
-  isRequired(): boolean {
+  /** Updates the known state of authentication, and returns whether each request must pass `authorise`. */
+  checkRequired(): boolean {
     // The states of etcd's members do not say whether it has users, so each viewer is checked.
     if (this.#viewers !== undefined) return true;
     const states = this.#view().nodes.flatMap(({ state }) => state ?? []);
@@ -58,39 +57,36 @@ export class DashboardLogin {
     return this.#isAuthEnabled === true;
   }
 
-  /** This is false until a node has answered. Until then the cluster may have users although `isRequired` is false. */
+  /** This is false until a node has answered. Until then `checkRequired` returns false even if there are users. */
   get knowsAuthState(): boolean {
     return this.#isAuthEnabled !== null;
   }
 
-  /**
-   * Resolves with whether the user may see the cluster. `address` is the browser's IP address, and `token` its header
-   * `authorization`. Rejects if the cluster does not answer.
-   */
-  async admits(address: string, token = ''): Promise<boolean> {
+  /** Resolves with whether the user with this IP address and token may see the cluster. Rejects if that is unknown. */
+  async authorise(address: string, token = ''): Promise<boolean> {
+    // Null asks whether etcd allows viewers without a login.
     if ((await this.#viewers?.admits(null)) === true) return true;
     if (!TOKEN.test(token)) return false;
-    let isAdmitted: boolean;
+    let isAuthorised: boolean;
     try {
-      isAdmitted = await (this.#viewers?.admits(token) ?? this.#isRoot(token, address));
+      isAuthorised = await (this.#viewers?.admits(token) ?? this.#isRoot(token, address));
     } catch (error) {
-      if (performance.now() < (this.#admittedAt.get(token) ?? -Infinity) + ADMITTED_MS) return true;
+      if (performance.now() < (this.#authorisedAt.get(token) ?? -Infinity) + OUTAGE_GRACE_MS)
+        return true;
       throw error;
     }
-    this.#admittedAt.delete(token);
-    if (!isAdmitted) return false;
-    const [oldest = token] = this.#admittedAt.set(token, performance.now()).keys();
-    if (this.#admittedAt.size > VIEWERS_MAX) this.#admittedAt.delete(oldest);
+    // Deleting first moves a valid token to the end of the map, so it is evicted last.
+    this.#authorisedAt.delete(token);
+    if (!isAuthorised) return false;
+    const [oldest = token] = this.#authorisedAt.set(token, performance.now()).keys();
+    if (this.#authorisedAt.size > VIEWERS_MAX) this.#authorisedAt.delete(oldest);
     this.token = token;
     return true;
   }
 
-  /**
-   * Returns the header `authorization` if it is an admitted login. Without users it may contain DASHBOARD_TOKEN
-   * instead.
-   */
-  admittedToken(header = ''): string | undefined {
-    return this.#admittedAt.has(header) ? header : undefined;
+  /** Returns the header `authorization` if it has passed `authorise`. Otherwise it may contain DASHBOARD_TOKEN. */
+  authorisedToken(header = ''): string | undefined {
+    return this.#authorisedAt.has(header) ? header : undefined;
   }
 
   async #isRoot(token: string, address: string): Promise<boolean> {

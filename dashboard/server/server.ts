@@ -65,7 +65,7 @@ interface DashboardOptions extends Omit<ClusterAccess, 'supervisor'> {
   readonly transport: Transport;
   /** Sends single calls to this proxy. The dashboard checks logins with them. */
   readonly calls: Calls;
-  /** In front of etcd, this decides who may see the cluster. */
+  /** Decides who may see the cluster if the backend is etcd. Otherwise it is undefined. */
   readonly viewers: Viewers | undefined;
   readonly clientPort: ClientPort;
   /** Whether the port for clients has TLS. */
@@ -88,7 +88,7 @@ export class DashboardServer {
   readonly #guard: Guard;
   readonly #streams: EventStreams;
   /** The static files, or null if the dashboard was not built. */
-  readonly #site = readBuiltDashboard();
+  readonly #staticFiles = readBuiltDashboard();
   readonly #idempotency = new IdempotencyCache<ActionAnswer>();
   #nodeRequests = 0;
 
@@ -111,7 +111,7 @@ export class DashboardServer {
       proxyName: config.name,
       isOverEtcd: this.#isOverEtcd,
     });
-    this.#streams = new EventStreams(this.#watch, () => this.#login.isRequired());
+    this.#streams = new EventStreams(this.#watch, () => this.#login.checkRequired());
   }
 
   /** Answers a request. Returns false, without answering, if the dashboard is turned off. */
@@ -129,7 +129,7 @@ export class DashboardServer {
     if (denial !== null) deny(response, denial);
     else if (!url.pathname.startsWith('/api/')) this.#answerFile(exchange);
     else if (url.pathname.startsWith(DATA_PATH)) this.#answerData(exchange);
-    else if (!this.#login.isRequired()) this.#answerApi(exchange);
+    else if (!this.#login.checkRequired()) this.#answerApi(exchange);
     else this.#answerAfterLogin(exchange).catch(failResponse(response, DASHBOARD));
     return true;
   }
@@ -137,16 +137,16 @@ export class DashboardServer {
   async #answerAfterLogin(exchange: Exchange): Promise<void> {
     const { request, response, url } = exchange;
     const address = request.socket.remoteAddress ?? '';
-    let isAdmitted: boolean;
+    let isAuthorised: boolean;
     try {
-      isAdmitted = await this.#login.admits(address, request.headers.authorization);
+      isAuthorised = await this.#login.authorise(address, request.headers.authorization);
     } catch (error) {
       sendText(response, 503, String(error));
       return;
     }
     if (response.destroyed) return;
     const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
-    if (isAdmitted) this.#answerApi(exchange);
+    if (isAuthorised) this.#answerApi(exchange);
     else if (url.pathname === '/api/about') sendJson(response, JSON.stringify(this.#publicAbout()));
     else deny(response, { status: 401, text: `this needs the login of a user ${who}` });
   }
@@ -170,8 +170,8 @@ export class DashboardServer {
     if (!pathname.startsWith('/api/') || pathname === '/api/about') return null;
     const [, , route = ''] = pathname.split('/');
     if (this.#isOverEtcd && NODE_ROUTES.has(route)) return { status: 403, text: ONLY_ETCD };
-    const changes = route === 'action' || this.#data.changes(pathname);
-    if (changes) return this.#guard.checkWrite(request);
+    const isWrite = route === 'action' || this.#data.isWrite(pathname);
+    if (isWrite) return this.#guard.checkWrite(request);
     return this.#guard.checkRead(request, searchParams);
   }
 
@@ -179,14 +179,14 @@ export class DashboardServer {
     if (method !== 'GET' && method !== 'HEAD') {
       response.setHeader('allow', 'GET, HEAD');
       sendText(response, 405, 'the dashboard accepts only GET requests');
-    } else if (this.#site === null) {
+    } else if (this.#staticFiles === null) {
       sendText(
         response,
         503,
         'the dashboard was not built; run node scripts/setup.js, and restart the proxy',
       );
     } else {
-      const file = this.#site.get(url.pathname);
+      const file = this.#staticFiles.get(url.pathname);
       if (file === undefined) sendText(response, 404, 'no such page; the dashboard is at /');
       else send(response, 200, file.data, file.type, file.caching);
     }
@@ -229,7 +229,6 @@ export class DashboardServer {
     else sendText(response, 404, "the dashboard's API has no such path");
   }
 
-  /** Returns the part of `/api/about` that a viewer gets without a login. */
   #publicAbout() {
     const { control } = this.#proxy.config.dashboard;
     return { control, seesCluster: false, ...(this.#isOverEtcd && { overEtcd: true }) };
@@ -260,6 +259,7 @@ export class DashboardServer {
     response.writeHead(200, {
       'content-type': 'text/event-stream; charset=utf-8',
       'cache-control': 'no-store',
+      // This tells nginx not to buffer the stream.
       'x-accel-buffering': 'no',
     });
     this.#streams.add(
@@ -279,6 +279,7 @@ export class DashboardServer {
       body = await readBody(request);
       action = parseAction(body);
     } catch (error) {
+      // Without a body, `readBody` has failed (413, too large). Otherwise the action is invalid.
       sendText(response, body === undefined ? 413 : 400, (error as Error).message);
       return;
     }
@@ -288,7 +289,7 @@ export class DashboardServer {
   }
 
   #createClient({ headers }: IncomingMessage): ClusterClient {
-    const token = this.#login.admittedToken(headers.authorization);
+    const token = this.#login.authorisedToken(headers.authorization);
     return new ClusterClient(this.#proxy, this.#proxy.transport, token);
   }
 
@@ -327,6 +328,7 @@ export class DashboardServer {
     }
     return this.#createClient(request).withObserver(node, async (observer) => {
       if (path === '') return observer.listFiles();
+      // With `bytesMax` 0, the node chooses the size of each chunk.
       return readBeginning((offset) => observer.readFile({ path, offset, bytesMax: 0 }));
     });
   }
@@ -342,7 +344,6 @@ export class DashboardServer {
   }
 }
 
-/** Rejects if the body is too long. */
 function readBody(request: IncomingMessage): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];

@@ -22,7 +22,6 @@ export interface SupervisedProcess {
 export const PROCESS_ACTIONS = ['kill', 'stop', 'start', 'pause', 'resume', 'remove-node'] as const;
 export type ProcessAction = (typeof PROCESS_ACTIONS)[number] | 'add-node';
 
-/** Gets each change in the state of a node's process. */
 export type ProcessListener = (node: number, state: SupervisedProcess['state']) => void;
 
 export class Supervisor {
@@ -57,9 +56,7 @@ export class Supervisor {
     return this.#processes.find((each) => each.node === node)?.name ?? null;
   }
 
-  /**
-   * Resolves with null if the action is done or has begun, and otherwise with the reason. `node` is 0 for `add-node`.
-   */
+  /** Resolves with the reason for a refusal, or null if the action is done or has begun. `add-node` takes node 0. */
   async applyAction(type: ProcessAction, node: number): Promise<string | null> {
     const { status, text } = await this.#request('POST', '/act', JSON.stringify({ type, node }));
     this.#poll();

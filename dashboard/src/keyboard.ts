@@ -2,6 +2,7 @@
  * The dashboard's keyboard shortcuts, which let a lecturer work without the mouse. They are ignored while the user
  * types. The help dialog lists them.
  */
+import { NO_NODE } from './sources/source.js';
 import { applyAction, forkLive } from './state/commands.js';
 import {
   forkHere,
@@ -42,7 +43,7 @@ export function listenToKeys(): void {
     else if (!handleKey(key)) return;
     event.preventDefault();
   });
-  // Remove the focus after a mouse click. Otherwise the space key would press the same button again.
+  // Remove the focus after a mouse click (`detail > 0`). Otherwise the space key would press the button again.
   addEventListener('click', ({ target, detail }) => {
     if (detail > 0 && target instanceof Element) target.closest('button')?.blur();
   });
@@ -64,19 +65,19 @@ function dropNext(): void {
   const node = selected.value;
   const flights = frame.value?.status.flights ?? [];
   const [next] = flights
-    .filter((flight) => mayBeLost(flight) && (node === 0 || flight.to === node))
+    .filter((flight) => mayBeLost(flight) && (node === NO_NODE || flight.to === node))
     .sort((a, b) => a.dueMs - b.dueMs);
   if (next === undefined) showToast(t('no Raft message is in flight to this node'));
   else void applyAction({ type: 'drop', flight: next.flight });
 }
 
-/** Returns false if the key has no function. */
+/** Runs the shortcut of a key. Like the two functions below, it returns false if the key has none. */
 function handleKey(key: string): boolean {
   const node = selected.value;
   const member = frame.value?.status.members.find((each) => each.node === node);
   if (/^[1-7]$/.test(key)) {
     const chosen = frame.value?.status.members[Number(key) - 1];
-    if (chosen !== undefined) selected.value = chosen.node === node ? 0 : chosen.node;
+    if (chosen !== undefined) selected.value = chosen.node === node ? NO_NODE : chosen.node;
     return true;
   }
   if (member !== undefined && handleNodeKey(key, node, member.state === 'down')) return true;
@@ -144,7 +145,7 @@ function handleGlobalKey(key: string): boolean {
       return true;
     case 'Escape':
       if (isHelpOpen.value) isHelpOpen.value = false;
-      else if (selected.value !== 0) selected.value = 0;
+      else if (selected.value !== NO_NODE) selected.value = NO_NODE;
       else isPresenting.value = false;
       return true;
     default:

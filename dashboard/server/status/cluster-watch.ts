@@ -1,7 +1,6 @@
 /**
- * Builds the status and the feed (the list of events) that the dashboard shows for a running cluster. It combines the
- * reports of all nodes, the view of the proxy, and the process states from the supervisor. event-streams.ts starts it
- * only while a dashboard is open, so it costs nothing otherwise.
+ * Builds the status and the feed (the list of events, one line each) of a running cluster. It combines the reports of
+ * the nodes, the proxy's view, and the process states from the supervisor. It runs only while a dashboard is open.
  */
 import { feedEvent, phrase, type Phrase } from '../../../core/events/phrase.js';
 import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
@@ -68,12 +67,11 @@ export class ClusterWatch {
 
   start(): void {
     if (this.isWatching) return;
-    this.#watchMembers();
+    this.#syncWatchesWithMembers();
     this.#options.supervisor?.start();
   }
 
-  /** Follows the changes of the members. */
-  #watchMembers(): void {
+  #syncWatchesWithMembers(): void {
     const members = this.#options.nodes();
     for (const watch of this.#watches)
       if (!members.some(({ id }) => id === watch.id)) watch.close();
@@ -101,9 +99,9 @@ export class ClusterWatch {
     this.#add({ atMs: this.#now(), node, ...feedEvent(kind, event) });
   }
 
-  /** Returns the lines after the first `before`, as far as they are still kept. */
-  feedSince(before: number): readonly FeedLine[] {
-    const missing = this.lineCount - before;
+  /** Returns the feed without its first `seenLines` lines. Only the newest `LINES_KEPT` lines are available. */
+  feedSince(seenLines: number): readonly FeedLine[] {
+    const missing = this.lineCount - seenLines;
     return missing <= 0 ? [] : this.#feed.slice(-missing);
   }
 
@@ -113,7 +111,7 @@ export class ClusterWatch {
   }
 
   status(): ClusterStatus {
-    if (this.isWatching) this.#watchMembers();
+    if (this.isWatching) this.#syncWatchesWithMembers();
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
     const { health, nodes: nodeViews, lastFailover, clockMs } = cluster();
     const { leader, queued, nodes } = view();
@@ -151,7 +149,7 @@ export class ClusterWatch {
     const hasRestarted = known?.incarnation !== incarnation;
     const offset = hasRestarted ? this.#now() - report.atMs : known.offset;
     if (hasRestarted) this.#incarnations.set(node, { incarnation, offset });
-    // A stream that was opened again repeats earlier lines.
+    // After a reconnection the node repeats earlier lines, so add only those after its newest known line.
     const newest = this.#feed.findLast((line) => line.node === node && line.kind !== 'action');
     for (const line of report.feed) {
       const atMs = line.atMs + offset;
@@ -170,9 +168,9 @@ export class ClusterWatch {
     const known = nodeViews.find(({ state }) => state?.nodeId === id);
     const { supervisor, nameOf } = this.#options;
     const supervisedState = supervisor?.processState(id) ?? null;
-    // The supervisor knows that the process runs, but not whether the node answers.
-    const isNew = supervisedState === 'up' && report === null;
-    const reportedState = isSilent && !isNew ? 'silent' : 'up';
+    // A running process that has not reported yet is starting, so it is not shown as silent.
+    const isStarting = supervisedState === 'up' && report === null;
+    const reportedState = isSilent && !isStarting ? 'silent' : 'up';
     return {
       node: id,
       name: supervisor?.nameOf(id) ?? report?.status?.name ?? nameOf(id),

@@ -1,9 +1,9 @@
 /**
  * Sends the state of the cluster to all open dashboards, as server-sent events. Each event has the whole status, and
- * the feed lines since the last event. It is encoded once for all viewers: at most ten times a second, and less often
- * under load.
+ * the new lines of the feed (the list of what happened in the cluster). It is encoded once for all viewers: at most ten
+ * times a second, and less often under load.
  *
- * The id of an event is `epoch.lines`, so a dashboard that reconnects continues where it was. A slow reader misses
+ * The id of an event is `instanceId.lineCount`, so a viewer that reconnects continues where it was. A slow one misses
  * statuses, but no line that is still kept.
  */
 import { randomBytes } from 'node:crypto';
@@ -26,8 +26,8 @@ const RENEW = 'event: renew\ndata:\n\n';
 
 interface Viewer {
   readonly response: ServerResponse;
-  /** The time at which the login must be checked again. It is -Infinity if the stream began without a login. */
-  readonly admittedUntil: number;
+  /** When the login expires. Without a login it is -Infinity, so the stream ends once authentication is enabled. */
+  readonly loginExpiresAt: number;
   /** The number of feed lines that the viewer has received. */
   sentLines: number;
   /** True while the socket's send buffer is full. */
@@ -37,8 +37,8 @@ interface Viewer {
 export class EventStreams {
   readonly #watch: ClusterWatch;
   readonly #requiresLogin: () => boolean;
-  /** Identifies this process, because another process has other lines. */
-  readonly #epoch = randomBytes(4).toString('hex');
+  /** Identifies this run of the proxy. A line count from another run is not valid here. */
+  readonly #instanceId = randomBytes(4).toString('hex');
   readonly #viewers = new Set<Viewer>();
   readonly #throttle = new UpdateThrottle();
   readonly #history = new StatusHistory();
@@ -46,7 +46,6 @@ export class EventStreams {
   #pings: NodeJS.Timeout | undefined;
   #linger: NodeJS.Timeout | undefined;
 
-  /** `requiresLogin` returns whether authentication is enabled. */
   constructor(watch: ClusterWatch, requiresLogin: () => boolean) {
     this.#watch = watch;
     this.#requiresLogin = requiresLogin;
@@ -58,10 +57,10 @@ export class EventStreams {
 
   /** Starts a stream. `lastId` is the id of the last event that this dashboard has received, or empty. */
   add(response: ServerResponse, lastId: string): void {
-    const admittedUntil = this.#requiresLogin() ? performance.now() + LOGIN_VALID_MS : -Infinity;
+    const loginExpiresAt = this.#requiresLogin() ? performance.now() + LOGIN_VALID_MS : -Infinity;
     const viewer: Viewer = {
       response,
-      admittedUntil,
+      loginExpiresAt,
       sentLines: this.#parseEventId(lastId),
       isFull: false,
     };
@@ -107,9 +106,10 @@ export class EventStreams {
     if (this.#viewers.size === 0) this.#scheduleStop();
   }
 
+  /** Returns the line count in the id, or 0 if the id is invalid or from another run. */
   #parseEventId(lastId: string): number {
-    const [epoch, lines] = lastId.split('.');
-    return epoch === this.#epoch && /^\d{1,15}$/.test(lines ?? '') ? Number(lines) : 0;
+    const [instanceId, lines] = lastId.split('.');
+    return instanceId === this.#instanceId && /^\d{1,15}$/.test(lines ?? '') ? Number(lines) : 0;
   }
 
   #scheduleStop(): void {
@@ -130,21 +130,21 @@ export class EventStreams {
     if (this.#viewers.size === 0 || this.#throttle.shouldSkip(this.#watch.newestIndex)) return;
     this.#history.record(() => this.#watch.status(), performance.now());
     // Nearly all viewers need the same text, because they have received the same lines.
-    const texts = new Map<number, string>();
+    const textsBySentLines = new Map<number, string>();
     const requiresLogin = this.#requiresLogin();
     for (const viewer of this.#viewers) {
       if (viewer.response.writableEnded) continue;
-      if (requiresLogin && performance.now() >= viewer.admittedUntil) viewer.response.end(RENEW);
-      else if (!viewer.isFull) this.#send(texts, viewer);
+      if (requiresLogin && performance.now() >= viewer.loginExpiresAt) viewer.response.end(RENEW);
+      else if (!viewer.isFull) this.#send(textsBySentLines, viewer);
     }
   }
 
-  #send(texts: Map<number, string>, viewer: Viewer): void {
-    const text = texts.get(viewer.sentLines) ?? this.#encodeEvent(viewer.sentLines);
-    texts.set(viewer.sentLines, text);
+  #send(textsBySentLines: Map<number, string>, viewer: Viewer): void {
+    const text = textsBySentLines.get(viewer.sentLines) ?? this.#encodeEvent(viewer.sentLines);
+    textsBySentLines.set(viewer.sentLines, text);
     viewer.sentLines = this.#watch.lineCount;
     viewer.isFull = !viewer.response.write(
-      `id: ${this.#epoch}.${viewer.sentLines}\ndata: ${text}\n\n`,
+      `id: ${this.#instanceId}.${viewer.sentLines}\ndata: ${text}\n\n`,
     );
   }
 

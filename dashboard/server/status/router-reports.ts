@@ -85,7 +85,7 @@ function describeStatus(
   nodes: readonly NodeView[],
 ): Description {
   const isKnown = nodes.some(({ state }) => state?.nodeId === leader);
-  // A leader that the proxy has not reached has no name, so the event leaves it out.
+  // `leader` is 0 if there is none. A leader that the proxy has not reached has no name, so the event omits it.
   const event =
     leader === 0 || isKnown
       ? describeRole(role, term, leader || null)

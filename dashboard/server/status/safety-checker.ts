@@ -51,8 +51,8 @@ export class SafetyChecker {
   }
 
   /**
-   * Compares terms of one incarnation only. A node may lose a term in a crash if the term was not on disk yet; this is
-   * safe, because the node had not sent it to any other node.
+   * Compares terms only within one incarnation (one run of a node's process). A crash may lose a term that was not on
+   * disk yet. This is safe, because the node had not sent that term to any other node.
    */
   #checkTerm({ node, incarnation, term }: NodeStatus): Phrase | null {
     const known = this.#terms.get(incarnation) ?? 0;

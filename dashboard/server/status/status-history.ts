@@ -4,7 +4,6 @@
  */
 import type { ClusterStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 
-/** The time between two recorded states. */
 const INTERVAL_MS = 2_000;
 /** This covers ten minutes, and needs one or two megabytes. */
 const STATUSES_MAX = 300;

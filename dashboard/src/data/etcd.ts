@@ -1,7 +1,6 @@
 /**
- * The data browser's client for a running cluster. It uses only etcd's JSON gateway, so it works with Relevo's nodes
- * and in front of etcd. In that API, bytes are in base64, 64-bit numbers are text, and fields with a default value are
- * left out. Each method rejects as `ProxyApi.json` does.
+ * The data browser's client for a running cluster, Relevo or etcd. It uses etcd's JSON gateway, where bytes are base64,
+ * 64-bit numbers are text, and default values are left out. Each method rejects as `ProxyApi.json` does.
  */
 import { Refusal, splitStream, type ProxyApi } from '../sources/proxy-api.js';
 import { endOfPrefix, type Bytes } from './bytes.js';
@@ -55,9 +54,9 @@ export type Alarm = Fields<'memberID' | 'alarm'>;
 
 export class Etcd implements KeyStore {
   readonly #api: ProxyApi;
-  /** What the user may read. It is read when etcd refuses a range. */
+  /** The ranges that the user may read. All keys are assumed readable until etcd refuses a range. */
   #readable: readonly KeyRange[] = [EVERYTHING];
-  /** When `#readable` must be read again, because no error shows that it has grown. */
+  /** When the loaded permissions expire. They must expire, because no error reveals a newly granted permission. */
   #readableUntil = Infinity;
 
   constructor(api: ProxyApi) {
@@ -66,10 +65,10 @@ export class Etcd implements KeyStore {
 
   async range(query: Query): Promise<RangeResult | null> {
     try {
-      if (performance.now() > this.#readableUntil) await this.#readRights();
+      if (performance.now() > this.#readableUntil) await this.#loadPermissions();
       return await this.#readPermittedParts(query).catch(async (error: unknown) => {
         if (!isDenied(error) || this.#api.login.peek() === null) throw error;
-        await this.#readRights();
+        await this.#loadPermissions();
         return this.#readPermittedParts(query);
       });
     } catch (error) {
@@ -81,7 +80,7 @@ export class Etcd implements KeyStore {
   /** etcd refuses a whole range if the user may not read a part of it. So this reads each permitted part separately. */
   async #readPermittedParts(query: Query): Promise<RangeResult> {
     const parts = intersectRanges(query, this.#readable);
-    // Without a readable part, etcd is still asked for its revision. It refuses a user who may read nothing.
+    // Even an empty result needs the store's revision, so request one permitted key to get it.
     const [permitted = EVERYTHING] = this.#readable;
     if (parts.length === 0)
       return { ...(await this.#range({ ...singleKey(permitted.from), limit: 0 })), count: 0 };
@@ -110,7 +109,7 @@ export class Etcd implements KeyStore {
     return { revision: Number(header.revision), count: Number(count), pairs: kvs.map(toPair) };
   }
 
-  async #readRights(): Promise<void> {
+  async #loadPermissions(): Promise<void> {
     const roles = await this.userRoles(this.#api.login.peek()?.name ?? '');
     const permissions = await Promise.all(roles.map((role) => this.rolePermissions(role)));
     this.#readable = permissions.flat().filter(({ type }) => type !== 'WRITE');
@@ -136,16 +135,14 @@ export class Etcd implements KeyStore {
       if (compacted > 0) break;
       if (events.length > 0) deleted(events.map(({ kv }) => Number(kv.mod_revision)));
     }
+    // etcd cancels a watch that starts at a compacted revision. Retry from the oldest revision that it still has.
     if (compacted > revision) await this.followDeletions(key, compacted, deleted, signal);
   }
 
-  /**
-   * Writes a key and keeps its lease. `expected` is the key as the user saw it, or null if it did not exist. Resolves with
-   * false if it has changed since.
-   */
+  /** Writes a key and keeps its lease. Resolves with false if the key is not as `expected` (null: it is missing). */
   put(key: Bytes, value: Bytes, expected: Pair | null): Promise<boolean> {
     const put = { key: btoa(key), value: btoa(value), ignore_lease: expected !== null };
-    return this.#unlessChanged(singleKey(key), 'EQUAL', expected?.modRevision ?? 0, {
+    return this.#writeIfUnchanged(singleKey(key), 'EQUAL', expected?.modRevision ?? 0, {
       request_put: put,
     });
   }
@@ -153,7 +150,7 @@ export class Etcd implements KeyStore {
   /** Resolves with false if the key has changed since the user saw it. */
   delete({ key, modRevision }: Pair): Promise<boolean> {
     const change = { request_delete_range: rangeFields(singleKey(key)) };
-    return this.#unlessChanged(singleKey(key), 'EQUAL', modRevision, change);
+    return this.#writeIfUnchanged(singleKey(key), 'EQUAL', modRevision, change);
   }
 
   /** Counts the keys that `deletePrefix` would delete. Unlike `range`, it rejects if the user may not read them all. */
@@ -165,10 +162,10 @@ export class Etcd implements KeyStore {
   deletePrefix(prefix: Bytes, revision: number): Promise<boolean> {
     const range = { from: prefix, to: endOfPrefix(prefix) };
     const change = { request_delete_range: rangeFields(range) };
-    return this.#unlessChanged(range, 'LESS', revision + 1, change);
+    return this.#writeIfUnchanged(range, 'LESS', revision + 1, change);
   }
 
-  async #unlessChanged(
+  async #writeIfUnchanged(
     range: KeyRange,
     result: string,
     revision: number,
@@ -233,7 +230,7 @@ export class Etcd implements KeyStore {
 const isDenied = (error: unknown): boolean =>
   error instanceof Refusal && error.code === PERMISSION_DENIED;
 
-/** One key is sent without an end, because etcd checks its permission differently. */
+/** In etcd's API, `\0` means "no bound". A single key has no end, because etcd checks its permission differently. */
 function rangeFields({ from, to }: KeyRange): Fields<'key' | 'range_end'> {
   const key = btoa(from || '\0');
   return to === `${from}\0` ? { key } : { key, range_end: btoa(to ?? '\0') };

@@ -9,7 +9,7 @@ export interface Version {
   readonly modRevision: number;
   /** The key after the change, or null if the change has deleted it. */
   readonly pair: Pair | null;
-  /** The last revision that had this version. The revision of the change itself may be compacted. */
+  /** The last revision that had this version. Read the value there, because `modRevision` may be compacted. */
   readonly seenAt: number;
 }
 
@@ -20,10 +20,7 @@ export interface History {
   readonly end: 'more' | 'compacted' | 'absent';
 }
 
-/**
- * Reads up to `versionsMax` versions, from `revision` backwards. A range does not show when a key was deleted, so the caller
- * passes those revisions as `deletions`.
- */
+/** Reads versions from `revision` backwards. A read shows no deletions, so `deletions` must list their revisions. */
 export async function readHistory(
   store: KeyStore,
   key: Bytes,
@@ -41,6 +38,7 @@ export async function readHistory(
     const seenAt = at;
     const modRevision =
       pair?.modRevision ?? Math.max(0, ...deletions.filter((each) => each <= seenAt));
+    // 0 means that the key is missing here, and that no earlier deletion is known.
     if (modRevision === 0) break;
     if (versions.length === versionsMax) return { versions, end: 'more' };
     versions.push({ modRevision, pair, seenAt });

@@ -4,6 +4,8 @@
  */
 import type { Bytes } from './bytes.js';
 
+export const NO_LEASE = '0';
+
 export interface KeyRange {
   readonly from: Bytes;
   /** The first key after the range, or null if the range has no end. */
@@ -25,7 +27,7 @@ export interface Pair {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** The id of the key's lease in decimal, or `0` if it has none. */
+  /** The id of the key's lease in decimal, or `NO_LEASE`. */
   readonly lease: string;
 }
 
@@ -49,6 +51,7 @@ export interface KeyStore {
   ): Promise<void>;
 }
 
+/** A key followed by a zero byte is the next possible key, so this range contains only `key`. */
 export const singleKey = (key: Bytes): KeyRange => ({ from: key, to: `${key}\0` });
 
 /** Reads a range at the newest revision, which is never compacted. */
@@ -67,14 +70,14 @@ export function intersectRanges(
   allowed: readonly KeyRange[],
 ): readonly KeyRange[] {
   const parts: KeyRange[] = [];
-  let next: Bytes | null = range.from;
+  let uncoveredFrom: Bytes | null = range.from;
   for (const each of [...allowed].sort((a, b) => (a.from < b.from ? -1 : 1))) {
-    if (next === null) break;
-    const from: Bytes = each.from > next ? each.from : next;
+    if (uncoveredFrom === null) break;
+    const from: Bytes = each.from > uncoveredFrom ? each.from : uncoveredFrom;
     const to = range.to === null || (each.to !== null && each.to < range.to) ? each.to : range.to;
     if (to !== null && to <= from) continue;
     parts.push({ from, to });
-    next = to;
+    uncoveredFrom = to;
   }
   return parts;
 }

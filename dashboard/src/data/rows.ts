@@ -1,7 +1,6 @@
 /**
- * Flattens the data browser's tree of keys into the rows that it draws. A folder is a key prefix that ends with a slash
- * (tree.ts), and each open folder shows one page of its entries. Pages are cached, so that opening a folder reads only
- * that folder.
+ * Flattens the data browser's tree of keys into rows. A folder is a key prefix that ends with a slash, and each open
+ * folder shows one page of its entries. Pages are cached, so that opening a folder reads only that folder.
  */
 import { endOfPrefix, type Bytes } from './bytes.js';
 import { readLatest, type KeyStore } from './key-store.js';
@@ -9,12 +8,13 @@ import { readPage, type Entry, type Page } from './tree.js';
 
 /** Which folders the user has opened, and which page of each is shown. */
 export interface Expansion {
-  /** Without an entry, a folder is open only if its parent has nothing else. */
+  /** A folder that is not in this map is open only if it is the only child of its parent. */
   readonly isOpen: ReadonlyMap<Bytes, boolean>;
   /** For each folder: the first key of its second page, of its third page, and so on up to the current one. */
   readonly starts: ReadonlyMap<Bytes, readonly Bytes[]>;
 }
 
+/** A key, a folder, or the buttons that turn the pages of the folder `parent`. */
 export type Row = { readonly depth: number; readonly parent: Bytes } & (
   | (Entry & { readonly isOpen: boolean })
   | { readonly kind: 'pages'; readonly starts: readonly Bytes[]; readonly next: Bytes | null }
@@ -31,9 +31,7 @@ export interface Rows {
 /** Folders open by themselves only up to this depth, because each level costs a request. */
 const OPEN_DEPTH_MAX = 6;
 
-/**
- * Reads the rows below a prefix. It reuses the pages of `known`, unless this is a refresh and the store has changed.
- */
+/** Reads the rows below a prefix. It reuses the pages of `known`, unless a refresh finds a new revision. */
 export async function readRows(
   store: KeyStore,
   prefix: Bytes,
@@ -75,5 +73,6 @@ export async function readRows(
 /** Reads the store's revision with a range of one key, because etcd visits each key of a range to count it. */
 async function readRevision(store: KeyStore, { rows }: Rows, prefix: Bytes): Promise<number> {
   const key = rows.find((row) => row.kind === 'key')?.key ?? prefix;
+  // etcd has no empty key, so the smallest key, `\0`, replaces it.
   return (await readLatest(store, { from: key, to: `${key || '\0'}\0`, limit: 0 })).revision;
 }

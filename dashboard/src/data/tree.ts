@@ -26,17 +26,13 @@ export interface Page {
   readonly next: Bytes | null;
 }
 
-/**
- * Returns the subfolder of `prefix` that contains the key, or null if there is none. A leading slash does not count.
- */
+/** Returns the subfolder of `prefix` that contains the key, or null. A leading slash does not make a folder. */
 export function findSubfolder(key: Bytes, prefix: Bytes): Bytes | null {
   const slash = key.indexOf('/', Math.max(1, prefix.length));
   return slash < 0 ? null : key.slice(0, slash + 1);
 }
 
-/**
- * Reads one page of a folder. `start` is the prefix for the first page, and otherwise the `next` of the page before.
- */
+/** Reads one page of a folder. `start` is the prefix for the first page, and otherwise the previous page's `next`. */
 export async function readPage(store: KeyStore, prefix: Bytes, start: Bytes): Promise<Page> {
   const to = endOfPrefix(prefix);
   const read = (from: Bytes) => readLatest(store, { from, to, limit: PAGE_ENTRIES + 1 });
@@ -45,12 +41,14 @@ export async function readPage(store: KeyStore, prefix: Bytes, start: Bytes): Pr
   const entries: Entry[] = [];
   for (;;) {
     const isComplete = result.pairs.length >= result.count;
-    const grouped = group(result.pairs, prefix);
+    const grouped = groupByFolder(result.pairs, prefix);
     const room = PAGE_ENTRIES - entries.length;
     entries.push(...grouped.slice(0, room));
-    const [beyond, last] = [grouped[room], grouped.at(-1)];
-    if (beyond !== undefined) return { revision, count, entries, next: beyond.key };
+    const [firstOfNextPage, last] = [grouped[room], grouped.at(-1)];
+    if (firstOfNextPage !== undefined)
+      return { revision, count, entries, next: firstOfNextPage.key };
     if (isComplete || last === undefined) return { revision, count, entries, next: null };
+    // The page has room for more. Continue after the last entry; for a folder, skip all its keys.
     const after = last.kind === 'key' ? `${last.key}\0` : (endOfPrefix(last.key) ?? '');
     const [completed, rest] = await Promise.all([countKeys(store, last), read(after)]);
     entries[entries.length - 1] = completed;
@@ -58,7 +56,7 @@ export async function readPage(store: KeyStore, prefix: Bytes, start: Bytes): Pr
   }
 }
 
-function group(pairs: readonly Pair[], prefix: Bytes): readonly Entry[] {
+function groupByFolder(pairs: readonly Pair[], prefix: Bytes): readonly Entry[] {
   const entries: Entry[] = [];
   for (const pair of pairs) {
     const key = findSubfolder(pair.key, prefix);
@@ -84,7 +82,7 @@ async function countKeys(store: KeyStore, entry: Entry): Promise<Entry> {
 
 export interface Search {
   readonly matches: readonly Pair[];
-  /** How many keys were read, and how many are left. */
+  /** How many keys were read, and how many are left. `left` is Infinity before the first response. */
   readonly searched: number;
   readonly left: number;
   readonly next: Bytes;
@@ -92,7 +90,7 @@ export interface Search {
 
 export const NEW_SEARCH: Search = { matches: [], searched: 0, left: Infinity, next: '' };
 
-/** Continues a search for keys that contain `searchText`, in any case. It stops after a page of matches, or after many keys. */
+/** Continues a case-insensitive search for a part of a key. It stops after a page of matches, or after many keys. */
 export async function* searchKeys(
   store: KeyStore,
   searchText: string,

@@ -17,10 +17,11 @@ export function detectFormats(value: Bytes): readonly [Format, ...Format[]] {
   const text = toText(value);
   if (text === null) return ['hex'];
   if (/^\s*[[{]/.test(text) && isJson(text)) {
-    // Hardly any real value has so many lines, and making them takes seconds.
+    // Each opening bracket or comma adds a line. Indenting very many lines takes seconds, so text then comes first.
     const isHuge = text.length - text.replace(/[[{,]/g, '').length > JSON_LINES_MAX;
     return isHuge ? ['text', 'json', 'hex'] : ['json', 'text', 'hex'];
   }
+  // The pattern matches control characters other than tabs and line ends.
   return /[^\P{Cc}\t\n\r]/u.test(text) ? ['hex', 'text'] : ['text', 'hex'];
 }
 
@@ -66,8 +67,8 @@ function* tokenize(json: string): Generator<string> {
 
 /** Splits a text into lines of a limited length. The caller must still escape invisible characters. */
 export function splitLines(text: string): readonly string[] {
-  const piece = new RegExp(`.{1,${LINE_MAX}}`, 'gsu');
+  const chunkPattern = new RegExp(`.{1,${LINE_MAX}}`, 'gsu');
   return text
     .split('\n')
-    .flatMap((line) => (line.length <= LINE_MAX ? line : (line.match(piece) ?? [])));
+    .flatMap((line) => (line.length <= LINE_MAX ? line : (line.match(chunkPattern) ?? [])));
 }

@@ -19,18 +19,16 @@ export interface RecordedLesson {
   readonly script: Script;
 }
 
-/** Throws an Error that explains what is wrong with the text. */
+/** With `ruleOff`, the nodes break the Raft rule that the lesson is about. Throws if the scenario text is invalid. */
 export function recordLesson(name: string, text: string, ruleOff: boolean): RecordedLesson {
   const stage = new PlaygroundStage({ resolve: rulesOf, sha256: fingerprint });
-  /** The position at which each statement has ended. */
-  const positions = new Map<StatementRecord, LessonPosition>();
-  /** The number of actions before each step. */
-  const actions: number[] = [];
+  const statementEnds = new Map<StatementRecord, LessonPosition>();
+  const actionsBeforeStep: number[] = [];
   const observer = {
-    stepBegins: () => actions.push(stage.playground.moment.actions),
+    stepBegins: () => actionsBeforeStep.push(stage.playground.moment.actions),
     statementDone: (record: StatementRecord) => {
       const { atMs, actions } = stage.playground.moment;
-      positions.set(record, { atMs, actions });
+      statementEnds.set(record, { atMs, actions });
     },
   };
   const run = stage.run(parseScenario(name, text), { ruleOff, fast: true, observer });
@@ -38,17 +36,17 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
   const steps = run.steps.map(({ id, beganMs, endedMs, passed, statements }, at) => ({
     id,
     passed,
-    began: { atMs: beganMs, actions: actions[at] ?? actionCount },
-    ended: { atMs: endedMs, actions: actions[at + 1] ?? actionCount },
+    began: { atMs: beganMs, actions: actionsBeforeStep[at] ?? actionCount },
+    ended: { atMs: endedMs, actions: actionsBeforeStep[at + 1] ?? actionCount },
     statements: statements
       .filter(({ verdict }) => verdict !== 'skipped')
       .map((statement) => ({
         text: statement.text,
         description: statement.description,
         held: statement.verdict === 'held',
-        done: positions.get(statement) ?? {
+        done: statementEnds.get(statement) ?? {
           atMs: endedMs,
-          actions: actions[at + 1] ?? actionCount,
+          actions: actionsBeforeStep[at + 1] ?? actionCount,
         },
       })),
   }));

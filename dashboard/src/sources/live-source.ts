@@ -1,7 +1,4 @@
-/**
- * The `Source` for a running cluster. It gets everything from the HTTP API of the proxy that serves the dashboard
- * (dashboard/server/server.ts).
- */
+/** The `Source` for a running cluster. It uses the HTTP API of the proxy (dashboard/server/server.ts). */
 import { batch } from '@preact/signals';
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type { Action } from '../../../simulator/playground/index.js';
@@ -106,7 +103,7 @@ export class LiveSource implements Source {
     return (await this.api.json<{ text: string }>(`files/${node}/${path}`)).text;
   }
 
-  /** Reads the data files of all nodes, so that the playground can continue from them. */
+  /** Reads the data files of all nodes for a fork: a simulated cluster that continues from the real one's state. */
   async forkedNodes(status: ClusterStatus): Promise<readonly ForkedNode[]> {
     return Promise.all(
       status.members.map(async ({ node, name, status: nodeStatus, state }): Promise<ForkedNode> => {
@@ -115,18 +112,20 @@ export class LiveSource implements Source {
           const files = await this.#readDataFiles(node);
           return { node, name, files, wasLeader: wasLeader && files.length > 0 };
         }
-        // The supervisor can read the files of a stopped node. Without one, the playground starts without that node.
+        // Only `npm start` can read the files of a node that does not run. Elsewhere the fork gets no files for it.
         const files = state === 'silent' ? [] : await this.#readDataFiles(node).catch(() => []);
         return { node, name, files, down: true };
       }),
     );
   }
 
-  /** Retries if a snapshot has just replaced some of the listed files. */
+  /** Retries after any error, because a snapshot may have just replaced some of the listed files. */
   async #readDataFiles(node: number): Promise<ForkedNode['files']> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        const needed = (await this.files(node)).filter(isNeeded).slice(0, FORK_FILES_MAX);
+        const needed = (await this.files(node))
+          .filter(isNeededForRecovery)
+          .slice(0, FORK_FILES_MAX);
         return await Promise.all(
           needed.map(async ({ path }) => ({ path, text: await this.readFile(node, path) })),
         );
@@ -142,7 +141,6 @@ export class LiveSource implements Source {
   }
 }
 
-/** Whether recovery needs the file. */
-function isNeeded({ path }: DataFile): boolean {
+function isNeededForRecovery({ path }: DataFile): boolean {
   return /^(identity\.json|vote\.json|log\/[^/]+|data\/\d+\.jsonl)$/.test(path);
 }

@@ -24,12 +24,11 @@ export class LiveStream {
   readonly #watchdog = setInterval(() => this.#checkSilence(), WATCHDOG_INTERVAL_MS);
   #receivedAt = performance.now();
   #lastId = '';
-  /** The time of the newest status, ms. */
-  #atMs = 0;
+  #newestStatusMs = 0;
   /** The dashboard's time minus the proxy's time, ms. It changes when the proxy restarts. */
   #clockOffsetMs = 0;
   /** Events up to this time are already shown. They came from the proxy before its restart. */
-  #knownMs = -Infinity;
+  #shownUntilMs = -Infinity;
 
   constructor(api: ProxyApi, events: SourceEvents) {
     this.#api = api;
@@ -70,20 +69,21 @@ export class LiveStream {
   #receive(data: string, lastEventId: string): void {
     const { status, feed } = JSON.parse(data) as LiveEvent;
     const now = performance.now();
-    const parseEpoch = (id: string): string => id.split('.', 1)[0] ?? '';
-    if (this.#lastId !== '' && parseEpoch(lastEventId) !== parseEpoch(this.#lastId)) {
+    // An event id begins with a random id that changes with each start of the proxy.
+    const parseInstanceId = (id: string): string => id.split('.', 1)[0] ?? '';
+    if (this.#lastId !== '' && parseInstanceId(lastEventId) !== parseInstanceId(this.#lastId)) {
       // The proxy has restarted, and its clock began again. Continue the dashboard's time without a jump.
-      this.#knownMs = this.#atMs;
-      this.#clockOffsetMs = this.#atMs + now - this.#receivedAt - status.atMs;
+      this.#shownUntilMs = this.#newestStatusMs;
+      this.#clockOffsetMs = this.#newestStatusMs + now - this.#receivedAt - status.atMs;
     }
     this.#lastId = lastEventId;
     this.#receivedAt = now;
-    this.#atMs = status.atMs + this.#clockOffsetMs;
+    this.#newestStatusMs = status.atMs + this.#clockOffsetMs;
     this.#events.silence(null);
     // Nodes send old events again to a restarted proxy.
     const lines = feed.map((line) => ({ ...line, atMs: line.atMs + this.#clockOffsetMs }));
-    this.#events.lines(lines.filter(({ atMs }) => atMs > this.#knownMs));
-    this.#events.frame({ status: { ...status, atMs: this.#atMs } });
+    this.#events.lines(lines.filter(({ atMs }) => atMs > this.#shownUntilMs));
+    this.#events.frame({ status: { ...status, atMs: this.#newestStatusMs } });
   }
 
   #checkSilence(): void {

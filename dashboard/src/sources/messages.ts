@@ -1,6 +1,4 @@
-/**
- * The messages between the dashboard (playground-source.ts) and the web worker that runs the playground (worker.ts).
- */
+/** The messages between playground-source.ts and the web worker that runs the simulated cluster (worker.ts). */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Action, CallStatus, Moment, Start } from '../../../simulator/playground/index.js';
 import type { Query } from '../data/key-store.js';
@@ -24,19 +22,19 @@ export interface LessonStep {
   readonly began: LessonPosition;
   readonly ended: LessonPosition;
   readonly passed: boolean;
-  /** The statements of the step, and what was observed for each. */
+  /** The step's lines in the scenario. `description` is what was observed, and `held` whether it was as expected. */
   readonly statements: readonly {
     readonly text: string;
     readonly description: string;
     readonly held: boolean;
-    /** When it was observed. */
+    /** The position at which the statement ended. */
     readonly done: LessonPosition;
   }[];
 }
 
 export type ToWorker =
   | { readonly type: 'start'; readonly start: Start }
-  /** Replays the script in a shared link. */
+  /** Replays the script (the recorded actions) in a shared link. */
   | { readonly type: 'load'; readonly link: string }
   /** Sets the speed, in simulated ms per real ms. 0 pauses. */
   | { readonly type: 'play'; readonly speed: number }
@@ -48,10 +46,11 @@ export type ToWorker =
       readonly text: string;
       readonly ruleOff: boolean;
     }
-  /** Plays the lesson from `from` to `to`. Restarts it if `from` has passed. */
+  /** Plays the lesson from `from` to `to`. If the simulation is already past `from`, it starts again. */
   | { readonly type: 'play-to'; readonly from: LessonPosition; readonly to: LessonPosition }
   | { readonly type: 'request'; readonly id: number; readonly request: WorkerRequest };
 
+/** A frame is the status of the cluster at one moment. `lines` are the events since the previous frame. */
 export interface FrameMessage {
   readonly type: 'frame';
   readonly status: ClusterStatus;
@@ -69,7 +68,6 @@ export type FromWorker =
   /** All frames after this time are discarded. */
   | { readonly type: 'forked'; readonly atMs: number }
   | { readonly type: 'lesson'; readonly steps: readonly LessonStep[] }
-  /** The step of the lesson has ended. */
   | { readonly type: 'step-ended' }
   | { readonly type: 'error'; readonly text: string }
   | { readonly type: 'answer'; readonly id: number; readonly answer: unknown }

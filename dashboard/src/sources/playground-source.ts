@@ -22,6 +22,8 @@ import type {
 declare const WORKER_FILE: string;
 
 const REPLICA_KEYS_MAX = 100;
+/** With this id, the worker reads from the node with the highest applied index. */
+const MOST_APPLIED_NODE = 0;
 
 type PendingRequest = {
   readonly resolve: (answer: never) => void;
@@ -39,7 +41,7 @@ export class PlaygroundSource implements Playable {
   readonly kind = 'playground';
   readonly readOnly = null;
   readonly store: KeyStore = {
-    range: (query) => this.#request({ type: 'range', node: 0, query }),
+    range: (query) => this.#request({ type: 'range', node: MOST_APPLIED_NODE, query }),
     followDeletions: async (key, _revision, deleted) =>
       deleted(await this.#request({ type: 'deletions', key })),
   };
@@ -51,7 +53,7 @@ export class PlaygroundSource implements Playable {
   readonly #pending = new Map<number, PendingRequest>();
   #lastId = 0;
 
-  /** A link continues at the end of its script; a start begins a new cluster. */
+  /** `from` is the settings of a new cluster, a shared link whose recorded actions are replayed, or a lesson. */
   constructor(from: PlaygroundOrigin, events: SourceEvents) {
     this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
       this.#receive(data, events);

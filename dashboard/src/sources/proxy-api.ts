@@ -9,7 +9,7 @@ const LOGIN_KEY = 'relevo-login';
 const UNANSWERED = 'the proxy does not answer; try again when it is back';
 const UNKNOWN =
   'the connection to the proxy was lost, so it is unknown whether this was done; check when the proxy is back';
-/** etcd's texts for a missing login and for an old one. They have no status of their own. */
+/** The error texts for a missing or expired login. No status code identifies these errors. */
 const NO_LOGIN =
   /user name is empty|invalid auth token|revision (of auth store|in header) is old|needs the login/;
 
@@ -68,7 +68,7 @@ export class ProxyApi {
     return (await response.json().catch(explainFailure(request))) as Answer;
   }
 
-  /** Resolves when the response begins. A request that was refused for its login is sent once more, with a new one. */
+  /** Resolves when the response begins. If the login has expired, it logs in again and retries once. */
   async open(path: string, request: Request = {}): Promise<Response> {
     try {
       return await this.#send(path, request, this.login.peek());
@@ -90,6 +90,7 @@ export class ProxyApi {
   async logIn(name: string, password: string): Promise<void> {
     const response = await this.#send('v3/auth/authenticate', { body: { name, password } }, null);
     const { token } = (await response.json()) as { token: string };
+    // A renewal that ends after the logout must not store the login again.
     if (this.#hasLoggedOut) return;
     this.#password = password;
     this.login.value = { name, token };

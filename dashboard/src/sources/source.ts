@@ -1,6 +1,6 @@
 /**
- * A source is where the dashboard's data comes from: a running cluster, the playground or a recording. All three
- * implement the interface in this file, so the views need not know which one is open.
+ * A source is where the dashboard's data comes from: a running cluster, the playground (a simulated cluster) or a
+ * recording. All three implement the interface in this file, so the views need not know which one is open.
  */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type {
@@ -13,10 +13,13 @@ import type {
 import type { KeyStore, Pair } from '../data/key-store.js';
 import type { LessonPosition, LessonStep } from './messages.js';
 
+/** Node ids begin at 1. */
+export const NO_NODE = 0;
+
 /** The state of the cluster at one moment. */
 export interface Frame {
   readonly status: ClusterStatus;
-  /** The position in the playground's script. Other sources have none. */
+  /** The position in the playground's script (its recorded actions). Other sources have none. */
   readonly moment?: Moment;
 }
 
@@ -43,7 +46,7 @@ export interface DataFile {
   readonly bytes: number;
 }
 
-/** What a source reports to the dashboard. */
+/** What a source reports. A line is one event in the cluster, and a call is a user's request in the playground. */
 export interface SourceEvents {
   /** Each frame is newer than all before, except after `restarted`. */
   frame(frame: Frame): void;
@@ -84,7 +87,6 @@ export interface Playable extends Source {
   play(speed: number): void;
   /** Runs only the next event. */
   step(): void;
-  /** Plays the part of a lesson between two places. */
   playTo(from: LessonPosition, to: LessonPosition): void;
   /** Discards everything after this moment, and continues from there. */
   forkAt(moment: Moment): Promise<void>;

@@ -1,7 +1,6 @@
 /**
- * The web worker that runs the playground: the production replica, router and session in simulated time. A timer
- * advances the simulation and sends a frame (the cluster's status) to playground-source.ts. messages.ts has the
- * protocol.
+ * The web worker that runs the playground: the production code of a cluster, in simulated time. A timer advances the
+ * simulation and sends a frame (the cluster's status) to playground-source.ts. messages.ts has the protocol.
  */
 import { rulesOf } from '../../../simulator/mutants/rules.js';
 import {
@@ -13,7 +12,7 @@ import {
   type Moment,
   type Script,
 } from '../../../simulator/playground/index.js';
-import type { Query, RangeResult } from '../data/key-store.js';
+import { NO_LEASE, type Query, type RangeResult } from '../data/key-store.js';
 import { slowMotionFactor } from '../state/slow-motion.js';
 import { recordLesson } from './lesson.js';
 import type {
@@ -32,19 +31,22 @@ const FRAME_MS = 40;
 /** The playground skips longer pauses, for example while the tab was inactive. */
 const BEHIND_MS_MAX = 250;
 const STEP_MS_MIN = 0.01;
-/** How many frames of its past a loaded script gets, so that the user can go back. */
+/** Loading a script (the recorded actions of a run) produces this many frames, so that the user can go back. */
 const PAST_FRAMES = 300;
 const CALLS_MAX = 30;
+/** Differs from every real moment, so the next frame is always sent. */
 const NO_MOMENT: Moment = { events: -1, atMs: -1, actions: -1 };
 
 let playground: Playground | null = null;
+/** Replays the script of the open lesson. It is null outside a lesson. */
 let player: ScriptPlayer | null = null;
+/** Simulated ms per real ms. 0 pauses. */
 let speed = 0;
-let lastAt = performance.now();
+let lastTickAt = performance.now();
 // What the dashboard has already received, so that a frame contains only what is new.
 let sentMoment = NO_MOMENT;
 let sentLines = 0;
-let sentCalls = '';
+let sentCallsFingerprint = '';
 
 thread.onmessage = ({ data }: MessageEvent<ToWorker>) => {
   try {
@@ -56,8 +58,8 @@ thread.onmessage = ({ data }: MessageEvent<ToWorker>) => {
 
 setInterval(() => {
   const now = performance.now();
-  const elapsedMs = Math.min(now - lastAt, BEHIND_MS_MAX);
-  lastAt = now;
+  const elapsedMs = Math.min(now - lastTickAt, BEHIND_MS_MAX);
+  lastTickAt = now;
   if (playground === null || speed === 0) return;
   try {
     advanceRealTime(playground, elapsedMs);
@@ -68,14 +70,15 @@ setInterval(() => {
   postFrame();
 }, FRAME_MS);
 
-/** Advances by this much real time. */
-function advanceRealTime(world: Playground, ms: number): void {
+/** Advances by `ms` of real time. It goes event by event, because each event can change the slow-motion factor. */
+function advanceRealTime(cluster: Playground, ms: number): void {
   for (let left = ms * speed; left > 0;) {
-    const pace = slowMotionFactor(speed, world.travelMs);
-    const step = Math.min(left * pace, Math.max(STEP_MS_MIN, world.nextMs - world.atMs));
+    const pace = slowMotionFactor(speed, cluster.travelMs);
+    const step = Math.min(left * pace, Math.max(STEP_MS_MIN, cluster.nextMs - cluster.atMs));
     left -= step / pace;
-    if (player === null) world.advance(step);
-    else if (player.advance(world, step)) {
+    if (player === null) cluster.advance(step);
+    else if (player.advance(cluster, step)) {
+      // The player has reached the end of the lesson's step.
       speed = 0;
       postFrame();
       post({ type: 'step-ended' });
@@ -104,7 +107,7 @@ function handleMessage(message: ToWorker): void {
       return;
     case 'play':
       ({ speed } = message);
-      lastAt = performance.now();
+      lastTickAt = performance.now();
       return;
     case 'step':
       playground?.step();
@@ -115,7 +118,7 @@ function handleMessage(message: ToWorker): void {
   }
 }
 
-/** Plays the part of the lesson between two places. If `from` has passed, the lesson first runs again up to there. */
+/** Jumps to `from`, and lets the timer play until `to`. A simulation cannot run backwards, so it may restart. */
 function playTo(from: LessonPosition, to: LessonPosition): void {
   if (player === null || playground === null) return;
   const { atMs, actions } = playground.moment;
@@ -131,18 +134,18 @@ function playTo(from: LessonPosition, to: LessonPosition): void {
 }
 
 function load(script: Script): void {
-  const world = new Playground(script.start, rulesOf);
-  restart(world);
+  const cluster = new Playground(script.start, rulesOf);
+  restart(cluster);
   const past: FrameMessage[] = [];
   const replayer = new ScriptPlayer(script);
   replayer.end = { actions: script.actions.length, atMs: script.atMs };
   for (let i = 1; i < PAST_FRAMES; i += 1) {
-    replayer.advance(world, script.atMs / PAST_FRAMES);
+    replayer.advance(cluster, script.atMs / PAST_FRAMES);
     past.push(...takeFrame());
   }
   post({ type: 'past', frames: past });
-  for (const action of script.actions.slice(world.moment.actions)) world.redo(action);
-  world.goTo(script);
+  for (const action of script.actions.slice(cluster.moment.actions)) cluster.redo(action);
+  cluster.goTo(script);
   postFrame();
 }
 
@@ -151,7 +154,7 @@ function restart(next: Playground): void {
   player = null;
   sentLines = 0;
   sentMoment = NO_MOMENT;
-  sentCalls = '';
+  sentCallsFingerprint = '';
   post({ type: 'restarted' });
   postFrame();
 }
@@ -171,8 +174,8 @@ function takeFrame(): readonly FrameMessage[] {
   sentLines += lines.length;
   const latestCalls = playground.calls().slice(-CALLS_MAX);
   const fingerprint = latestCalls.map(({ call, outcome }) => `${call}${outcome}`).join();
-  const changed = fingerprint === sentCalls ? null : latestCalls;
-  sentCalls = fingerprint;
+  const changed = fingerprint === sentCallsFingerprint ? null : latestCalls;
+  sentCallsFingerprint = fingerprint;
   return [{ type: 'frame', status: playground.status(), moment, lines, calls: changed }];
 }
 
@@ -185,54 +188,54 @@ function answer(id: number, request: WorkerRequest): void {
   }
 }
 
-function handleRequest(world: Playground, request: WorkerRequest): unknown {
+function handleRequest(cluster: Playground, request: WorkerRequest): unknown {
   switch (request.type) {
     case 'action': {
       // The user's own action ends the lesson.
       player = null;
-      const result = world.applyAction(request.action);
+      const result = cluster.applyAction(request.action);
       postFrame();
       return result;
     }
     case 'range':
-      return readRange(world, request.node || findNewestNode(world), request.query);
+      return readRange(cluster, request.node || findMostAppliedNode(cluster), request.query);
     case 'deletions':
-      return world.deletions(findNewestNode(world), request.key);
+      return cluster.deletions(findMostAppliedNode(cluster), request.key);
     case 'files':
-      return world.files(request.node);
+      return cluster.files(request.node);
     case 'read-file':
-      return world.readFile(request.node, request.path);
+      return cluster.readFile(request.node, request.path);
     case 'fork':
-      fork(world, request.moment);
+      fork(cluster, request.moment);
       return null;
     case 'script':
-      return { script: world.script, link: encodeScript(world.script), hash: world.hash() };
+      return { script: cluster.script, link: encodeScript(cluster.script), hash: cluster.hash() };
   }
 }
 
-function readRange(world: Playground, node: number, query: Query): RangeResult | null {
+function readRange(cluster: Playground, node: number, query: Query): RangeResult | null {
   const { from, to, limit, revision = 0, withValues = false } = query;
+  // As in etcd's API, `\0` means "no bound", and revision 0 is the newest.
   const range = { key: from || '\0', end: to ?? '\0', limit, revision };
-  const found = world.range(node, { ...range, keysOnly: !withValues, countOnly: limit === 0 });
+  const found = cluster.range(node, { ...range, keysOnly: !withValues, countOnly: limit === 0 });
   if (found === null) return null;
-  const pairs = found.pairs.map((pair) => ({ ...pair, lease: '0' }));
+  const pairs = found.pairs.map((pair) => ({ ...pair, lease: NO_LEASE }));
   return { revision: found.revision, count: found.count, pairs };
 }
 
-/** Returns the node with the highest applied index. */
-function findNewestNode(world: Playground): number {
-  const [best] = world
+function findMostAppliedNode(cluster: Playground): number {
+  const [best] = cluster
     .status(0)
     .members.sort((a, b) => (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0));
   return best?.node ?? 0;
 }
 
-/** Restores the playground at this moment. The later history is discarded; the dashboard already has the earlier one. */
-function fork(world: Playground, moment: Moment): void {
-  playground = Playground.replay(scriptUntil(world.script, moment), rulesOf);
+/** Rewinds to `moment` by replaying the script up to it. The dashboard keeps its earlier frames. */
+function fork(cluster: Playground, moment: Moment): void {
+  playground = Playground.replay(scriptUntil(cluster.script, moment), rulesOf);
   player = null;
   sentLines = playground.feed().length;
-  sentCalls = '';
+  sentCallsFingerprint = '';
   post({ type: 'forked', atMs: moment.atMs });
   postFrame();
 }

@@ -1,6 +1,6 @@
 /**
- * Loads the catalogue of mutants for the Lessons view. A mutant is a deliberately wrong rule of the protocol. Its
- * counter-example is a stored trace (testing/mutants/kept) of a run in which a checker has found the bug.
+ * Loads the planted bugs for the Lessons view. A planted bug is a deliberately wrong rule of the protocol. Its trace
+ * (testing/mutants/kept) is the record of a run in which a checker has found the bug.
  */
 import { signal } from '@preact/signals';
 import { loadAsset } from './assets.js';
@@ -10,16 +10,16 @@ declare const BUGS_FILE: string;
 
 export interface PlantedBug {
   readonly name: string;
-  /** What the mutant does wrong. */
+  /** What the bug does wrong. */
   readonly what: string;
   readonly rule: string;
   readonly source: string;
   readonly foundBy: string;
-  /** The path of its counter-example. */
+  /** The path of the trace file. */
   readonly trace: string;
 }
 
-/** A counter-example, divided into steps. Each step has one or more lines. */
+/** `head` has the lines before the first step. Each step has one or more lines. */
 export interface Trace {
   readonly head: readonly string[];
   readonly steps: readonly (readonly string[])[];
@@ -30,7 +30,7 @@ export const currentTrace = signal<(Trace & { readonly bug: PlantedBug }) | null
 /** The selected step, from 0. */
 export const traceStep = signal(0);
 
-/** Each trace begins with the description of the mutant and an empty line. */
+/** Each trace begins with the description of the bug and an empty line. */
 const PREAMBLE_LINES = 6;
 /** The first line of a step: ` 3. node 1: ...`, `  1229.273 cy ...`, `--- vote.json, 97 bytes`, `broken: ...` */
 const STEP = /^ *\d+\. |^ *\d+\.\d{3} |^--- |^broken: /;

@@ -1,12 +1,12 @@
 /**
- * The clock for animations. A source sends only 10 to 25 frames a second, so this interpolates the time between two
- * frames. Timers and messages in flight then move smoothly.
+ * The clock for animations. Only 10 to 25 frames (statuses of the cluster) arrive per second, so this interpolates the
+ * time between two frames. Timers and messages in flight then move smoothly.
  */
 import { effect, signal } from '@preact/signals';
 import { replay } from './playback.js';
 import { cursor, frame, isPlaying } from './store.js';
 
-/** The clock moves to a new frame in as much time as passed between the last two frames, but in at most this time. */
+/** The move to a new frame takes as long as the gap between the last two frames. This is the limit of that gap. */
 const GAP_MS_MAX = 250;
 /** If a frame is further ahead than this, the clock jumps to it. */
 const JUMP_MS = 2_000;
@@ -32,8 +32,8 @@ export function startClock(): void {
     const now = performance.now();
     replay(Math.min(now - drawnAt, GAP_MS_MAX));
     drawnAt = now;
-    const share = Math.min(1, (now - receivedAt) / gapMs);
-    drawnMs.value = fromMs + (frameMs - fromMs) * share;
+    const fraction = Math.min(1, (now - receivedAt) / gapMs);
+    drawnMs.value = fromMs + (frameMs - fromMs) * fraction;
     requestAnimationFrame(draw);
   };
   requestAnimationFrame(draw);

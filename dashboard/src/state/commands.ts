@@ -10,7 +10,7 @@ import { errorMessage } from '../sources/messages.js';
 import { PlaygroundSource, type PlaygroundOrigin } from '../sources/playground-source.js';
 import { ProxyApi } from '../sources/proxy-api.js';
 import { encodeRecording, openRecording } from '../sources/recording-source.js';
-import type { ActionAnswer, Source, SourceEvents } from '../sources/source.js';
+import { NO_NODE, type ActionAnswer, type Source, type SourceEvents } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isStandalone } from './assets.js';
 import { compressLink } from './link.js';
@@ -59,7 +59,7 @@ const events: SourceEvents = {
     });
   },
   forked(atMs) {
-    timeline.cut(atMs);
+    timeline.truncate(atMs);
     goLive();
     version.value += 1;
   },
@@ -99,9 +99,10 @@ export function showStep(at: number): void {
 }
 
 export function openLesson(name: string, text: string, ruleOff: boolean): void {
+  // No step is current (-1) until the worker has run the lesson and reported its steps.
   lesson.value = { name, text, ruleOff, steps: [], at: -1 };
   hasStepEnded.value = false;
-  selected.value = 0;
+  selected.value = NO_NODE;
   openPlayground({ lesson: { name, text, ruleOff } });
   view.value = 'cluster';
 }
@@ -118,8 +119,8 @@ function switchSource(next: Source): void {
   syncSpeed();
 }
 
-/** Offers the running cluster, if there is one, while something else is open. */
-export function findLive(): void {
+/** Sets `hasLive` if a proxy answers, so that the header can offer its cluster. */
+export function detectLiveCluster(): void {
   if (isStandalone) return;
   void fetch('/api/about').then(
     ({ ok }) => (hasLive.value = ok),
@@ -154,7 +155,7 @@ export function showRecording(text: string): void {
   source.value?.close();
   switchSource(next);
   // Start at the first leader, because there is little to see before.
-  const firstLeaderMs = timeline.periods.find(({ leader }) => leader !== 0)?.fromMs;
+  const firstLeaderMs = timeline.periods.find(({ leader }) => leader !== NO_NODE)?.fromMs;
   seek(firstLeaderMs ?? timeline.frames[0]?.status.atMs ?? 0);
 }
 
@@ -207,9 +208,9 @@ function refuse(reason: string): ActionAnswer {
 
 /** Returns a link that reproduces the playground, and the hash of its state. Other sources give null. */
 export async function shareLink(): Promise<{ readonly url: string; readonly hash: string } | null> {
-  const world = playable();
-  if (world === null) return null;
-  const { link, hash } = await world.script();
+  const playground = playable();
+  if (playground === null) return null;
+  const { link, hash } = await playground.script();
   return { url: `${dashboardUrl()}#s=${await compressLink(link)}`, hash };
 }
 

@@ -24,6 +24,7 @@ export function checkConditions(conditions: SimulatedConditions): Warning | null
   }
   const roundTripMsMin = 2 * linkMs * (1 - jitter);
   const warn = (reason: Phrase): Warning => ({ isRefused: false, reason });
+  // The random election timeout is at most twice `electionMs`. No vote arrives in time if a round trip takes longer.
   if (roundTripMsMin > 2 * electionMs) {
     return warn(phrase('elections-impossible', { ms: roundTripMsMin.toFixed(0) }));
   }

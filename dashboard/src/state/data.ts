@@ -43,6 +43,7 @@ export const viewer = computed(
 );
 
 effect(() => {
+  // Reading `viewer` subscribes this effect to it. It is blank until a source is open.
   if (viewer.value.trim() === '') return;
   expansion.value = COLLAPSED;
   searchInput.value = '';

@@ -15,6 +15,7 @@ import { hasStepEnded, isDemo, lesson, showToast } from './store.js';
 const PAUSE_MS = 4_000;
 const FIRST_LESSON = 'leader-off';
 
+/** A lesson about a Raft rule begins with that rule turned off, to show what goes wrong. */
 const begin = ({ name, text, rule }: LessonSource): void => openLesson(name, text, rule !== null);
 
 export async function startDemo(): Promise<void> {
@@ -51,10 +52,9 @@ function advanceDemo(): void {
   if (next !== undefined) begin(next);
 }
 
-/** Opens a lesson that the user has written. `file` is the content of the file. */
-export function openLessonFile(name: string, file: string): void {
+export function openLessonFile(name: string, content: string): void {
   try {
-    begin(addLesson(name, file));
+    begin(addLesson(name, content));
   } catch (error) {
     showToast(errorMessage(error));
   }

@@ -1,5 +1,5 @@
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import { answersAt, statusAt } from './elections.js';
+import { voteRepliesAt, statusAt } from './elections.js';
 
 const [ADA, BOB, CY] = [1, 2, 3];
 
@@ -50,7 +50,7 @@ test('an election between two frames can be followed step by step', () => {
 });
 
 test('the newest answer of each voter to a candidate is shown for a while', () => {
-  expect(answersAt(lines, 130, 50)).toEqual([lines[2]]);
-  expect(answersAt(lines, 145, 50)).toEqual([lines[4]]);
-  expect(answersAt(lines, 500, 50)).toEqual([]);
+  expect(voteRepliesAt(lines, 130, 50)).toEqual([lines[2]]);
+  expect(voteRepliesAt(lines, 145, 50)).toEqual([lines[4]]);
+  expect(voteRepliesAt(lines, 500, 50)).toEqual([]);
 });

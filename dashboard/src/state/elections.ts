@@ -1,7 +1,6 @@
 /**
- * Reconstructs an election between two frames, so that the user can step through it. A frame is one status of the
- * cluster. A running cluster sends ten a second, and an election may take less than one. So this applies the role
- * changes and votes that the nodes have reported since the frame.
+ * Reconstructs an election, so that the user can step through it. A whole election may fit between two frames (statuses
+ * of the cluster). So this applies the reported role changes and votes to the earlier frame.
  */
 import type {
   ClusterStatus,
@@ -13,10 +12,7 @@ import type {
 export const isElectionLine = ({ role, vote }: FeedLine): boolean =>
   role !== undefined || vote !== undefined;
 
-/**
- * Returns the status at `atMs`, from the frame before that time and the `later` ones. Returns `status` itself if
- * nothing has happened.
- */
+/** Returns the status at `atMs`, from the frame before it and the `later` ones. If unchanged, it is `status` itself. */
 export function statusAt(
   status: ClusterStatus,
   later: readonly ClusterStatus[],
@@ -25,7 +21,7 @@ export function statusAt(
 ): ClusterStatus {
   const events = lines.filter((line) => isElectionLine(line) && line.atMs <= atMs);
   const members = status.members.map((member) =>
-    hasEnded(member, later, atMs)
+    isDownAt(member, later, atMs)
       ? { ...member, state: 'down' }
       : memberAt(member, status.atMs, events),
   );
@@ -33,8 +29,8 @@ export function statusAt(
   return isSame ? status : { ...status, members };
 }
 
-/** The proxy learns a moment later that a process has ended. The last report of the node says when it was. */
-function hasEnded(
+/** The proxy notices a stopped process late, so this looks at later frames. A node is down from its last report on. */
+function isDownAt(
   { node, state }: MemberStatus,
   later: readonly ClusterStatus[],
   atMs: number,
@@ -53,6 +49,7 @@ function memberAt(
 ): MemberStatus {
   const { status, seenMsAgo, state } = member;
   if (status === undefined || state !== 'up') return member;
+  // The node's report is `seenMsAgo` older than the frame.
   const since = events.filter(({ atMs }) => atMs > frameMs - seenMsAgo);
   const next = since.reduce(applyEvent, status);
   return next === status ? member : { ...member, status: next };
@@ -63,6 +60,7 @@ function applyEvent(status: NodeStatus, { node, role, vote }: FeedLine): NodeSta
   if (node === status.node && role !== undefined) {
     const isPreVote = role.role === 'pre-candidate';
     const isCampaigning = isPreVote || role.role === 'candidate';
+    // A new term clears the vote (0 means none).
     const votedFor = role.term > status.term ? 0 : status.votedFor;
     return {
       ...status,
@@ -82,7 +80,7 @@ function applyEvent(status: NodeStatus, { node, role, vote }: FeedLine): NodeSta
 }
 
 /** Returns the newest answer of each voter to a candidate of the newest term, within the last `windowMs`. */
-export function answersAt(
+export function voteRepliesAt(
   lines: readonly FeedLine[],
   atMs: number,
   windowMs: number,

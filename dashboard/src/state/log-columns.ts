@@ -1,6 +1,6 @@
 /**
- * Chooses which log entries the table of logs and the ring show. Each column is one index on all nodes. Entries that no
- * user wrote ("housekeeping") are folded into thin columns, so that they do not hide what happened to the data.
+ * Chooses which log entries the Cluster view shows. Each column is one index on all nodes. Entries that no user wrote
+ * ("housekeeping") are folded into thin columns, so that they do not hide what happened to the data.
  */
 import type { LogCell, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 
@@ -31,17 +31,20 @@ export function selectColumns(
   shown: number,
   folded: number,
 ): readonly Column[] {
-  const cells = new Map<number, boolean>();
+  const isFoldedByIndex = new Map<number, boolean>();
   for (const { status } of members) {
     for (const cell of status?.log ?? []) {
-      cells.set(cell.index, (cells.get(cell.index) ?? true) && isHousekeeping(cell));
+      isFoldedByIndex.set(
+        cell.index,
+        (isFoldedByIndex.get(cell.index) ?? true) && isHousekeeping(cell),
+      );
     }
   }
-  const newestFirst = [...cells.keys()].sort((a, b) => b - a);
+  const newestFirst = [...isFoldedByIndex.keys()].sort((a, b) => b - a);
   const columns: Column[] = [];
   const remaining = { shown, folded };
   for (const index of newestFirst) {
-    const isFolded = cells.get(index) === true;
+    const isFolded = isFoldedByIndex.get(index) === true;
     const kind = isFolded ? 'folded' : 'shown';
     if (remaining[kind] === 0) break;
     remaining[kind] -= 1;
@@ -57,7 +60,7 @@ export const cellsIn = (
 ): readonly LogCell[] =>
   members.flatMap((member) => columns.flatMap(({ index }) => findCell(member, index).cell ?? []));
 
-/** The cell of a node at an index, and what is known about it there. */
+/** A cell is the summary of one log entry in a node's status. */
 export interface CellState {
   readonly cell: LogCell | undefined;
   /** An `open` entry is not known to be committed. One that is `gone` is in the snapshot, or was not loaded. */

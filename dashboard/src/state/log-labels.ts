@@ -1,6 +1,6 @@
 /**
- * Makes labels of a few characters for the log entries in the table of logs and in the ring. Real keys are long and
- * much alike, so a label shows the part in which its key differs from the other visible keys.
+ * Makes labels of a few characters for the log entries (cells) in the Cluster view. Real keys are long and much alike,
+ * so a label shows the part in which its key differs from the other visible keys.
  */
 import type { LogCell } from '../../../proto/generated/relevo/v1/status.js';
 
@@ -26,19 +26,19 @@ export function createLabeller(
 const truncate = (text: string, lengthMax: number): string =>
   text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 
-/** Returns the part of the key that ends with the word in which it first differs from the most similar key. */
+/** Shortens a key, but keeps the word in which it first differs from the most similar other key. */
 function distinctPart(key: string, keys: readonly string[], lengthMax: number): string {
   if (key.length <= lengthMax) return key;
   const others = keys.filter((b) => b !== key);
-  const difference =
+  const differsAt =
     others.length === 0 ? key.length : Math.max(...others.map((b) => commonPrefixLength(key, b)));
-  const toSeparator = key.slice(difference).search(SEPARATOR);
-  const end = toSeparator < 0 ? key.length : difference + Math.max(1, toSeparator);
-  if (end - difference >= lengthMax) return truncate(key.slice(difference), lengthMax);
+  const toSeparator = key.slice(differsAt).search(SEPARATOR);
+  const end = toSeparator < 0 ? key.length : differsAt + Math.max(1, toSeparator);
+  if (end - differsAt >= lengthMax) return truncate(key.slice(differsAt), lengthMax);
   if (end < lengthMax) return truncate(key, lengthMax);
   const part = key.slice(end - lengthMax + 1, end);
-  // After a slash, the name is complete.
-  const slash = part.lastIndexOf('/', difference - (end - lengthMax + 1) - 1);
+  // If a slash precedes the difference and enough text follows it, start there. Such a name needs no ellipsis.
+  const slash = part.lastIndexOf('/', differsAt - (end - lengthMax + 1) - 1);
   return slash >= 0 && slash < part.length - NAME_LENGTH_MIN ? part.slice(slash + 1) : `…${part}`;
 }
 

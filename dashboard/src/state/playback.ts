@@ -1,7 +1,6 @@
 /**
- * Controls the time that the dashboard shows, for the time slider and the keyboard: play, pause, speed, and steps. The
- * cursor is the selected time in the past. A playground waits while the user looks at its past; a running cluster
- * continues.
+ * Controls the time that the dashboard shows: play, pause, speed, and steps. The cursor is the selected time in the
+ * past, or null for the newest frame (status of the cluster). The playground waits while the user looks at its past.
  */
 import type { Playable } from '../sources/source.js';
 import { t } from '../texts/translations.js';
@@ -30,10 +29,10 @@ export function playable(): Playable | null {
 
 /** Continues the playground from the selected time, and discards what came later. */
 export async function forkHere(): Promise<void> {
-  const world = playable();
+  const playground = playable();
   const here = frame.value;
-  if (world === null || here?.moment === undefined || cursor.value === null) return;
-  await world.forkAt(here.moment);
+  if (playground === null || here?.moment === undefined || cursor.value === null) return;
+  await playground.forkAt(here.moment);
   showToast(t('continuing from this moment'));
 }
 
@@ -45,6 +44,7 @@ export function syncSpeed(): void {
 /** Pauses or continues. In the past, playback continues until it reaches the newest frame. */
 export function togglePlay(): void {
   const [oldest, newest] = [timeline.frames[0], timeline.frames.at(-1)];
+  // A running cluster cannot pause, so the view stays at its newest frame instead.
   if (cursor.value === null && kind.value === 'live') seek(newest?.status.atMs ?? 0);
   else {
     if (cursor.value === null && kind.value === 'recording') seek(oldest?.status.atMs ?? 0);
@@ -53,7 +53,7 @@ export function togglePlay(): void {
   syncSpeed();
 }
 
-/** How long the fastest visible message takes, ms. */
+/** The travel time of the fastest message in flight, or Infinity. The nodes' regular state reports do not count. */
 function travelMs(): number {
   const { flights = [], atMs = 0 } = frame.value?.status ?? {};
   const inFlight = flights.filter(({ kind, dueMs }) => kind !== 'state' && dueMs > atMs);
@@ -85,10 +85,7 @@ export function goLive(): void {
   syncSpeed();
 }
 
-/**
- * Moves by frames, and by the events of elections between them. After the newest frame, the dashboard follows the
- * source again.
- */
+/** Moves by frames and election events. Past the newest frame, it goes live or runs the playground's next event. */
 export function shiftCursor(by: number): void {
   const all = timeline.moments();
   const at = cursor.value ?? Infinity;

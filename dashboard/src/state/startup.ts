@@ -3,7 +3,7 @@
  * to a server. That part may contain a shared playground, a lesson, or the dashboard's token.
  */
 import { isStandalone } from './assets.js';
-import { findLive, openLive, openPlayground } from './commands.js';
+import { detectLiveCluster, openLive, openPlayground } from './commands.js';
 import { openLessonLink, startDemo } from './demo.js';
 import { decompressLink } from './link.js';
 import { syncSpeed } from './playback.js';
@@ -22,11 +22,12 @@ export async function openFromUrl(): Promise<void> {
     else if (!(await openLive())) openPlayground({ start: STANDARD_START });
     return;
   }
-  findLive();
+  detectLiveCluster();
   if (lesson !== null) {
     await openLessonLink(lesson);
     return;
   }
+  // If the link is damaged, the error text takes its place. The worker then reports an invalid link.
   openPlayground({ link: await decompressLink(script ?? '').catch(String) });
   isPlaying.value = false;
   syncSpeed();

@@ -7,7 +7,7 @@ import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { CallStatus, Start } from '../../../simulator/playground/index.js';
 import { LiveSource } from '../sources/live-source.js';
 import type { LessonStep } from '../sources/messages.js';
-import type { Frame, Source } from '../sources/source.js';
+import { NO_NODE, type Frame, type Source } from '../sources/source.js';
 import { statusAt } from './elections.js';
 import { Timeline } from './timeline.js';
 import { markUnknown } from './unknown-status.js';
@@ -19,7 +19,7 @@ export const SPEEDS = [0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5] as const;
 export const PLAYGROUND_SPEED = 0.5;
 export const STANDARD_START: Start = { seed: 7, nodes: 3 };
 
-/** In this many frames, the proxy has learned that a process has ended. */
+/** How many frames `statusAt` looks ahead, because the proxy notices a stopped process late. */
 const FRAMES_LATER = 5;
 
 export const timeline = new Timeline();
@@ -36,8 +36,8 @@ export const sourceError = signal<string | null>(null);
 export const silentMs = signal<number | null>(null);
 export const toast = signal<string | null>(null);
 export const view = signal<View>('cluster');
-/** The id of the selected node, or 0. */
-export const selected = signal<number>(0);
+/** The id of the selected node. */
+export const selected = signal<number>(NO_NODE);
 export const calls = signal<readonly CallStatus[]>([]);
 export const isHelpOpen = signal(false);
 /** Presentation mode: shows fewer and larger elements, for a lecture hall. */
@@ -56,7 +56,6 @@ export interface OpenLesson {
 }
 
 export const lesson = signal<OpenLesson | null>(null);
-/** The played step of the lesson has come to its end. */
 export const hasStepEnded = signal(false);
 /** The lessons play one after another, until the user does something. */
 export const isDemo = signal(false);
@@ -99,7 +98,7 @@ export const frame = computed<Frame | null>(() => {
   return isDisconnected.value ? { ...newest, status: markUnknown(newest.status) } : newest;
 });
 
-/** The members of an etcd cluster report less than nodes of Relevo. The views leave out what is unknown. */
+/** Whether the proxy's backend is etcd. Its members report less, so the views leave out what is unknown. */
 export const isOverEtcd = computed(() => {
   const current = source.value;
   return (current instanceof LiveSource ? current.about : frame.value?.status)?.overEtcd === true;
@@ -110,7 +109,7 @@ export const seesCluster = computed(
   () => !(source.value instanceof LiveSource) || source.value.about.seesCluster,
 );
 
-/** The lines up to the selected time. */
+/** The events up to the selected time. */
 export const visibleLines = computed<readonly FeedLine[]>(() => {
   const at = cursor.value;
   return at === null ? lines.value : lines.value.filter(({ atMs }) => atMs <= at);
@@ -128,7 +127,6 @@ export function nodeName(node: number): string {
 const TOAST_MS = 6_000;
 let toastTimer: ReturnType<typeof setTimeout> | undefined;
 
-/** Shows a short message for a few seconds. */
 export function showToast(text: string): void {
   toast.value = text;
   clearTimeout(toastTimer);

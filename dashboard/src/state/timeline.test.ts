@@ -47,7 +47,7 @@ test('a new history keeps the frames before it, and discards the later ones', ()
   const timeline = timelineOf(frameAt(0), frameAt(10), frameAt(20), frameAt(30));
   const line = (atMs: number) => ({ atMs, node: 0, kind: 'action', text: String(atMs) });
   timeline.addLines([line(5), line(20), line(25)]);
-  timeline.cut(20);
+  timeline.truncate(20);
   timeline.add(frameAt(20));
   expect(times(timeline)).toEqual([0, 10, 20]);
   expect(timeline.marks().map(({ text }) => text)).toEqual(['5', '20']);

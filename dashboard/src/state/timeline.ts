@@ -82,8 +82,8 @@ export class Timeline {
     );
   }
 
-  /** Discards everything after this time. */
-  cut(atMs: number): void {
+  /** Discards everything after `atMs`, and also the frame and the period that begin exactly then. */
+  truncate(atMs: number): void {
     this.frames = this.frames.filter(({ status }) => status.atMs < atMs);
     this.lines = this.lines.filter((line) => line.atMs <= atMs);
     this.periods = this.periods.filter(({ fromMs }) => fromMs < atMs);

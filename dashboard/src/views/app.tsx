@@ -1,6 +1,6 @@
 /**
  * The root component of the dashboard. It arranges the header, the banners, the selected view and the time slider.
- * Presentation mode has a simpler layout, and in front of etcd the parts that etcd does not report are left out.
+ * Presentation mode has a simpler layout. If the backend is etcd, the parts that etcd does not report are left out.
  */
 import { useEffect } from 'preact/hooks';
 import {
@@ -17,7 +17,7 @@ import { Feed, NewestEvents } from './cluster/feed.js';
 import { Legend } from './cluster/legend.js';
 import { Links } from './cluster/links.js';
 import { Logs } from './cluster/logs.js';
-import { StateTable } from './cluster/node-table.js';
+import { NodeTable } from './cluster/node-table.js';
 import { FailoverOverview, hasAdaptiveTimeouts, Overview } from './cluster/overview.js';
 import { Ring } from './cluster/ring/ring.js';
 import { DataView } from './data/index.js';
@@ -51,7 +51,7 @@ export function App() {
   );
 }
 
-/** A lesson needs the room of the overview. It shows the timeouts only if it is about them. */
+/** During a lesson the overview is hidden to save space. Only a lesson about timeouts shows the failover tiles. */
 const isAboutTimeouts = (): boolean => lesson.value !== null && hasAdaptiveTimeouts();
 
 function renderView() {
@@ -79,7 +79,7 @@ function renderView() {
           </section>
           <section class="tables" aria-label={t('state')}>
             {isAboutTimeouts() && <FailoverOverview />}
-            <StateTable />
+            <NodeTable />
             {hasDetails && (
               <div class="beside">
                 <Logs />

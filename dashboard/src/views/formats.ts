@@ -37,7 +37,7 @@ export const formatKeyCount = (count: number): string =>
  * proxy's clock and in the browser's time zone. For the playground it is the time since its start, such as `1:02.34`.
  */
 export function formatTime(ms: number, digits: 0 | 2 = 2): string {
-  // The oldest frame changes least often, so the texts do not flicker.
+  // Only a running cluster has `clockMs`. The oldest status gives a stable offset, so the texts do not flicker.
   const { clockMs, atMs = 0 } = frames.peek()[0]?.status ?? {};
   const time = clockMs === undefined ? Math.max(0, ms) : clockMs - atMs + ms;
   const fraction =

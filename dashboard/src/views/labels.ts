@@ -32,10 +32,10 @@ export const roleIcon = (role: DisplayRole): string => ICONS[role];
 
 export const TERM_COLOURS = 6;
 
-/** A term always has the same colour. None of them is a colour of a state: green, amber or red. */
+/** Each Raft term has a fixed colour. Green, amber and red are not used, because they show health. */
 export const termClass = (term: number): string => `term-${term % TERM_COLOURS}`;
 
-/** The name for the user of each type of Raft message. */
+/** The display name of each type of Raft message. */
 export const MESSAGE_NAMES: Readonly<Record<string, Text>> = {
   'append-request': 'entries',
   'append-reply': 'acknowledgement',

@@ -1,6 +1,6 @@
 /**
- * The panel of the Cluster view in which the user changes the cluster: it has the form for requests, and the buttons that stop nodes,
- * inject faults and change the members. Actions that real processes cannot do appear only in the playground.
+ * The panel of the Cluster view in which the user sends requests, stops nodes, injects faults and changes the members.
+ * Actions that real processes cannot do appear only in the playground (the simulated cluster).
  */
 import type { MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
 import type { Action } from '../../../../simulator/playground/index.js';
@@ -49,6 +49,7 @@ function Hint() {
   );
 }
 
+/** `title` is the tooltip. It begins with the keyboard shortcut, if there is one. */
 type Button = readonly [label: Text, action: Action, title?: Text];
 
 function NodeActions({ member }: { member: MemberStatus }) {

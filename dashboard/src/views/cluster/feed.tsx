@@ -6,6 +6,7 @@ import { computed, signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';
 import { named } from '../../../../simulator/playground/index.js';
+import { NO_NODE } from '../../sources/source.js';
 import { isElectionLine } from '../../state/elections.js';
 import { seek } from '../../state/playback.js';
 import { names, nodeName, visibleLines } from '../../state/store.js';
@@ -76,7 +77,7 @@ function Event({ line }: { line: FeedLine }) {
   const { node } = line;
   return (
     <>
-      {node !== 0 && <b>{allNames.value.get(node) ?? nodeName(node)} </b>}
+      {node !== NO_NODE && <b>{allNames.value.get(node) ?? nodeName(node)} </b>}
       {named(formatEvent(line), allNames.value)}
     </>
   );
@@ -111,7 +112,7 @@ function Announcer() {
     const timer = setTimeout(() => {
       spokenAt.current = performance.now();
       setText(
-        `${newest.node === 0 ? '' : nodeName(newest.node)} ${named(formatEvent(newest), names.value)}`,
+        `${newest.node === NO_NODE ? '' : nodeName(newest.node)} ${named(formatEvent(newest), names.value)}`,
       );
     }, wait);
     return () => clearTimeout(timer);

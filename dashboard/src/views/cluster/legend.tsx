@@ -1,7 +1,4 @@
-/**
- * The legend below the ring, which explains its symbols and colours. In front of etcd it is shorter, because etcd
- * reports no timers, messages or log entries.
- */
+/** The legend of the cluster's picture. An etcd backend reports no timers, messages or entries, so they are omitted. */
 import { isOverEtcd } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { roleIcon } from '../labels.js';

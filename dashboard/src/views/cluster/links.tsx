@@ -8,7 +8,7 @@ import { applyAction } from '../../state/commands.js';
 import { frame, frames, source } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 
-/** A link counts as used if it had traffic in this many frames. Heartbeats are less frequent than frames. */
+/** A link is in use if it had traffic in this many frames (statuses). One frame could fall between two heartbeats. */
 const RECENT_FRAMES = 15;
 
 const STATES = {
@@ -81,7 +81,7 @@ function Direction({
 }) {
   if (link === undefined) return null;
   const state = linkState(link);
-  const [sign, description] = STATES[state];
+  const [symbol, description] = STATES[state];
   const isReadOnly = source.value?.readOnly !== null;
   const change = link.cut ? 'mend' : 'cut';
   const hint = link.cut ? t('(click: restore it)') : t('(click: cut it)');
@@ -97,7 +97,7 @@ function Direction({
       title={label}
       onClick={() => void applyAction({ type: change, from: link.from, to: link.to })}
     >
-      {sign}
+      {symbol}
     </button>
   );
 }

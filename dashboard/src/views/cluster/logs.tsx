@@ -1,7 +1,6 @@
 /**
- * The table of logs in the Cluster view. It has a row for each node and a column for each index, so that the user sees
- * where logs differ. A committed entry is filled, an uncommitted one outlined, and a missing one dashed. Entries that
- * no user wrote are thin.
+ * The table of logs has a row for each node and a column for each index, so that the user sees where logs differ. A
+ * committed entry is filled, an uncommitted one outlined, and a missing one dashed. Internal entries are thin (folded).
  */
 import type { LogCell, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
 import { cellsIn, findCell, selectColumns, type Column } from '../../state/log-columns.js';
@@ -12,8 +11,8 @@ import { displayRole, termClass } from '../labels.js';
 import { useWidth } from '../widgets/hooks.js';
 
 const COLUMNS_MAX = 24;
-const CHARACTERS = 10;
-/** Widths in px, as in the style sheet: a character, a thin cell, and what a cell and a row need besides. */
+const LABEL_LENGTH_MAX = 10;
+/** Widths in px, as in the style sheet: a character, a folded cell, a cell's padding, and a row's fixed columns. */
 const SIZES = { character: 7.3, folded: 10, cell: 15, row: 150 } as const;
 /** A lecture hall needs larger letters. */
 const PRESENTATION_SIZES = { character: 9.7, folded: 10, cell: 17, row: 165 } as const;
@@ -22,7 +21,7 @@ const PRESENTATION_SIZES = { character: 9.7, folded: 10, cell: 17, row: 165 } as
 function fitColumns(members: readonly MemberStatus[], width: number) {
   const sizes = isPresenting.value ? PRESENTATION_SIZES : SIZES;
   const all = selectColumns(members, COLUMNS_MAX, COLUMNS_MAX);
-  const toLabel = createLabeller(cellsIn(members, all), CHARACTERS);
+  const toLabel = createLabeller(cellsIn(members, all), LABEL_LENGTH_MAX);
   const columns: Column[] = [];
   let freeWidth = width - sizes.row;
   for (const column of all.toReversed()) {
@@ -115,11 +114,11 @@ function Cell({
     );
   }
   const differs = divergesAt !== null && index >= divergesAt ? 'differs' : '';
-  const durable = index > (member.status?.durableIndex ?? 0) ? 'unsynced' : '';
+  const unsynced = index > (member.status?.durableIndex ?? 0) ? 'unsynced' : '';
   const title = describeEntry(cell, state === 'committed');
   return (
     <td
-      class={`entry ${state} ${termClass(cell.term)} ${differs} ${durable} ${folded}`}
+      class={`entry ${state} ${termClass(cell.term)} ${differs} ${unsynced} ${folded}`}
       title={title}
       {...(isFolded && { 'aria-label': title })}
     >

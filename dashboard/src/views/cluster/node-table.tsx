@@ -1,6 +1,6 @@
 /**
  * The table of nodes in the Cluster view: the role, term, vote, indexes and timers of each. It has the exact numbers
- * behind the ring, and screen readers use it instead of that picture.
+ * behind the picture of the cluster, and screen readers use it instead of that picture.
  */
 import type { ComponentChild } from 'preact';
 import type {
@@ -8,11 +8,12 @@ import type {
   NodeStatus,
   TimerStatus,
 } from '../../../../proto/generated/relevo/v1/status.js';
+import { NO_NODE } from '../../sources/source.js';
 import { frame, isDisconnected, isOverEtcd, kind, nodeName, selected } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
 import { displayRole, roleIcon, termClass } from '../labels.js';
-import { isSteady, leftMs } from './timers.js';
+import { hidesCountdown, leftMs } from './timers.js';
 
 interface Column {
   readonly name: Text;
@@ -32,7 +33,7 @@ const COLUMNS: readonly Column[] = [
   {
     name: 'voted for',
     class: 'detail',
-    cell: ({ votedFor }) => (votedFor === 0 ? '–' : nodeName(votedFor)),
+    cell: ({ votedFor }) => (votedFor === NO_NODE ? '–' : nodeName(votedFor)),
   },
   { name: 'votes', class: 'detail', cell: (_status, member) => formatVotes(member) },
   { name: 'log', cell: ({ lastIndex }) => lastIndex },
@@ -51,7 +52,7 @@ const COLUMNS: readonly Column[] = [
 const columns = (): readonly Column[] =>
   COLUMNS.filter(({ inEtcd }) => inEtcd ?? !isOverEtcd.value);
 
-export function StateTable() {
+export function NodeTable() {
   const current = frame.value;
   if (current === null) return null;
   return (
@@ -62,8 +63,8 @@ export function StateTable() {
           <tr>
             <th scope="col">{t('node')}</th>
             <th scope="col">{t('role')}</th>
-            {columns().map(({ name, class: kind }) => (
-              <th key={name} scope="col" class={kind}>
+            {columns().map(({ name, class: className }) => (
+              <th key={name} scope="col" class={className}>
                 {t(name)}
               </th>
             ))}
@@ -97,7 +98,7 @@ function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
   return (
     <tr
       class={`${role} ${isSelected ? 'selected' : ''}`}
-      onClick={() => (selected.value = isSelected ? 0 : node)}
+      onClick={() => (selected.value = isSelected ? NO_NODE : node)}
     >
       <th scope="row">
         <b>{name}</b> <small>{member.address}</small>
@@ -148,7 +149,7 @@ function Timers({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const formatTimer = (timer: TimerStatus): string => {
     const name = t(TIMER_NAMES.find((each) => each === timer.name) ?? 'timer');
     const values = { name, time: formatMs(timer.spanMs) };
-    if (isSteady(timer))
+    if (hidesCountdown(timer))
       return t(timer.name === 'heartbeat' ? '{name} every {time}' : '{name} after {time}', values);
     const left = leftMs(timer, member, atMs);
     return `${name} ${left === null ? '?' : formatMs(Math.ceil(left / TIMER_STEP_MS) * TIMER_STEP_MS)}`;

@@ -12,7 +12,7 @@ import { frame, nodeName } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { formatBytes, formatKeyCount, formatMs, formatTime } from '../formats.js';
 
-/** From this part of the quota on, the size is a warning. */
+/** The size tile warns when the data reaches this fraction of the quota. */
 const NEARLY_FULL = 0.8;
 
 const CAUSES: Readonly<Record<string, Text>> = {
@@ -23,6 +23,7 @@ const CAUSES: Readonly<Record<string, Text>> = {
 
 export type Tone = '' | 'good' | 'warning' | 'bad';
 
+/** `fixedMsMin` is 0 if a node has no fixed election timeout, and adapts it to the network instead. */
 export const hasAdaptiveTimeouts = (): boolean =>
   frame.value?.status.members.some(({ status }) => status?.timeout?.fixedMsMin === 0) ?? false;
 
@@ -78,6 +79,7 @@ export function summariseHealth(status: ClusterStatus): {
   meaning: string;
 } {
   const { health, members, conditions } = status;
+  // Only a simulated cluster has `conditions`.
   if (conditions !== undefined) {
     const up = members.filter(({ state }) => state === 'up').length;
     const degraded = 2 * up > members.length ? 'warning' : 'bad';
@@ -114,17 +116,17 @@ function SizeTile({ status }: { status: ClusterStatus }) {
   const count = member?.status?.store?.keys;
   const keys = count === undefined ? '' : formatKeyCount(count);
   if (dataBytes === undefined) return <Tile title={t('Size')} value={keys || '–'} />;
-  const share = quotaBytes === 0 ? 0 : dataBytes / quotaBytes;
-  const belowQuota = share >= NEARLY_FULL ? 'warning' : '';
+  const usage = quotaBytes === 0 ? 0 : dataBytes / quotaBytes;
+  const belowQuota = usage >= NEARLY_FULL ? 'warning' : '';
   const quota =
     quotaBytes === 0
       ? t('quota unknown')
       : t('{percent} % of {quota}', {
-          percent: Math.round(100 * share),
+          percent: Math.round(100 * usage),
           quota: formatBytes(quotaBytes),
         });
   return (
-    <Tile title={t('Size')} value={formatBytes(dataBytes)} tone={share >= 1 ? 'bad' : belowQuota}>
+    <Tile title={t('Size')} value={formatBytes(dataBytes)} tone={usage >= 1 ? 'bad' : belowQuota}>
       {quotaBytes > 0 && (
         <progress max={quotaBytes} value={dataBytes} aria-label={t('used part of the quota')} />
       )}
@@ -196,7 +198,7 @@ function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
       </Tile>
     );
   }
-  // One pause of the leader counts at each follower.
+  // Every follower counts the same pause of the leader, so take the maximum and not the sum.
   const wrong = Math.max(...timeouts.map(({ wrongSuspicions }) => wrongSuspicions));
   const reasons = {
     heartbeat: formatMs(heartbeatMs),

@@ -20,7 +20,7 @@ export function KeyForm({ via }: { via: 'proxy' | number }) {
   const [value, setValue] = useState('1');
   const [answer, setAnswer] = useState('');
   const lastRequest = useRef(0);
-  // A direct write opens no session: that would be an entry of its own, which an isolated leader cannot commit.
+  // `once` writes without a session. Opening one needs a log entry, which an isolated leader could not commit.
   const once = via !== 'proxy';
   const run = async (action: Action): Promise<void> => {
     lastRequest.current += 1;
@@ -94,7 +94,6 @@ function describeResult(type: Action['type'], { value, revision, succeeded }: Re
   return type === 'delete' ? t('no such key') : t('not written: the key has another value');
 }
 
-/** The latest requests in the playground, newest first. */
 export function Calls() {
   const latest = calls.value.slice(-CALLS_LISTED).reverse();
   if (kind.value !== 'playground' || latest.length === 0) return null;

@@ -20,9 +20,9 @@ export function leftMs(
 }
 
 /**
- * In a running cluster, heartbeats are about as frequent as frames. Their remaining time would look random, so the
- * dashboard shows only the interval. The same holds for the short wait for the next heartbeat.
+ * In a running cluster, each heartbeat restarts these timers, about as often as a status arrives. Their remaining time
+ * would look random, so the dashboard shows only their full duration.
  */
-export function isSteady({ name }: TimerStatus): boolean {
+export function hidesCountdown({ name }: TimerStatus): boolean {
   return (name === 'heartbeat' || name === 'suspicion') && kind.value !== 'playground';
 }

@@ -11,7 +11,7 @@ import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
 import { Dialog } from '../widgets/dialog.js';
-import { usePolled } from '../widgets/hooks.js';
+import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { ErrorNotice } from './login.js';
 
 interface Props {
@@ -34,11 +34,11 @@ export function DeleteKey({ etcd, original, onClose }: Props & { original: Pair 
 
 export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes }) {
   const changes = changesMade.value;
-  // The count is not refreshed until the user has tried to delete, so that it cannot change just before the click.
+  // The count is not polled, so that it cannot change just before the click. Each attempt to delete reloads it.
   const counting = usePolled(
     async () => ({ ...(await etcd.count(prefix)), changes }),
     [changes],
-    Infinity,
+    NO_REFRESH,
   );
   const { count = null, revision = 0 } = counting.value ?? {};
   const { run, error, isRunning } = useDeletion(
@@ -85,6 +85,7 @@ interface ConfirmationProps {
   /** The number of keys, or null while they are being counted. */
   readonly count: number | null;
   readonly error: unknown;
+  /** Null disables the button. */
   readonly onDelete: (() => void) | null;
   readonly onClose: () => void;
 }

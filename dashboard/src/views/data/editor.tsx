@@ -51,8 +51,8 @@ interface Draft {
 export function guardDraft(): void {
   const confirmDiscard = (event: MouseEvent): void => {
     const target = event.target instanceof Element ? event.target : null;
-    const leaves = target?.closest('header button, .tabs button, .tree-row.key button') ?? null;
-    if (hasDraft.value && leaves !== null && !confirm(t('Discard your changes?')))
+    const exitButton = target?.closest('header button, .tabs button, .tree-row.key button') ?? null;
+    if (hasDraft.value && exitButton !== null && !confirm(t('Discard your changes?')))
       event.stopPropagation();
   };
   addEventListener('click', confirmDiscard, { capture: true });
@@ -72,6 +72,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
     hasDraft.value = value !== (original?.value ?? '');
     return () => void (hasDraft.value = false);
   }, [value]);
+  // While saving, the new revision may come from this very write, so it is not a conflict.
   const isOutdated =
     original !== null && current?.modRevision !== original.modRevision && !isSaving;
   const save = async (expected: Pair | null): Promise<void> => {

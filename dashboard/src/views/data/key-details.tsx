@@ -6,10 +6,10 @@ import { useEffect, useState } from 'preact/hooks';
 import { formatShortKey, TITLE_KEY_BYTES, type Bytes } from '../../data/bytes.js';
 import { hexId, type Etcd } from '../../data/etcd.js';
 import { readHistory, type History, type Version } from '../../data/history.js';
-import { readLatest, singleKey, type KeyStore, type Pair } from '../../data/key-store.js';
+import { NO_LEASE, readLatest, singleKey, type KeyStore, type Pair } from '../../data/key-store.js';
 import { changesMade, live, showKey, writer } from '../../state/data.js';
 import { t } from '../../texts/translations.js';
-import { usePolled } from '../widgets/hooks.js';
+import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
 import { DeleteKey } from './deletion.js';
 import { Editor } from './editor.js';
@@ -18,6 +18,7 @@ import { ErrorNotice } from './login.js';
 import { Value } from './value.js';
 
 const VERSIONS_AT_ONCE = 10;
+const FIRST_REVISION = 1;
 
 interface Props {
   readonly store: KeyStore;
@@ -141,7 +142,7 @@ function Metadata({ pair, etcd }: { pair: Pair; etcd: Etcd | undefined }) {
           <dd>{value}</dd>
         </div>
       ))}
-      {pair.lease !== '0' && etcd && (
+      {pair.lease !== NO_LEASE && etcd && (
         <div>
           <dt>{t('lease {id}', { id: hexId(pair.lease) })}</dt>
           <dd>
@@ -165,7 +166,7 @@ function OldValue({
     revision: version.seenAt,
     withValues: true,
   } as const;
-  const { value: found, error } = usePolled(() => store.range(query), [store], Infinity);
+  const { value: found, error } = usePolled(() => store.range(query), [store], NO_REFRESH);
   const value = found?.pairs[0]?.value;
   return (
     <>
@@ -197,13 +198,13 @@ function Versions({ store, name, current, chosen, onChoose }: VersionsProps) {
   const deletions = useDeletions(
     store,
     name,
-    searchesDeletions ? 1 : current.deletedAfter,
+    searchesDeletions ? FIRST_REVISION : current.deletedAfter,
     current,
   );
   const { value: history, error } = usePolled<History>(
     () => readHistory(store, name, { revision: current.revision, versionsMax, deletions }),
     [current, versionsMax, deletions],
-    Infinity,
+    NO_REFRESH,
   );
   const selectedRevision = chosen?.modRevision ?? current.pair?.modRevision;
   return (
@@ -252,10 +253,7 @@ function describeChange({ pair }: Version): string {
   return pair.version === 1 ? t('created') : t('changed');
 }
 
-/**
- * Watches the key's deletions from the revision `from`, unless that is null. The cluster reads the history of all keys
- * for this, so it is done only on demand.
- */
+/** Watches the key's deletions from revision `from`. Null turns this off, because it scans the history of all keys. */
 function useDeletions(
   store: KeyStore,
   key: Bytes,
@@ -268,7 +266,7 @@ function useDeletions(
     const end = new AbortController();
     const add = (more: readonly number[]): void =>
       setDeletions((known) => [...new Set([...known, ...more])]);
-    // The proxy ends a silent watch. Other errors also hit the requests for the key, which show them.
+    // Errors are ignored: the proxy ends an idle watch, and the polling of the key shows any other failure.
     store.followDeletions(key, from, add, end.signal).catch(() => undefined);
     return () => end.abort();
   }, [from, pair?.createRevision]);

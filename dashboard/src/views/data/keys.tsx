@@ -4,7 +4,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import { formatShortKey, parseKey, type Bytes } from '../../data/bytes.js';
-import type { KeyStore, Pair } from '../../data/key-store.js';
+import { NO_LEASE, type KeyStore, type Pair } from '../../data/key-store.js';
 import { readRows, type Row, type Rows } from '../../data/rows.js';
 import { NEW_SEARCH, searchKeys } from '../../data/tree.js';
 import {
@@ -224,7 +224,7 @@ function KeyRow({ pair, name, style = {} }: { pair: Pair; name: string; style?: 
         onClick={() => showKey(pair.key)}
       >
         <bdi>{name}</bdi>
-        {pair.lease !== '0' && (
+        {pair.lease !== NO_LEASE && (
           <span class="count" title={t('has a lease')}>
             <Icon name="clock" />
           </span>
@@ -275,20 +275,21 @@ function Search({ store, searchText }: { store: KeyStore; searchText: string }) 
   const [start, setStart] = useState(NEW_SEARCH);
   const [{ search, isRunning }, setState] = useState({ search: start, isRunning: true });
   const [error, setError] = useState<unknown>(null);
+  // The copy is a new object, so the effect below runs again, and the search restarts after each write.
   useEffect(() => setStart({ ...NEW_SEARCH }), [changesMade.value]);
   useEffect(() => {
-    const end = new AbortController();
+    const controller = new AbortController();
     const run = async (): Promise<void> => {
       for await (const next of searchKeys(store, searchText, start)) {
-        if (end.signal.aborted) return;
+        if (controller.signal.aborted) return;
         setState({ search: next, isRunning: true });
       }
     };
     setError(null);
     void run()
       .catch(setError)
-      .then(() => end.signal.aborted || setState((last) => ({ ...last, isRunning: false })));
-    return () => end.abort();
+      .then(() => controller.signal.aborted || setState((last) => ({ ...last, isRunning: false })));
+    return () => controller.abort();
   }, [start]);
   const { matches, searched: read, left } = search;
   const values = { found: matches.length, read, all: read + left };

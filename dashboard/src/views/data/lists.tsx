@@ -9,7 +9,7 @@ import { hexId, type Etcd, type Permission } from '../../data/etcd.js';
 import { showKey } from '../../state/data.js';
 import { formatNumber, t } from '../../texts/translations.js';
 import { formatKeyCount, formatSeconds } from '../formats.js';
-import { usePolled, type PollResult } from '../widgets/hooks.js';
+import { NO_REFRESH, usePolled, type PollResult } from '../widgets/hooks.js';
 import { LongList } from '../widgets/long-list.js';
 import { ErrorNotice, LoginGate } from './login.js';
 
@@ -104,7 +104,7 @@ export function LeaseTime({ etcd, id, everyMs }: Props & { id: string; everyMs: 
 }
 
 function LeaseKeys({ etcd, id }: Props & { id: string }) {
-  const { value: lease, error } = usePolled(() => etcd.lease(id, true), [etcd], Infinity);
+  const { value: lease, error } = usePolled(() => etcd.lease(id, true), [etcd], NO_REFRESH);
   const keys = [...(lease?.keys ?? [])].sort();
   return (
     <div class="below">

@@ -22,7 +22,7 @@ export function LoginGate({
   return (
     <>
       {needsLogin ? <LoginForm /> : <ErrorNotice error={error} />}
-      {/* They are only hidden, so that an edit survives the end of a login. */}
+      {/* The children stay mounted, so that an unsaved edit survives an expired login. */}
       <div class="guarded" hidden={needsLogin}>
         {children}
       </div>

@@ -6,7 +6,7 @@ import { computed } from '@preact/signals';
 import { useMemo, useState } from 'preact/hooks';
 import { escapeInvisible, formatShortKey } from '../../data/bytes.js';
 import { splitLines } from '../../data/value-format.js';
-import type { DataFile, ReplicaKeys } from '../../sources/source.js';
+import { NO_NODE, type DataFile, type ReplicaKeys } from '../../sources/source.js';
 import { showKey } from '../../state/data.js';
 import { frames, names, source } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
@@ -110,8 +110,8 @@ interface FileListing {
 
 export function Files() {
   const nodes = listNodes();
-  const [[chosenNode, chosenPath], choose] = useState<readonly [number, string]>([0, '']);
-  const node = chosenNode || (nodes[0]?.[0] ?? 0);
+  const [[chosenNode, chosenPath], choose] = useState<readonly [number, string]>([NO_NODE, '']);
+  const node = chosenNode || (nodes[0]?.[0] ?? NO_NODE);
   const { value: listing, error } = usePolled<FileListing>(
     () => readFiles(node, chosenPath),
     [node, chosenPath],
@@ -153,7 +153,7 @@ export function Files() {
 
 async function readFiles(node: number, chosenPath: string): Promise<FileListing> {
   const from = source.value;
-  if (from === null || node === 0) return { files: [], path: '', text: '' };
+  if (from === null || node === NO_NODE) return { files: [], path: '', text: '' };
   const files = await from.files(node);
   // Simulated nodes have no keys.txt.
   const file =

@@ -78,6 +78,7 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
 
 function highlightJson(line: string) {
   return line.split(JSON_TOKEN).map((part, at) => {
+    // `split` puts the captured tokens at the odd indexes.
     if (at % 2 === 0) return part;
     return (
       <span key={at} class={tokenClass(part)}>

@@ -1,14 +1,12 @@
 /**
- * Lists the mutants in the Lessons view, and shows the counter-example of one step by step. A mutant is a deliberately
- * wrong rule of the protocol, which the tests must find. The traces exist only in English, so this part is not
- * translated.
+ * Lists the planted bugs: deliberately wrong rules of the protocol, which the tests must find. It shows a bug's trace
+ * (a run that fails) step by step. The traces exist only in English, so this part is not translated.
  */
 import { useEffect } from 'preact/hooks';
 import { bugs, currentTrace, loadBugs, openTrace, traceStep } from '../../state/catalogue.js';
 import { openPlayground } from '../../state/commands.js';
 import { STANDARD_START, view } from '../../state/store.js';
 
-/** How many steps to show before and after the selected one. */
 const STEPS_BEFORE = 5;
 const STEPS_AFTER = 3;
 

@@ -22,13 +22,13 @@ async function share(shared: LessonSource): Promise<void> {
   showToast(t('the link to this lesson is copied'));
 }
 
-/** Returns whether the playback has reached the position `done`. */
+/** Several actions can have the same time, so the number of actions breaks a tie. */
 const isReached = (current: LessonPosition, done: LessonPosition): boolean =>
   current.atMs > done.atMs || (current.atMs === done.atMs && current.actions >= done.actions);
 
 const verdictClass = (held: boolean): string => (held ? 'held' : 'failed');
 
-/** A dot for each thing that the step does or checks. It is filled when the picture shows it. */
+/** A dot for each statement (an action or a check) of the step. It is filled once the playback has reached it. */
 function Progress({
   step: { statements },
   isUserLesson,
@@ -60,7 +60,6 @@ function Progress({
   );
 }
 
-/** The current step: what happens, and what it proves. */
 export function LessonStrip() {
   const open = lesson.value;
   useEffect(() => void loadLessons(), []);

@@ -1,7 +1,4 @@
-/**
- * A line chart of one series over time, for the Metrics view. It wraps the library uPlot, which draws on a canvas, in a
- * Preact component.
- */
+/** A line chart of one series over time, for the Metrics view. It wraps the library uPlot, which draws on a canvas. */
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import { formatNumber } from '../../texts/translations.js';
@@ -45,9 +42,7 @@ export function Chart({ times, values, unit, label, onPoint }: Props) {
   return <div class="chart" ref={box} role="img" aria-label={label} />;
 }
 
-/**
- * CSS does not apply inside a canvas. So the colours are read from the box at each drawing, which follows dark mode.
- */
+/** CSS does not apply inside a canvas. So each drawing reads its colours from the box's CSS, and follows dark mode. */
 function createOptions(
   box: HTMLElement,
   width: number,

@@ -59,6 +59,7 @@ function computeSeries(samples: readonly Frame[]): readonly Series[] {
     samples.slice(1).map((frame, at) => value(frame, samples[at] ?? frame));
   const commitIndex = (frame: Frame): number =>
     Math.max(0, ...frame.status.members.map(({ status }) => status?.commitIndex ?? 0));
+  // The increase per second. A restart resets a counter, so a decrease counts as 0.
   const rate =
     (counter: (frame: Frame) => number) =>
     (frame: Frame, before: Frame): number =>
@@ -68,7 +69,7 @@ function computeSeries(samples: readonly Frame[]): readonly Series[] {
           Math.max(1, frame.status.atMs - before.status.atMs),
       );
   const proxy = (frame: Frame) => frame.status.proxies[0];
-  // Only the playground knows the messages in flight.
+  // Only the playground (the simulated cluster) has `conditions`, and only it knows the messages in flight.
   const seesFlights = samples.some(({ status }) => status.conditions !== undefined);
   return [
     {
@@ -139,13 +140,13 @@ function commitTimes(all: readonly Frame[]): number[] {
   let last = 0;
   return all.slice(1).map((frame, at) => {
     const before = new Map(all[at]?.status.members.map(({ node, counters }) => [node, counters]));
-    const steps = frame.status.members.flatMap(({ node, counters }) => {
+    const deltas = frame.status.members.flatMap(({ node, counters }) => {
       const commits = (counters?.commits ?? 0) - (before.get(node)?.commits ?? 0);
       const ms = (counters?.commitMs ?? 0) - (before.get(node)?.commitMs ?? 0);
       return commits > 0 ? [{ commits, ms }] : [];
     });
-    const commits = steps.reduce((sum, step) => sum + step.commits, 0);
-    if (commits > 0) last = steps.reduce((sum, step) => sum + step.ms, 0) / commits;
+    const commits = deltas.reduce((sum, delta) => sum + delta.commits, 0);
+    if (commits > 0) last = deltas.reduce((sum, delta) => sum + delta.ms, 0) / commits;
     return last;
   });
 }

@@ -58,7 +58,6 @@ export function Banner() {
   );
 }
 
-/** The alarm of a running cluster whose nodes have different data. */
 function DivergenceAlarm() {
   const status = frame.value?.status;
   if (status?.health?.statesDiffer !== true) return null;

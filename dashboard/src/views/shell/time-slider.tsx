@@ -3,6 +3,7 @@
  * marks for faults and actions, so that the user finds a failover and can watch it again.
  */
 import { computed } from '@preact/signals';
+import { NO_NODE } from '../../sources/source.js';
 import { forkHere, goLive, seek, setSpeed, shiftCursor, togglePlay } from '../../state/playback.js';
 import {
   cursor,
@@ -52,13 +53,13 @@ export function TimeSlider() {
             return (
               <rect
                 key={index}
-                class={leader === 0 ? 'no-leader' : termClass(term)}
+                class={leader === NO_NODE ? 'no-leader' : termClass(term)}
                 x={start}
                 width={Math.max(PERIOD_WIDTH_MIN, end - start)}
                 y={0}
                 height={10}
               >
-                <title>{`${t('term {term}', { term })}: ${leader === 0 ? t('no leader') : nodeName(leader)}`}</title>
+                <title>{`${t('term {term}', { term })}: ${leader === NO_NODE ? t('no leader') : nodeName(leader)}`}</title>
               </rect>
             );
           })}
@@ -85,6 +86,7 @@ export function TimeSlider() {
           value={at}
           onInput={(event) => {
             const ms = Number(event.currentTarget.value);
+            // The slider moves in whole ms, so it may not reach `to` exactly.
             if (ms >= to - 1) goLive();
             else seek(ms);
           }}

@@ -1,7 +1,4 @@
-/**
- * Two Preact hooks that the views share: `usePolled` keeps data from the cluster up to date, and `useWidth` measures an
- * element for layouts that CSS cannot compute.
- */
+/** The Preact hooks that the views share, to poll the cluster and to measure elements. */
 import type { RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Refusal } from '../../sources/proxy-api.js';
@@ -9,6 +6,7 @@ import { Refusal } from '../../sources/proxy-api.js';
 /** After a slow answer, the next request waits this many times as long, so that a dashboard adds little load. */
 const BACKOFF_FACTOR = 4;
 const REFRESH_MS = 1_000;
+export const NO_REFRESH = Infinity;
 /** Refused requests are retried less often, because each adds a line to the audit log. */
 const REFUSAL_RETRY_MS = 5_000;
 
@@ -19,8 +17,8 @@ export interface PollResult<Value> {
 }
 
 /**
- * Loads a value now and when `inputs` change, and refreshes it every `everyMs` while the tab is visible. With Infinity
- * it only retries after an error. `load` gets the last value, and may return it if nothing has changed.
+ * Loads a value now and when `inputs` change, and refreshes it every `everyMs` while the tab is visible. With
+ * `NO_REFRESH` it only retries after an error. `load` gets the last value, and may return it if nothing has changed.
  */
 export function usePolled<Value>(
   load: (known: Value | undefined, isRefresh: boolean) => Promise<Value>,
@@ -34,6 +32,7 @@ export function usePolled<Value>(
     let isCancelled = false;
     const poll = async (isRefresh: boolean): Promise<void> => {
       const startedAt = performance.now();
+      // `next` is null if the refresh is skipped, because the tab is hidden.
       const next = await (isRefresh && document.hidden
         ? Promise.resolve(null)
         : load(known.current, isRefresh).then(

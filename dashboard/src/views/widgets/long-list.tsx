@@ -1,7 +1,4 @@
-/**
- * A virtual list: it draws only the rows in view, so the data browser stays fast with many keys or a long value. Rows
- * may have any height. It wraps the library TanStack Virtual.
- */
+/** A virtual list (TanStack Virtual). It draws only the rows in view, so it stays fast. Rows may have any height. */
 import {
   elementScroll,
   observeElementOffset,
@@ -34,6 +31,7 @@ export function LongList({
   children,
 }: Props) {
   const scroller = useRef<HTMLDivElement>(null);
+  // Setting a new object as the state makes Preact draw again.
   const [, redraw] = useState({});
   const options = {
     count,

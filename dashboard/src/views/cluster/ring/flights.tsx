@@ -24,7 +24,7 @@ const MESSAGE_RADIUS = 6;
 /** The length of the tail and the size of the clickable area, as multiples of the radius. */
 const TAIL_RADII = 14;
 const CLICK_RADII = 3.6;
-const BURST_GROWTH = 16;
+const FADE_RADIUS_GROWTH = 16;
 
 /** The user prefers reduced motion: messages then stay in the middle until they arrive. */
 const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
@@ -50,27 +50,29 @@ export function Flights({
       {flights.map((flight) => {
         const [from, to] = [locate(flight.from, flight.fromName), locate(flight.to, flight.toName)];
         const span = flight.dueMs - flight.sentMs || 1;
-        const share = reducedMotion.matches
+        const fraction = reducedMotion.matches
           ? 0.5
           : Math.max(0, Math.min(1, (now - flight.sentMs) / span));
-        const progress = flight.lost ? Math.min(0.5, share) : share;
+        const progress = flight.lost ? Math.min(0.5, fraction) : fraction;
         // The path is an arc, so that the messages of both directions pass each other.
         const side = perpendicular(from, to, LANE_OFFSET + BEND * Math.sin(Math.PI * progress));
         const x = from.x + (to.x - from.x) * progress + side.x;
         const y = from.y + (to.y - from.y) * progress + side.y;
         const length = Math.hypot(to.x - from.x, to.y - from.y);
+        // The slope of the arc, so that the tail points along the path.
         const turn = Math.atan((BEND * Math.PI * Math.cos(Math.PI * progress)) / length);
         const angle = ((Math.atan2(to.y - from.y, to.x - from.x) + turn) * 180) / Math.PI;
         const canDrop = kind.value === 'playground' && mayBeLost(flight);
         const size = flight.kind.startsWith('heartbeat') ? HEARTBEAT_RADIUS : MESSAGE_RADIUS;
-        // A lost message bursts half way.
-        const hasBurst = flight.lost && share > 0.5;
-        // A message that waits before a cut link has no tail either.
-        const tail = hasBurst || share === 1 ? 0 : Math.min(share * length, size * TAIL_RADII);
+        // A lost message stops half way, and is then drawn as a circle that grows and fades.
+        const isFading = flight.lost && fraction > 0.5;
+        // Only a moving message has a tail. One that is overdue waits at a cut link.
+        const tail =
+          isFading || fraction === 1 ? 0 : Math.min(fraction * length, size * TAIL_RADII);
         return (
           <g
             key={flight.flight}
-            class={`flight ${flightClass(flight.kind)} ${hasBurst ? 'burst' : ''}`}
+            class={`flight ${flightClass(flight.kind)} ${isFading ? 'burst' : ''}`}
             transform={`translate(${x.toFixed(1)} ${y.toFixed(1)}) rotate(${angle.toFixed(1)})`}
             onClick={() => {
               if (canDrop) void applyAction({ type: 'drop', flight: flight.flight });
@@ -78,16 +80,16 @@ export function Flights({
           >
             <title>{describeFlight(flight, canDrop)}</title>
             <circle class="reach" r={size * CLICK_RADII} />
-            {/* The empty line puts the middle of the path, and so of its light, at the head. */}
+            {/* The empty segment `h0` widens the bounding box, which centres the gradient on the dot. */}
             <path
               class="tail"
               d={`M${tail.toFixed(1)} 0h0M0 ${-size}L${(-tail).toFixed(1)} 0L0 ${size}Z`}
             />
-            {hasBurst ? (
+            {isFading ? (
               <circle
                 class="ring-out"
-                r={HEARTBEAT_RADIUS + share * BURST_GROWTH}
-                opacity={2 - 2 * share}
+                r={HEARTBEAT_RADIUS + fraction * FADE_RADIUS_GROWTH}
+                opacity={2 - 2 * fraction}
               />
             ) : (
               <circle class="dot" r={size} />

@@ -3,12 +3,13 @@
  * and during an election its votes. A click selects the node.
  */
 import type { MemberStatus } from '../../../../../proto/generated/relevo/v1/status.js';
+import { NO_NODE } from '../../../sources/source.js';
 import { cellsIn, findCell, selectColumns } from '../../../state/log-columns.js';
 import { createLabeller } from '../../../state/log-labels.js';
 import { frame, selected } from '../../../state/store.js';
 import { t } from '../../../texts/translations.js';
 import { displayRole, roleIcon, termClass } from '../../labels.js';
-import { isSteady, leftMs } from '../timers.js';
+import { hidesCountdown, leftMs } from '../timers.js';
 import { CENTRE, NODE_RADIUS, TIMER_RADIUS, type Point } from './geometry.js';
 
 /** With more nodes there is no room for their entries. */
@@ -34,7 +35,7 @@ export function NodeGlyph({ member, at, atMs }: { member: MemberStatus; at: Poin
     <g
       class={`node ${role} ${isRunning ? termClass(status.term) : 'term-none'} ${isSelected ? 'selected' : ''}`}
       transform={`translate(${at.x} ${at.y})`}
-      onClick={() => (selected.value = isSelected ? 0 : node)}
+      onClick={() => (selected.value = isSelected ? NO_NODE : node)}
     >
       <circle class="halo" />
       <circle class="wave" />
@@ -101,14 +102,14 @@ function TimerArc({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const next = timers.find(({ name }) => name === 'lost-leader') ?? timer;
   const left = next === undefined ? null : leftMs(next, member, atMs);
   if (timer === undefined || left === null) return null;
-  const share = isSteady(timer) ? 1 : Math.min(1, left / timer.spanMs);
+  const fraction = hidesCountdown(timer) ? 1 : Math.min(1, left / timer.spanMs);
   const length = 2 * Math.PI * TIMER_RADIUS;
   return (
     <circle
       class={`timer ${timer.name}`}
       r={TIMER_RADIUS}
       transform="rotate(-90)"
-      stroke-dasharray={`${share * length} ${length}`}
+      stroke-dasharray={`${fraction * length} ${length}`}
     />
   );
 }

@@ -9,7 +9,7 @@ import type {
 } from '../../../../../proto/generated/relevo/v1/status.js';
 import { named } from '../../../../../simulator/playground/index.js';
 import { applyAction } from '../../../state/commands.js';
-import { answersAt } from '../../../state/elections.js';
+import { voteRepliesAt } from '../../../state/elections.js';
 import { cursor, frame, kind, names, nodeName, visibleLines } from '../../../state/store.js';
 import { t } from '../../../texts/translations.js';
 import { formatEvent } from '../../formats.js';
@@ -31,7 +31,7 @@ import {
 } from './geometry.js';
 import { NodeGlyph } from './node-glyph.js';
 
-/** The position of the scissors on a cut link, as a share of its length. */
+/** The position of the scissors on a cut link, as a fraction of its length. */
 const CUT_MARK_AT = 0.36;
 /** The groups of messages, the most important first. */
 const GROUPS = [
@@ -84,7 +84,7 @@ export function Ring() {
           atMs={current.status.atMs}
         />
       ))}
-      <Answers positions={positions} />
+      <VoteReplies positions={positions} />
     </svg>
   );
 }
@@ -183,29 +183,29 @@ function LinkClickArea({
   );
 }
 
-/** How long an answer to a candidate stays, in ms of the source. The playground runs in slow motion. */
-const ANSWER_MS = { live: 2_500, recording: 2_500, playground: 250 } as const;
+/** How long a vote reply stays visible, in ms of cluster time. The playground needs less: it runs in slow motion. */
+const VOTE_REPLY_MS = { live: 2_500, recording: 2_500, playground: 250 } as const;
 
-/** The answers of voters to candidates: beside the voter, on its way to the candidate. */
-function Answers({ positions }: { positions: Positions }) {
+/** Draws each vote reply beside its voter, on the side that faces the candidate. */
+function VoteReplies({ positions }: { positions: Positions }) {
   const atMs = cursor.value ?? frame.value?.status.atMs ?? 0;
-  const answers = answersAt(visibleLines.value, atMs, ANSWER_MS[kind.value ?? 'live']);
+  const replies = voteRepliesAt(visibleLines.value, atMs, VOTE_REPLY_MS[kind.value ?? 'live']);
   return (
     <g class="answers">
-      {answers.map((line) => (
-        <Answer key={line.node} line={line} positions={positions} />
+      {replies.map((line) => (
+        <VoteReply key={line.node} line={line} positions={positions} />
       ))}
     </g>
   );
 }
 
-function Answer({ line, positions }: { line: FeedLine; positions: Positions }) {
+function VoteReply({ line, positions }: { line: FeedLine; positions: Positions }) {
   const { node, vote } = line;
   const [from, to] = [positions.get(node), positions.get(vote?.candidate ?? 0)];
   if (from === undefined || to === undefined || vote === undefined) return null;
-  const share = (TIMER_RADIUS + 16) / (Math.hypot(to.x - from.x, to.y - from.y) || 1);
-  const x = from.x + (to.x - from.x) * share;
-  const y = from.y + (to.y - from.y) * share;
+  const fraction = (TIMER_RADIUS + 16) / (Math.hypot(to.x - from.x, to.y - from.y) || 1);
+  const x = from.x + (to.x - from.x) * fraction;
+  const y = from.y + (to.y - from.y) * fraction;
   return (
     <g
       class={`answer ${vote.granted ? 'yes' : 'no'} ${vote.preVote ? 'pre' : ''}`}

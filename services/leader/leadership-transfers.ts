@@ -11,6 +11,8 @@ import { toEnglish } from '../../core/events/phrase.js';
 const ATTEMPTS_MAX = 3;
 /** Writes wait during an attempt. This pause before the next one lets them finish. */
 const RETRY_MS = 200;
+/** As the target of a transfer, it lets Raft choose the follower with the longest log. */
+export const ANY_FOLLOWER = 0;
 
 export type TransferOutcome =
   | { readonly type: 'done'; readonly leader: number; readonly term: number }
@@ -20,7 +22,7 @@ export type TransferOutcome =
   | { readonly type: 'lost' };
 
 interface PendingTransfer {
-  /** The node that should lead. With 0, Raft chooses the follower with the longest log. */
+  /** The id of the node that should lead, or `ANY_FOLLOWER`. */
   readonly to: number;
   /** The term in which this node led at the request. */
   readonly startTerm: number;
@@ -46,8 +48,8 @@ export class LeadershipTransfers {
   }
 
   /**
-   * Starts a transfer; this node must be the leader. If it chooses the transferee (`to` is 0), it tries up to three times.
-   * `onEnd` is called once, within `timeoutMs`.
+   * Starts a transfer; this node must be the leader. Only a transfer to `ANY_FOLLOWER` is retried. `onEnd` is called
+   * once, within `timeoutMs`.
    */
   begin(to: number, timeoutMs: number, onEnd: (outcome: TransferOutcome) => void): void {
     const startTerm = this.#replica.raft.term;
@@ -61,18 +63,18 @@ export class LeadershipTransfers {
     const { to } = transfer;
     transfer.retryTimer = undefined;
     transfer.attempts += 1;
-    this.#handle({ type: 'transfer', to: to === 0 ? null : nodeId(to) });
+    this.#handle({ type: 'transfer', to: to === ANY_FOLLOWER ? null : nodeId(to) });
   }
 
   /** Plans another attempt if one is allowed, and returns whether one follows. */
   #planRetry(transfer: PendingTransfer): boolean {
     if (transfer.retryTimer !== undefined) return true;
-    if (transfer.to !== 0 || transfer.attempts === ATTEMPTS_MAX) return false;
+    if (transfer.to !== ANY_FOLLOWER || transfer.attempts === ATTEMPTS_MAX) return false;
     transfer.retryTimer = setTimeout(() => this.#attempt(transfer), RETRY_MS);
     return true;
   }
 
-  /** Checks whether a report of the replica ends a transfer. */
+  /** Ends or retries the transfers whose attempt is over. Call it for each report of the replica. */
   report(report: Report): void {
     if (this.#running.size === 0) return;
     if (report.type !== 'role' && report.type !== 'decision') return;
@@ -97,7 +99,7 @@ export class LeadershipTransfers {
     }
     if (term > startTerm) return { type: 'kept', reason: `it was elected again, in term ${term}` };
     if (transferTarget === null) return { type: 'kept', reason };
-    return to === 0 || to === transferTarget
+    return to === ANY_FOLLOWER || to === transferTarget
       ? null
       : { type: 'kept', reason: `it was asked to hand over to node ${transferTarget} instead` };
   }

@@ -82,7 +82,7 @@ export function nextMemberId({ raft, store, firstVoters }: ClusterView): number 
 /** Makes changes one after the other, so that each is checked against the result of the one before. */
 export class MemberChanges {
   readonly #dependencies: ChangeDependencies;
-  #last: Promise<unknown> = Promise.resolve();
+  #previousChange: Promise<unknown> = Promise.resolve();
 
   constructor(dependencies: ChangeDependencies) {
     this.#dependencies = dependencies;
@@ -94,8 +94,10 @@ export class MemberChanges {
    */
   change(request: MemberChange, timeoutMs: number): Promise<number> {
     const deadline = performance.now() + timeoutMs;
-    const done = this.#last.then(() => changeMember(this.#dependencies, request, deadline));
-    this.#last = done.catch(() => undefined);
+    const done = this.#previousChange.then(() =>
+      changeMember(this.#dependencies, request, deadline),
+    );
+    this.#previousChange = done.catch(() => undefined);
     return done;
   }
 }
@@ -122,13 +124,13 @@ async function changeMember(
   if (change !== null) {
     checkChange(dependencies, change);
     handle({ type: 'change-membership', change });
-    // After a pause of the process, events wait until it has verified the lock of its data directory.
-    if (raft.membership === membership) throw unknown();
+    // The event was queued, not handled: a process that was paused first verifies the lock of its data directory.
+    if (raft.membership === membership) throw unknownOutcome();
   }
   if (member !== null) handle({ type: 'record-member', node, member });
   const last = raft.lastIndex;
   while (replica.store.appliedIndex < last) {
-    if (raft.term !== term || performance.now() >= deadline) throw unknown();
+    if (raft.term !== term || performance.now() >= deadline) throw unknownOutcome();
     await sleep(POLL_MS);
   }
   return id;
@@ -136,6 +138,7 @@ async function changeMember(
 
 /** Throws while the leader can make no change at all. Proxies send a request with this code again. */
 function checkLeadership({ raft, caughtUp }: ClusterView, node: NodeId): void {
+  // This asks about a removal, whatever the request is, because only the general conditions can block a removal.
   const reason = raft.changeBlockedReason({ type: 'remove', node });
   if (reason === null && caughtUp) return;
   throw notDone('leader-changed', reason ?? 'the new leader is still applying its log');
@@ -182,7 +185,7 @@ function createEtcdRecord(
   if (isNew && isLearner && others.some((other) => other.isLearner)) {
     throw refused('too-many-learners', 'there is a learner; `relevo member add` adds another');
   }
-  // A connected node has sent its address in its greeting.
+  // An empty address keeps the recorded one. A connected node has reported its address itself.
   const isConnected = node === raft.leader || peers.connectedTo(node);
   const address = isConnected ? '' : addressFromUrls(peerUrls, others);
   return { name: '', address, peerUrls, ...(isNew && !isLearner && { becomesVoter: true }) };
@@ -206,8 +209,8 @@ function checkChange(
   const problem = raft.problemWith(change);
   if (problem !== null) throw refused(REFUSAL_CODES[change.type], problem);
   if (change.type === 'add-learner') return;
-  const lag = raft.changeBlockedReason(change);
-  if (lag !== null) throw notDone('learner-not-ready', lag);
+  const lagMessage = raft.changeBlockedReason(change);
+  if (lagMessage !== null) throw notDone('learner-not-ready', lagMessage);
   const { node } = change;
   const others = raft.membership.voters.filter((voter) => voter !== node);
   const voters = change.type === 'promote' ? [...others, node] : others;
@@ -239,7 +242,7 @@ const refused = (code: ErrorCode, message: string): ChangeFailed =>
 
 const invalid = (message: string): ChangeFailed => refused('invalid', message);
 
-const unknown = (): ChangeFailed =>
+const unknownOutcome = (): ChangeFailed =>
   new ChangeFailed({
     code: 'timeout',
     outcome: 'unknown',

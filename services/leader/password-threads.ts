@@ -63,7 +63,10 @@ export class PasswordThreads implements Passwords {
     for (const thread of this.#idle.splice(0)) void thread.terminate();
   }
 
-  /** Resolves with the verifier if the password is right, and with null after the work of `failureCost` if it is not. */
+  /**
+   * Resolves with the verifier (the stored bcrypt hash) if the password matches it, and otherwise with null. Every
+   * failure takes as long as one hash of `failureCost`, so that the time does not reveal which users exist.
+   */
   async #check(job: PasswordJob & { kind: 'check' }): Promise<string | null> {
     const { password, verifier, failureCost } = job;
     const cost = parseCost(verifier);
@@ -72,13 +75,13 @@ export class PasswordThreads implements Passwords {
       return null;
     }
     const digest = createHmac('sha256', this.#key).update(verifier).update(password).digest('hex');
+    // Deleting a cached digest and adding it again makes it the newest.
     if (this.#verified.delete(digest) || (await this.#call('compareSync', password, verifier))) {
       const [oldest = digest] = this.#verified.add(digest);
       if (this.#verified.size > VERIFIED_MAX) this.#verified.delete(oldest);
       return verifier;
     }
-    // Each step of the cost doubles the work. So these hashes and the comparison add up to one hash of
-    // `failureCost`.
+    // Each cost step doubles the work. So these hashes and the comparison add up to one hash of `failureCost`.
     for (let step = cost; step < failureCost; step++) await this.#hash(password, step);
     return null;
   }

@@ -27,7 +27,7 @@ const PROBE_EVERY_MS = 50;
 /** Without reads, it probes after this time, if its log has grown by this many entries. */
 const MEASURE_EVERY_MS = 1_000;
 const MEASURE_EVERY_ENTRIES = 16;
-/** A node with a longer lag is behind, until it measures half of it. The gap between the two keeps its health from flapping. */
+/** A node is behind from this lag on, until its lag falls to half of it. Two thresholds prevent flapping. */
 const LAG_MS_MAX = 2_000;
 
 export class LeaderContact {
@@ -83,7 +83,7 @@ export class LeaderContact {
       : this.#nextProbeAt;
   }
 
-  /** Call it when the role, the leader or the term may have changed. Returns whether the leader or the term has. */
+  /** Records the current leader and term. Returns true if either has changed. */
   follow(leader: NodeId | null, term: number, now: number): boolean {
     if (leader === this.#leader && term === this.#term) return false;
     this.#leader = leader;
@@ -103,13 +103,10 @@ export class LeaderContact {
     return this.#problem !== null && this.#isConfirmed && this.#unansweredSince === null;
   }
 
-  /**
-   * Returns true if the caller must send a probe now. `clientsRead` says that it sends a ReadIndex request for
-   * clients too.
-   */
-  beginProbe(clientsRead: boolean, lastIndex: number, now: number): boolean {
+  /** Begins a probe if one is due, and then returns true: the caller must send it. */
+  beginProbe(hasClientReads: boolean, lastIndex: number, now: number): boolean {
     const isFollower = this.#leader !== null && this.#leader !== this.#self;
-    const isNeeded = clientsRead || !this.#isConfirmed;
+    const isNeeded = hasClientReads || !this.#isConfirmed;
     if (!isFollower || !(isNeeded || this.#mustMeasure) || now < this.#nextProbeAt) return false;
     if (isNeeded) this.#unansweredSince ??= now;
     if (this.#isProbing) return false;

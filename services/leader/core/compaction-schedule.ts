@@ -49,7 +49,7 @@ export class CompactionSchedule {
   /** Returns the revision to compact now, or null. Call it regularly. */
   due(history: HistoryView, now: number): number | null {
     const { revision, compactedRevision } = history;
-    // Each limit gives the revision up to which it needs a compaction, or 0.
+    // Each limit gives the revision up to which it needs a compaction. 0 means that it needs none.
     const target = Math.max(
       Math.min(this.#targetForCount(history), this.#exemptFromCount.before(revision, now)),
       Math.min(this.#targetForSize(history), this.#exemptFromSize.before(revision, now)),
@@ -76,7 +76,7 @@ export class CompactionSchedule {
   }
 }
 
-/** The history may take half of the room. So it shrinks before a write is refused, and deletes make room. */
+/** Limits the history to half of `room`, whatever its age. So it shrinks before the quota refuses a write. */
 function targetForRoom(history: HistoryView): number {
   const { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving } = history;
   if (bytes + compactedBytes <= room / 2) return 0;

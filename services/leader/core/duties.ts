@@ -1,8 +1,7 @@
 /**
  * The periodic duties of a leader: it expires idle sessions, leases and logins, compacts the history, and starts
- * snapshots. The replicated state has no clock, because all nodes must compute the same state. So the leader
- * watches the time, and turns its decisions into ordinary log entries. `Leadership` creates a new instance for
- * each term that it leads.
+ * snapshots. The replicated state has no clock, because all nodes must compute the same state. So the leader watches
+ * the time, and turns its decisions into log entries. `Leadership` creates one instance for each Raft term.
  */
 import {
   compaction,
@@ -35,8 +34,8 @@ export interface LeaderConfig {
 }
 
 /**
- * Returns how often a follower reports that a login is in use (`reportMs`), and how long the login lives after a
- * report (`lifetimeMs`). That is longer than the timeout, because the last use may come after the last report.
+ * Returns how often a follower tells the leader that a login is in use (`reportMs`), and how long the login lives after
+ * such a report (`lifetimeMs`). The lifetime adds one interval, because the last use may not be reported.
  */
 export function deriveLoginTimes({ loginTimeoutMs = LOGIN_TIMEOUT_MS }: LeaderConfig) {
   const reportMs = loginTimeoutMs / REPORTS_PER_LOGIN_TIMEOUT;
@@ -62,10 +61,10 @@ export interface LeaderDecision {
   readonly marker: boolean;
 }
 
-/** How often the leader checks its duties. */
 const CHECK_EVERY_MS = 50;
-/** A check that is later than this shows a pause of the process. The next one is this much later. */
-const PAUSE_MS = 250;
+/** If a check is late by more than this, the process was paused, for example by a long garbage collection. */
+const PAUSE_THRESHOLD_MS = 250;
+const DELAY_AFTER_PAUSE_MS = 250;
 
 export class LeaderDuties {
   readonly sessions: Expiry<SessionTable, SessionView>;
@@ -80,15 +79,15 @@ export class LeaderDuties {
   #lastExpiryIndex = 0;
   #wasPostponed = false;
 
-  /** `leaseTermMs` returns the first lifetime of a lease, from its TTL and the index of the entry that granted it. */
+  /** `leaseLifetimeMs` gives the time until a lease expires if no keep-alive arrives. In production, this is its TTL. */
   constructor(
     config: LeaderConfig,
     now: number,
-    leaseTermMs: (ttlMs: number, granted: number) => number = (ttlMs) => ttlMs,
+    leaseLifetimeMs: (ttlMs: number, grantIndex: number) => number = (ttlMs) => ttlMs,
   ) {
     this.#compactions = new CompactionSchedule(config.history);
     this.sessions = new Expiry(sessionExpiry(config.sessionTimeoutMs));
-    this.leases = new Expiry(leaseExpiry(leaseTermMs));
+    this.leases = new Expiry(leaseExpiry(leaseLifetimeMs));
     this.logins = new Expiry(loginExpiry(deriveLoginTimes(config).lifetimeMs));
     this.#snapshots = new SnapshotSchedule(config.snapshot, now);
     this.#checkAt = now + CHECK_EVERY_MS;
@@ -100,19 +99,19 @@ export class LeaderDuties {
   }
 
   /**
-   * After a pause of this process, keep-alives may wait in its sockets. So the check that is due is postponed, but not twice in a row.
-   * Returns whether it is. Call it before `check`.
+   * Postpones the check if the process was paused: unread keep-alives may wait in the sockets, and their leases must
+   * not expire. It never postpones twice in a row. Returns true if the caller must skip `check` this time.
    */
   postponeAfterPause(now: number): boolean {
-    this.#wasPostponed = !this.#wasPostponed && now > this.#checkAt + PAUSE_MS;
-    if (this.#wasPostponed) this.#checkAt = now + PAUSE_MS;
+    this.#wasPostponed = !this.#wasPostponed && now > this.#checkAt + PAUSE_THRESHOLD_MS;
+    if (this.#wasPostponed) this.#checkAt = now + DELAY_AFTER_PAUSE_MS;
     return this.#wasPostponed;
   }
 
   /** Returns what to propose now. Call it at `deadline`. */
   check(view: LeaderView, now: number): LeaderDecision {
     this.#checkAt = now + CHECK_EVERY_MS;
-    const commands = [...this.#expire(view, now), ...this.#compact(view, now)];
+    const commands = [...this.#collectExpiries(view, now), ...this.#planCompaction(view, now)];
     const revisions = view.history.revision - view.history.compactedRevision;
     const marker = this.#snapshots.due(view.growth, now, revisions);
     if (marker) this.#snapshots.proposed(view.growth);
@@ -137,10 +136,11 @@ export class LeaderDuties {
   }
 
   /**
-   * Waits until the last proposals are applied. Otherwise a cluster that is slower than the leader would get the same
-   * proposals again and again, and become even slower.
+   * Returns the commands that end idle sessions, leases and logins. It returns none until the previous ones are
+   * applied. Otherwise a slow cluster would get the same commands again and again, and become even slower.
    */
-  #expire(view: LeaderView, now: number): Command[] {
+  #collectExpiries(view: LeaderView, now: number): Command[] {
+    // Raft appended the previous expiries after the last check, so only now the log's end is known to include them.
     if (this.#hasProposedExpiries) this.#lastExpiryIndex = view.lastIndex;
     this.#hasProposedExpiries = false;
     if (view.growth.appliedIndex < this.#lastExpiryIndex) return [];
@@ -154,7 +154,7 @@ export class LeaderDuties {
     return commands;
   }
 
-  #compact({ history }: LeaderView, now: number): Command[] {
+  #planCompaction({ history }: LeaderView, now: number): Command[] {
     const revision = this.#compactions.due(history, now);
     return revision === null ? [] : [compaction(revision, history.user)];
   }

@@ -23,10 +23,7 @@ type Id = number | bigint;
 export interface ExpiryKind<State, Item> {
   idOf(item: Item): Id;
   lifetimeMs(item: Item): number;
-  /**
-   * Returns at most `max` items that were created after `last`, in that order. If `last` is null, it begins with
-   * the first.
-   */
+  /** Returns up to `max` items in the order of creation: those after `last`, or from the start if it is null. */
   following(state: State, last: Item | null, max: number): readonly Item[];
   /** Returns the command that ends the item, or null if the item no longer exists. */
   end(state: State, item: Item): Command | null;
@@ -39,10 +36,7 @@ export interface SessionTable {
   sessionOf(session: number): SessionView | undefined;
 }
 
-/**
- * Describes sessions. The command has the last activity, so that the state ignores it if the session has written
- * since.
- */
+/** The command has the session's last activity. The state ignores the command if the session has written since. */
 export const sessionExpiry = (timeoutMs: number): ExpiryKind<SessionTable, SessionView> => ({
   idOf: ({ session }) => session,
   lifetimeMs: () => timeoutMs,
@@ -103,12 +97,9 @@ const RETRY_MS_MAX = 5_000;
 export class Expiry<State, Item> {
   readonly #kind: ExpiryKind<State, Item>;
   readonly #timers = new Map<Id, HeapEntry<Timer<Item>>>();
-  /**
-   * The timers by the time of their next check. A renewal leaves that time as it is, and the check then moves the
-   * timer.
-   */
+  /** The timers by their next check. To stay cheap, a renewal does not reorder this heap; the check does. */
   readonly #checks = new Heap<Timer<Item>>();
-  /** The last item that this leader knows. All after it are new: after an election these are all items. */
+  /** The newest item that has a timer. It is null after an election, so all items get a new timer. */
   #newest: Item | null = null;
   /** The items whose end the last check has proposed, until the proposals are accepted or rejected. */
   #ending: Timer<Item>[] = [];
@@ -160,6 +151,7 @@ export class Expiry<State, Item> {
   due(state: State, now: number): Command[] {
     for (const item of this.#kind.following(state, this.#newest, NEW_TIMERS_MAX)) {
       const endsAt = now + this.#kind.lifetimeMs(item);
+      // An earlier lease with the same id may still have a timer.
       this.remove(this.#kind.idOf(item));
       this.#schedule({ item, endsAt, isEnding: false }, endsAt);
       this.#newest = item;

@@ -58,10 +58,12 @@ export class Leadership {
     const { config, raft, records, applier, ports } = this.#dependencies;
     const { lastIndex } = raft;
     const { leaseTermMs } = config.rules?.node ?? NODE_RULES;
-    this.#duties = new LeaderDuties(config.leader, now, (ttlMs, granted) =>
-      leaseTermMs(ttlMs, granted <= lastIndex),
+    // The rule gives the lifetime of a lease. Its second argument says that an earlier leader granted the lease.
+    this.#duties = new LeaderDuties(config.leader, now, (ttlMs, grantIndex) =>
+      leaseTermMs(ttlMs, grantIndex <= lastIndex),
     );
     records.proposeAgain();
+    // Lessons have no random source, and need no epochs. But restored or imported data (`source`) always needs one.
     this.#needsEpoch = ports.secret !== undefined || applier.store.epochs.source !== undefined;
     this.proposeEpochFirst();
   }
@@ -72,6 +74,7 @@ export class Leadership {
     this.#duties = null;
     this.#needsEpoch = false;
     this.#timedEntry = null;
+    // Old snapshot files were kept only to send them to followers.
     storage.keepSnapshots([]);
     writes.onLeadershipLost();
   }
@@ -97,8 +100,8 @@ export class Leadership {
   }
 
   /**
-   * Returns a learner that an operator added as a voter, and that now has the log and answers. Its vote makes up for the
-   * larger majority, so its promotion cannot stop the writes.
+   * Returns a learner that an operator added as a future voter, and that has caught up and answers. A promotion can
+   * enlarge the majority, but such a node acknowledges entries at once, so writes continue.
    */
   findLearnerToPromote(now: number): NodeId | undefined {
     const { raft, applier, config } = this.#dependencies;

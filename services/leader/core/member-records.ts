@@ -1,9 +1,10 @@
 /**
  * Decides what the leader writes about the members into the replicated state. `Leadership` proposes it.
  *
- * A member's record has the id of its data directory, its name, its address and its capacity, as its greeting gave them.
- * So every node notices a wiped disk, and finds a member that has moved (`services/node/core/members.ts`). The leader
- * also raises the format level of the cluster when all members can read a higher one (docs/releases.md).
+ * A member's record has the id of its data directory, its name, its address and its capacity. They come from its
+ * greeting, the first message of its stream. With the records, every node notices a wiped disk, and finds a member that
+ * has moved. The leader also raises the format level (the version of the log's format) when all members can read a
+ * higher one (docs/releases.md).
  */
 import type { Command, Member, Store } from '../../../core/kv/index.js';
 import { allMembers, type Membership, type NodeId } from '../../../core/raft/index.js';
@@ -11,7 +12,6 @@ import { PROGRAM } from '../../../core/session/versions.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
 import { NODE_RULES } from '../../node/core/rules.js';
 
-/** What a peer sent in its greeting. */
 export interface ConnectedPeer {
   readonly member: Member;
   /** The highest format level that the peer can read. */
@@ -71,6 +71,7 @@ export class MemberRecords {
   #chooseFormatLevel(nodes: readonly NodeId[]): number {
     const { nodeId: self, program = PROGRAM, rules } = this.#config;
     const others = nodes.filter((node) => node !== self);
+    // A disconnected peer may run any release. It counts as level 0, which prevents a raise.
     const readableLevels = others.map((node) => this.#peers.get(node)?.formatMax ?? 0);
     return (rules?.node ?? NODE_RULES).formatToWrite(program.formatWritten, readableLevels);
   }

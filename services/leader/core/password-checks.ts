@@ -19,7 +19,7 @@ import { AuthenticateResponse } from '../../../proto/generated/messages.js';
 import { loginRecord } from '../../node/core/auth/audit.js';
 import type { ConnectionId, PasswordResult, Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import { admit, refuseWrongKind } from '../../node/core/requests/admission.js';
+import { validateRequest, wrongKindRefusal } from '../../node/core/requests/admission.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { Proposal, Proposals } from './proposals.js';
 
@@ -79,8 +79,8 @@ export class PasswordChecks {
   /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
   logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
     const { config, replies } = this.#dependencies;
-    const login = admit(request, config.limits);
-    if (login.kind !== 'login') replies.refused(origin, refuseWrongKind(login));
+    const login = validateRequest(request, config.limits);
+    if (login.kind !== 'login') replies.refused(origin, wrongKindRefusal(login));
     else if (!auth.enabled) replies.refused(origin, authDisabled());
     else if (login.user === '') this.#refuse(origin, '', request.caller?.address, loginFailed());
     else this.#enqueue(origin, request, { ...login, write: null }, auth, now);
@@ -190,6 +190,7 @@ export class PasswordChecks {
       const { user, password, write } = waiting;
       const id = ++this.#lastJobId;
       this.#running.set(id, { waiting, checkedAt: auth.tables.revision, isAnswered: false });
+      // An unknown user gets an empty verifier. That check fails as slowly as any other, so it reveals no user names.
       const verifier = auth.tables.users.get(user)?.verifier ?? '';
       this.#dependencies.ports.passwords?.submit(
         write === null

@@ -78,13 +78,13 @@ export class Sessions {
     }
     const owner = identifyOwner(request, user);
     // A proxy needs one session for all clients of etcd's API, whatever other clients do.
-    const limit = request.inProxySession === true ? null : this.#checkLimits(owner, context);
-    if (limit === null) {
+    const limitMessage = request.inProxySession === true ? null : this.#checkLimits(owner, context);
+    if (limitMessage === null) {
       proposals.add(createOpenCommand(owner, context.store, ports), origin);
       return;
     }
     replies.logRefusal(origin, 'too-many-sessions');
-    const message = `${limit}; close some, or wait until idle ones end.`;
+    const message = `${limitMessage}; close some, or wait until idle ones end.`;
     replies.notDone(origin, 'too-many-sessions', message);
   }
 

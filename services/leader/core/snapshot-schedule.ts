@@ -35,24 +35,21 @@ export interface LogGrowth {
 /** From this number of revisions on, the history makes snapshots rarer. */
 const LONG_HISTORY = 50_000;
 
-/**
- * The limit of entries does not grow beyond this. A restart keeps up to 300 bytes of each entry in the JavaScript
- * heap.
- */
+/** The limit of entries does not grow beyond this, because a restart needs up to 300 bytes of heap for each. */
 const RECOVERED_ENTRIES_MAX = 2_000_000;
 
 /** The quiet time grows by one second for each 5 MB of the last snapshot. */
 const SNAPSHOT_BYTES_PER_MS = 5_000;
 
+/** It is below every marker index, so it allows a proposal. */
+const NOT_PROPOSED = -1;
+
 export class SnapshotSchedule {
   readonly #limits: SnapshotLimits;
   #lastApplied = 0;
   #quietSince: number;
-  /**
-   * The newest applied marker at the time of the last proposal, or -1. No proposal follows until a newer one is
-   * applied.
-   */
-  #proposedAfter = -1;
+  /** `markerIndex` at the time of the last proposal. No proposal follows until a newer marker is applied. */
+  #proposedAfter = NOT_PROPOSED;
 
   constructor(limits: SnapshotLimits, now: number) {
     this.#limits = limits;
@@ -78,7 +75,7 @@ export class SnapshotSchedule {
 
   /** Call it when Raft has refused the proposal, so that the marker is due again. */
   refused(): void {
-    this.#proposedAfter = -1;
+    this.#proposedAfter = NOT_PROPOSED;
   }
 
   /** A snapshot has a line for each revision. Without higher limits for a long history, each would be written many times. */

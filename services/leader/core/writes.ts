@@ -31,7 +31,7 @@ import { findUser } from '../../node/core/auth/users.js';
 import type { Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
 import type { ReplicaCounters } from '../../node/core/replica-counters.js';
-import { admit, refuseWrongKind } from '../../node/core/requests/admission.js';
+import { validateRequest, wrongKindRefusal } from '../../node/core/requests/admission.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
 import { NODE_RULES } from '../../node/core/rules.js';
@@ -46,6 +46,7 @@ interface PostponedRequest {
   readonly request: Request;
 }
 
+const NO_SESSION = 0;
 const POSTPONED_BYTES_MAX = 16 * 1024 * 1024;
 /** Each postponed request counts as this much larger. That limits their number, because one event handles them all. */
 const POSTPONED_OVERHEAD_BYTES = 4 * 1024;
@@ -179,14 +180,14 @@ export class Writes {
   }
 
   #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
-    const parsed = admit(request, this.#limits);
+    const parsed = validateRequest(request, this.#limits);
     if (parsed.kind === 'refused' || !(parsed.kind === 'new-password' || isWrite(parsed))) {
-      const refusal = refuseWrongKind(parsed);
+      const refusal = wrongKindRefusal(parsed);
       this.#replies.logRefusal(origin, refusal.code);
       this.#replies.refused(origin, refusal);
       return;
     }
-    if (request.session !== 0 && request.sequence === 0) {
+    if (request.session !== NO_SESSION && request.sequence === 0) {
       const message = 'a write in a session needs a sequence number from 1 on (session.proto).';
       this.#replies.refused(origin, { code: 'malformed', message });
       return;
@@ -203,12 +204,13 @@ export class Writes {
       parsed.kind === 'new-password'
         ? { ...parsed.change, verifier: hash ?? parsed.change.verifier }
         : parsed;
-    if (!this.#checkFormatLevel(origin, request, operation, context)) return;
+    if (!this.#enforceFormatLevel(origin, request, operation, context)) return;
 
     const { store } = context;
     const { session, caller } = request;
     const write = createCommand(request, operation, user);
-    let denial = session === 0 ? null : checkSessionAccess(request, user, store, this.#ports);
+    let denial =
+      session === NO_SESSION ? null : checkSessionAccess(request, user, store, this.#ports);
     if (denial === null) this.#sessions.renew(session, context, now);
     // The store checks the rights when it applies the write. An early check only saves an entry, and is skipped while an
     // unapplied entry may change the rights, or be an earlier attempt of this write. But a password is never hashed
@@ -239,8 +241,8 @@ export class Writes {
     );
   }
 
-  /** Returns whether the releases of all nodes can read the operation. If not, it refuses or postpones the request. */
-  #checkFormatLevel(
+  /** Returns true if the releases of all nodes can read the operation. Otherwise it refuses or postpones the request. */
+  #enforceFormatLevel(
     origin: Origin,
     request: Request,
     operation: WriteOperation,
@@ -281,10 +283,10 @@ function createCommand(
   const write = {
     kind: 'write',
     session,
-    sequence: session === 0 ? 0 : sequence,
-    lowestAwaited: session === 0 ? 0 : lowestAwaited,
+    sequence: session === NO_SESSION ? 0 : sequence,
+    lowestAwaited: session === NO_SESSION ? 0 : lowestAwaited,
     operation,
-    sum: session === 0 ? undefined : computeChecksum(operation, request),
+    sum: session === NO_SESSION ? undefined : computeChecksum(operation, request),
   } as const;
   return user === undefined ? write : Object.assign(write, { user });
 }

@@ -13,18 +13,17 @@ const SMALL_BYTES = 5 * MIB;
 /** The interval grows by this much for each further MiB. So a large store writes about 1 MiB per second on average. */
 const MS_PER_MIB = 1_000;
 const RETRY_MS = 10_000;
-/**
- * Writing pauses for this time when the leader is lost: enough for an election, and for the requests that have
- * waited.
- */
+/** Writing pauses this long when the leader is lost: enough for an election and the requests that waited. */
 const FAILOVER_MS = 500;
+/** No store has this revision, so it forces a write. */
+const OUTDATED = 0;
 
 type Progress = Pick<Store, 'revision' | 'appliedIndex' | 'pairBytes'>;
 
 export class KeysFileSchedule {
   readonly #recoveredIndex: number;
-  /** The revision of the file, or 0 if the file must be written whatever it contains. */
-  #revision = 0;
+  /** The revision that the file shows, or `OUTDATED`. */
+  #revision = OUTDATED;
   #lastWrite = { at: -Infinity, bytes: 0 };
   #retryAt = -Infinity;
   #leader: number | null = null;
@@ -45,10 +44,7 @@ export class KeysFileSchedule {
     return Math.max(this.#lastWrite.at + intervalMs, this.#retryAt);
   }
 
-  /**
-   * Nothing may be written before this time. Saving a vote takes several disk operations, and each would wait for
-   * keys.txt.
-   */
+  /** keys.txt is not written before this time, because it would delay the disk writes of an election. */
   get pausedUntil(): number {
     return this.#pausedUntil;
   }
@@ -65,23 +61,20 @@ export class KeysFileSchedule {
     this.#lastWrite = { at: now, bytes: store.pairBytes };
   }
 
-  /**
-   * Makes a write due even at the same revision, because a snapshot replaced the store, or another program changed
-   * the file.
-   */
+  /** Forces a write, because a snapshot replaced the store, or another program changed the file. */
   invalidate(): void {
-    this.#revision = 0;
+    this.#revision = OUTDATED;
   }
 
   /** Plans the retry of a failed write. */
   onWriteFailed(now: number): void {
-    this.#revision = 0;
+    this.#revision = OUTDATED;
     this.#retryAt = now + RETRY_MS;
   }
 
   /** Makes a write due at once when the disk is full. That write finds no room, and so removes the file. */
   diskFull(): void {
-    this.#revision = 0;
+    this.#revision = OUTDATED;
     this.#lastWrite = { at: -Infinity, bytes: 0 };
   }
 }

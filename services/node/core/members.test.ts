@@ -1,6 +1,6 @@
 import { encodeCommand, Store } from '../../../core/kv/index.js';
 import { logIndex, nodeId, term, type Entry, type NodeId } from '../../../core/raft/index.js';
-import { checkAdmissions } from './health/node-health.js';
+import { checkPeerRefusals } from './health/node-health.js';
 import { Members, type Directory } from './members.js';
 import type { ReplicaConfig } from './replica-config.js';
 
@@ -128,21 +128,21 @@ describe('whether the others let this node in', () => {
   test('those that refuse it matter once the others are no majority with it', () => {
     const admissions = new Map<NodeId, string | null>();
     admissions.set(TWO, 'its disk was wiped');
-    expect(checkAdmissions(admissions, 3)).toMatchObject({
+    expect(checkPeerRefusals(admissions, 3)).toMatchObject({
       code: 'refused',
       message: 'node 2 refuses it: its disk was wiped',
     });
     admissions.set(THREE, null);
-    expect(checkAdmissions(admissions, 3)).toBeNull();
+    expect(checkPeerRefusals(admissions, 3)).toBeNull();
     admissions.set(THREE, 'its disk was wiped');
-    expect(checkAdmissions(admissions, 3)).not.toBeNull();
+    expect(checkPeerRefusals(admissions, 3)).not.toBeNull();
     admissions.set(TWO, null);
     admissions.set(THREE, null);
-    expect(checkAdmissions(admissions, 3)).toBeNull();
+    expect(checkPeerRefusals(admissions, 3)).toBeNull();
   });
 
   test('a peer that was not reached is no refusal', () => {
-    expect(checkAdmissions(new Map(), 3)).toBeNull();
+    expect(checkPeerRefusals(new Map(), 3)).toBeNull();
   });
 });
 

@@ -40,7 +40,7 @@ export interface Directory {
   readonly recordedAt: number;
   /** The directories of all members at that index. */
   readonly recordedStores: string[];
-  /** The id of the first epoch of its data (`core/kv/epoch.ts`), or 0 if it has none yet. */
+  /** The random id that the cluster's first leader gave to the data (`core/kv/epoch.ts`), or 0 if there is none yet. */
   readonly origin: number;
 }
 
@@ -132,22 +132,18 @@ export class Members {
   }
 
   /**
-   * Whether this node's log ends before it joined with its current directory. It then cannot know which records
-   * are outdated: even the leader may have been replaced since. `takesPart` says that, by its own log, it votes or
-   * leads.
+   * Whether this node's log lacks the record of its current data directory. Its records of the other members may then
+   * be outdated too. `takesPart` says that this node is a voter or the leader according to its own log.
    */
   isReplaying(store: Store, takesPart: boolean): boolean {
     const self = this.#config.nodeId;
     const known = this.#findRecordedDirectory(store, self).storeId;
     if (known !== '') return known !== this.#storeId;
-    // The state still has its record while its removal is not committed.
+    // If the removal of this node is in the log but not committed, only the applied state has its record.
     return !takesPart && store.memberOf(self)?.storeId !== this.#storeId;
   }
 
-  /**
-   * Returns the known addresses of a node in the form of NODES, the newest first: from its greeting, its record,
-   * and NODES.
-   */
+  /** Returns a node's addresses, the newest first: from its greeting, its record, and the setting NODES. */
   addressesOf(store: Store, node: NodeId): string[] {
     const all = [
       this.#greeted.get(node)?.address,

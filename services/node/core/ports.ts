@@ -144,10 +144,7 @@ export interface Ports {
   readonly network: Network;
   /** A hash of a token. With it, the state recognises a token without storing it. */
   readonly digest: (token: string) => string;
-  /**
-   * Returns a secure random number below 2^48. Without it, as in lessons, leaders begin no epochs, and ids are log
-   * indexes.
-   */
+  /** Returns a secure random number below 2^48, for ids. Without it, as in lessons, ids are log indexes. */
   secret?(): number;
   /** Without this port, nobody can set a password or log in. */
   readonly passwords?: Passwords;
@@ -175,7 +172,7 @@ export type ReplicaEvent =
   /** Renews the login of a token that was used in a call for operators. */
   | { readonly type: 'login-used'; readonly token: string }
   | { readonly type: 'connection-closed'; readonly connection: ConnectionId }
-  /** A peer has opened a stream with its greeting. */
+  /** A peer has opened a stream, and has described itself in the first message (its greeting). */
   | (Pick<Member, 'storeId' | 'name' | 'address' | 'capacity'> & {
       readonly type: 'peer-greeted';
       readonly peer: NodeId;
@@ -188,9 +185,7 @@ export type ReplicaEvent =
   | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: string | null }
   /** A stream to or from this peer broke. The last messages, or the replies to them, may be lost. */
   | { readonly type: 'peer-broken'; readonly peer: NodeId }
-  /**
-   * The connection to this peer broke, and the new attempt was refused or reached a new process: the old one has ended.
-   */
+  /** The peer's process has ended: after a broken connection, the next one was refused or reached a new process. */
   | { readonly type: 'peer-lost'; readonly peer: NodeId }
   /** A long message of the peer is arriving slowly. */
   | { readonly type: 'peer-receiving'; readonly peer: NodeId }

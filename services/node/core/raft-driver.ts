@@ -113,6 +113,7 @@ export class RaftDriver {
         storage.noteCommit(effect.index);
         return;
       case 'read-ready':
+        // A probe is a ReadIndex request with which a follower tests its contact with the leader.
         if (effect.id === PROBE_ID) health.contact.onProbeReply(effect.index);
         else requests.reads.confirmed(effect.id, effect.index);
         return;

@@ -4,7 +4,6 @@
  * `Watches` use it to keep recent history.
  */
 
-/** The number of samples in each period. */
 const SAMPLES_PER_PERIOD = 10;
 
 export class RecentRevisions {
@@ -16,10 +15,7 @@ export class RecentRevisions {
     this.#periodMs = periodMs;
   }
 
-  /**
-   * Takes the current revision as a sample. Returns one that was the newest at least a period ago, or 0 if none is
-   * known.
-   */
+  /** Samples the current revision. Returns the newest sample that is at least one period old, or 0 if none is. */
   before(revision: number, now: number): number {
     if (this.#periodMs === 0) return revision;
     const last = this.#samples.at(-1);

@@ -15,9 +15,8 @@ import type { Ports } from './ports.js';
 import { unitsPerSlice, type ReplicaConfig } from './replica-config.js';
 
 /**
- * How long the leader may delay a new commit index for idle followers. A client that writes again after each answer
- * does so sooner, and then its next entry carries the index. Reads use ReadIndex, so they never wait for this, and a follower with
- * watches asks for no delay.
+ * How long the leader may wait before it sends a new commit index to idle followers. The next entry often comes sooner,
+ * and carries the index for free. Reads (ReadIndex) and followers with watches do not wait for this delay.
  */
 const COMMIT_DELAY_MS = 2;
 
@@ -39,10 +38,7 @@ export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
   return new Raft(toRaftConfig(config), state);
 }
 
-/**
- * Creates the storage. `incoming` gets the lines of the leader's snapshot while they arrive, one slice in each
- * event.
- */
+/** Creates the storage, and `incoming`, which builds a state from the leader's snapshot while it arrives. */
 export function restoreStorage(
   config: ReplicaConfig,
   recovered: RecoveredReplica,
@@ -54,10 +50,7 @@ export function restoreStorage(
   return { storage: new Storage(disk, recovered, options), incoming: reader };
 }
 
-/**
- * Creates the state of the snapshot, or an empty one. Later entries are applied when they are known to be
- * committed.
- */
+/** Creates the state of the snapshot, or an empty one. It applies no log entries. */
 export function restoreStore(
   { rules }: ReplicaConfig,
   { snapshot, state }: RecoveredReplica,
@@ -89,8 +82,8 @@ function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>
     electionTimeoutMsMax: config.electionTimeoutMsMax,
     heartbeatMs: config.heartbeatMs,
     seed: config.seed,
-    // Scenarios use a fixed election timeout, and must run as written. Without hints, a lost connection starts no
-    // election.
+    // With `hints`, a lost connection to the leader starts an early election. Scripted scenarios must not have such
+    // elections; they use an election timeout without a random range.
     hints: config.electionTimeoutMsMin !== config.electionTimeoutMsMax,
     adaptive: config.adaptive ?? false,
     commitDelayMs: COMMIT_DELAY_MS,

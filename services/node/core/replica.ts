@@ -148,10 +148,7 @@ export class Replica {
     ports.report({ type: 'recovered', last, applied, remarks: recovered.remarks });
   }
 
-  /**
-   * Reads the data directory, and restores the state from its snapshot. The parameters are those of
-   * `Storage.recover`.
-   */
+  /** Reads the data directory, and restores the state of its snapshot. See `Storage.recover` for the parameters. */
   static *recover(
     expect: ExpectedIdentity,
     rules?: StorageRules,
@@ -219,11 +216,11 @@ export class Replica {
     return buildState(this.#statusView());
   }
 
-  /** Returns the complete status for the dashboard, with at most `cells` of the newest log entries. */
-  status(now: number, cells: number): NodeStatus {
+  /** Returns the complete status for the dashboard, with at most `entriesMax` of the newest log entries. */
+  status(now: number, entriesMax: number): NodeStatus {
     // Older entries would have to be read from the disk.
     const inMemory = this.raft.lastIndex - this.storage.evictedIndex;
-    return buildStatus(this.#statusView(), now, Math.min(cells, inMemory));
+    return buildStatus(this.#statusView(), now, Math.min(entriesMax, inMemory));
   }
 
   /** The work that the last event did. */
@@ -233,9 +230,9 @@ export class Replica {
 
   /** The resources of this node that clients use now. */
   get load(): ReplicaLoad {
-    const { shares, openRanges, watches } = this.#requests.reads;
+    const { counts, openRanges, watches } = this.#requests.reads;
     const sessions = this.store.sessionCount;
-    return { sessions, waitingReads: shares.reads, openRanges, watches: watches.size };
+    return { sessions, waitingReads: counts.reads, openRanges, watches: watches.size };
   }
 
   /** The proposals for clients that are in the log, and not applied yet. */
@@ -263,16 +260,15 @@ export class Replica {
     return this.#health.failure?.message ?? null;
   }
 
-  /**
-   * Why this node must reject a peer with this data directory (a wiped or swapped disk), or null if it accepts the peer.
-   */
+  /** Returns why a peer with this data directory is rejected (a wiped or swapped disk), or null if it is accepted. */
   checkDirectory(peer: NodeId, directory: Directory): string | null {
     const otherOrigin = checkOrigin(this.store, peer, directory);
     if (otherOrigin !== null) return otherOrigin;
     const refusal = this.#members.checkDirectory(this.store, peer, directory);
     if (refusal === null) return null;
     const { role, leader, membership } = this.raft;
-    // The first entries make a replaced node a voter, and may record an earlier disk of the very leader that sends them.
+    // A node that replays the log from its start may be a voter by old entries. These may also record an earlier disk
+    // of the current leader. It must still accept that leader, or it would never get the newer record.
     const votes = membership.voters.includes(this.#config.nodeId) && peer !== leader;
     const takesPart = role === 'leader' || votes;
     return this.#members.isReplaying(this.store, takesPart) ? null : refusal;
@@ -334,7 +330,7 @@ export class Replica {
         this.#onGreeting(event);
         return;
       case 'peer-admission':
-        this.#health.setAdmission(event.peer, event.refusal);
+        this.#health.setPeerRefusal(event.peer, event.refusal);
         return;
       case 'peer-broken':
         this.#requests.forwarding.onPeerBroken(event.peer);
@@ -349,6 +345,7 @@ export class Replica {
         return;
       case 'record-member': {
         const { node, member } = event;
+        // An operator knows neither the directory nor the capacity. The empty values keep what is recorded.
         const record = { kind: 'member', node, storeId: '', capacity: 0, ...member } as const;
         this.#requests.writes.proposals.addOwnCommand(record);
         return;
@@ -370,10 +367,10 @@ export class Replica {
     let parseUnits = 0;
     const isFull = (): boolean =>
       store.workDone + this.#requests.replies.units + parseUnits >= unitsEnd;
-    this.#backlog.drain(isFull, (burst, request) => {
+    this.#backlog.drain(isFull, (batch, request) => {
       parseUnits += unitsToParse(request);
       this.#work.countBytes(request.payload.length);
-      this.#requests.handleFromClient(burst, request, context, this.#now);
+      this.#requests.handleFromClient(batch, request, context, this.#now);
     });
   }
 
@@ -430,6 +427,7 @@ export class Replica {
       case 'forward-request': {
         this.#work.countBytes(message.request.payload.length);
         const request = { ...message.request, id: message.id };
+        // The connection id of a forwarded request is the negated id of its sender (`ConnectionId`).
         this.#requests.handle(0 - from, request, this.#requestContext(), this.#now);
         return;
       }
@@ -452,7 +450,7 @@ export class Replica {
     this.#requests.reads.endWatches(
       `${this.#config.name} is stopping; another node continues the request.`,
     );
-    // A node hands over when its storage fails, and not again.
+    // A node whose storage has failed tried to hand over already, in `#fail`.
     if (this.#health.failure !== null || this.raft.role !== 'leader') return;
     if (this.raft.membership.voters.length > 1) this.#step({ type: 'transfer', to: null });
     else this.#health.onTransferEnded();
@@ -543,7 +541,7 @@ export class Replica {
     if (writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
     const { origin } = this.store.epochs;
     const failure = this.#applier.applyCommitted(this.#leadership.duties);
-    // Proxies wait for the origin of a new cluster.
+    // The origin is the random id of a new cluster's data. Proxies wait for it, so it is published at once.
     if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
     if (failure !== null) this.#fail(failure);
     if (writes.hasPostponed) this.#requests.resumePostponed(this.#requestContext(), this.#now);
@@ -554,7 +552,7 @@ export class Replica {
     const isCompacting = store.history.hasWork && store.work(unitsPerSlice(this.#config));
     this.#work.countAs('applied');
 
-    if (reads.shares.reads > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();
+    if (reads.counts.reads > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();
     const isReading = reads.isActive && this.#answerReads();
     if (this.#now >= this.#snapshots.deadline) {
       this.#snapshots.writeSlice(store.appliedIndex, this.#now);
@@ -596,7 +594,7 @@ export class Replica {
   #requestReadIndex(): void {
     const { contact } = this.#health;
     const { reads } = this.#requests;
-    const batchId = reads.shares.reads > 0 ? reads.closeBatch() : null;
+    const batchId = reads.counts.reads > 0 ? reads.closeBatch() : null;
     if (batchId !== null) this.#step({ type: 'read', id: batchId });
     if (contact.beginProbe(batchId !== null, this.raft.lastIndex, this.#now))
       this.#step({ type: 'read', id: PROBE_ID });

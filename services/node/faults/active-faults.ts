@@ -66,6 +66,7 @@ export class ActiveFaults implements FaultInjector {
     return [...this.#cuts.keys()].sort((a, b) => a - b);
   }
 
+  /** Injects or ends a fault. A `lastsMs` of 0 selects the default. Returns an error message, or null on success. */
   inflict(fault: InflictRequest['fault'], lastsMs: number): string | null {
     if (lastsMs > DURATION_MS_MAX) return `a fault lasts ${DURATION_MS_MAX} ms at most`;
     const durationMs = lastsMs === 0 ? DEFAULT_DURATION_MS : lastsMs;

@@ -1,8 +1,7 @@
 /**
- * A barrier that lets the nodes of a lesson start at the same time. On a busy machine one process may start a
- * second later than another, and this could decide the first election. With START_LINE=COUNT:DIRECTORY, each node
- * creates a file in that directory, and waits until it has COUNT files. So a node that restarts later does not
- * wait.
+ * A barrier that lets the nodes of a lesson start at the same time. On a busy machine one process may start a second
+ * late, which could decide the first election. With START_LINE=COUNT:DIRECTORY, each node creates a file there, and
+ * waits until the directory has COUNT files. The files stay, so a node that restarts does not wait.
  */
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';

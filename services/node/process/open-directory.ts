@@ -16,7 +16,7 @@ import {
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 import { type Refusal, Refused, Storage, type Blank } from '../../../core/storage/index.js';
-import { checkOwners, makeDataDirectory, warnIfRoot } from './files/data-directory.js';
+import { checkOwners, makeDataDirectory, rootUserWarning } from './files/data-directory.js';
 import { createGrpcServers, type Identities } from './grpc-servers.js';
 import { randomBytes } from 'node:crypto';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
@@ -36,13 +36,13 @@ export async function prepareDirectory(
   log: Log,
 ): Promise<void> {
   await makeDataDirectory(config.dataDirectory);
-  const foreign = checkOwners(config.dataDirectory);
-  if (foreign !== null) {
-    await announceRefusal(config, identities, foreign);
-    throw new StartRefused(`DATA_DIR: ${foreign}`);
+  const ownerProblem = checkOwners(config.dataDirectory);
+  if (ownerProblem !== null) {
+    await announceRefusal(config, identities, ownerProblem);
+    throw new StartRefused(`DATA_DIR: ${ownerProblem}`);
   }
-  const asRoot = warnIfRoot(config.dataDirectory);
-  if (asRoot !== null) log('warn', 'runs as root', { message: asRoot });
+  const rootWarning = rootUserWarning(config.dataDirectory);
+  if (rootWarning !== null) log('warn', 'runs as root', { message: rootWarning });
 }
 
 /**
@@ -99,7 +99,7 @@ export async function explainRefusal(
   return new StartRefused(`DATA_DIR ${directory} (${room}): ${message}`);
 }
 
-/** Rejects every session with the reason for a moment. The port accepts the same callers as that of a running node. */
+/** Listens for `ANNOUNCE_MS`, and rejects every session with the reason. It uses the TLS settings of a running node. */
 async function announceRefusal(
   config: NodeConfig,
   identities: Identities,

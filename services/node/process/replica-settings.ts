@@ -8,14 +8,11 @@ import { nodeId } from '../../../core/raft/index.js';
 import { endpointText, formatNodeAddress, type NodeConfig } from '../../../runtime/config/index.js';
 import type { ReplicaConfig } from '../core/replica-config.js';
 
-/** The limit on the number of revisions spares those of this time, so that a watch can resume at another node. */
+/** Younger revisions are exempt from the limit on their number, so that a watch can resume at another node. */
 const SPARED_MS = 10_000;
 /** Changes stay in memory this long: the position of an idle watch may be 5 s old, and an election may take 10 s. */
 const HELD_MS = 20_000;
-/**
- * The limit on the size spares this much history. Kubernetes needs 10 minutes, and 15 if its compacting API server
- * has failed.
- */
+/** Younger history is exempt from the size limit. Kubernetes needs 10 minutes, or 15 if its compactor has failed. */
 const RECENT_MS = 20 * 60_000;
 
 /** `incarnation` is the random id of this start. */

@@ -65,10 +65,7 @@ export function runNode(
 }
 
 const FREE_SPACE_POLL_MS = 2_000;
-/**
- * The least time between two starts. A disk can refuse writes although it reports free space, for example because of a
- * quota.
- */
+/** The least time between two restarts. A disk with a quota can refuse writes although it reports free space. */
 const BETWEEN_STARTS_MS = 10_000;
 
 interface ServingNode extends RunningService {
@@ -76,9 +73,7 @@ interface ServingNode extends RunningService {
   isFull(): boolean;
 }
 
-/**
- * Serves, and starts again in this process when a full disk has room again: recovery then finds out what is on the disk.
- */
+/** Runs the node, and restarts it in this process when a full disk has room again. */
 async function serveWithRestarts(
   { dataDirectory }: NodeConfig,
   { faultInjector }: Environment,

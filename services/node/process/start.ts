@@ -137,7 +137,7 @@ async function startLocked(
   );
   const { program = PROGRAM, faultInjector = null } = environment;
   const recovered = await recoverDirectory(settings, disk, program, identities.client, options.log);
-  // No function below may use `recovered`: it would keep the log in memory.
+  // No closure below may capture `recovered`, because that would keep the whole recovered log in memory.
   const { vote } = recovered;
   const identity = { ...recovered.identity, ...(options.asksAgain && { askedToLead: false }) };
   const { clusterId } = identity;

@@ -1,6 +1,6 @@
 /** For tests that write a log by hand. */
 import { isWrite, type WriteOperation } from '../../../core/kv/index.js';
-import { admit } from '../../../services/node/core/requests/admission.js';
+import { validateRequest } from '../../../services/node/core/requests/admission.js';
 import { requestOf } from '../clients/actions.js';
 import type { Action } from '../oracle/history.js';
 
@@ -11,7 +11,7 @@ const LIMITS = {
 
 /** What a leader puts into the log for this action. */
 export function operationOf(action: Action): WriteOperation {
-  const operation = admit(requestOf(action), LIMITS);
+  const operation = validateRequest(requestOf(action), LIMITS);
   if (operation.kind !== 'refused' && isWrite(operation)) return operation;
   throw new Error(`a ${action.kind} became a ${operation.kind}`);
 }

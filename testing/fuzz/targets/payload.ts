@@ -11,7 +11,7 @@ import {
   type WriteOperation,
 } from '../../../core/kv/index.js';
 import { decode, type MessageType } from '../../../core/protobuf/index.js';
-import { admit } from '../../../services/node/core/requests/admission.js';
+import { validateRequest } from '../../../services/node/core/requests/admission.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../../hostile-client/inputs/mutations.js';
 import { someEncodedRequest } from '../sources/payloads.js';
@@ -37,7 +37,7 @@ export const payload: Target = {
   },
   take([envelope = new Uint8Array(0), bytes = new Uint8Array(0)]) {
     const [kind = 0, method = 0] = envelope;
-    const operation = admit({ kind, method, payload: bytes }, LIMITS);
+    const operation = validateRequest({ kind, method, payload: bytes }, LIMITS);
     if (operation.kind === 'refused') {
       checkMessage(operation.message);
       return 'refused';

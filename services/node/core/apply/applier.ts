@@ -108,12 +108,13 @@ export class Applier {
         if (!(error instanceof CommandMalformed)) throw error;
         return unreadableEntry(config.name, entry, error);
       }
+      // A large entry takes several events. The applied index reaches it only when it is complete.
       if (store.appliedIndex === entry.index) {
         if (proposal !== undefined) writes.onApplied(entry.index, result, duties, store.isRepeat);
         // The entry leaves the heap. A follower that still needs it gets its line from the storage.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }
-      // A newer format level may follow, in which this release would misread entries.
+      // The entry may have raised the version of the log's format. An older release would misread the next entries.
       const failure = checkFormatLevel(config, store.formatLevel);
       if (failure !== null) return failure;
       unitsLeft -= store.workDone - workBefore + unitsOf(entryBytes(entry));
@@ -123,9 +124,9 @@ export class Applier {
   }
 
   /**
-   * Applies the entry after `store.appliedIndex`, or its next slice. The entry is complete when that index has
-   * reached it. Returns the result for the client, or null if there is none yet. A node that proposed the entry
-   * passes the `decoded` command, to save work. Throws `CommandMalformed`, and then applies nothing.
+   * Applies the entry after `store.appliedIndex`, or the next part of a large one. Returns the result for the client,
+   * or null if there is none yet. A node that proposed the entry passes the `decoded` command, to save work. Throws
+   * `CommandMalformed`, and then applies nothing.
    */
   apply(entry: Entry, decoded: Command | null): Applied | null {
     const { body, index } = entry;

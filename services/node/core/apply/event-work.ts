@@ -1,7 +1,7 @@
 /**
- * Counts the work that `Replica` does in one event, in the units of `core/kv/work.ts`. The node cannot handle
- * other events meanwhile, so too much work would delay heartbeats. Each kind of work has a limit, which the
- * simulator checks (`simulator/cluster/invariants/bounded-work.ts`).
+ * Counts the work that `Replica` does in one event. One unit is a visited key or 256 bytes (`core/kv/work.ts`). The
+ * node cannot handle other events meanwhile, so too much work would delay heartbeats. Each kind of work has a limit,
+ * which the simulator checks (`simulator/cluster/invariants/bounded-work.ts`).
  */
 import { unitsOf, type WorkCounter } from '../../../../core/kv/index.js';
 import type { Entry } from '../../../../core/raft/index.js';

@@ -27,11 +27,8 @@ const BUSY_MS = 100;
 
 /** The maximum number of entries that the log keeps for a follower that is still receiving a snapshot. */
 const TRANSFER_ENTRIES_MAX = 200_000;
-/**
- * The same limit in bytes, as a share of the snapshot's size: sending a large one takes longer, and more is written
- * meanwhile.
- */
-const TRANSFER_SHARE = 0.5;
+/** The same limit in bytes, as a fraction of the snapshot's size, because a larger one takes longer to send. */
+const TRANSFER_FRACTION = 0.5;
 
 export interface SnapshotDependencies {
   readonly config: ReplicaConfig;
@@ -95,7 +92,7 @@ export class Snapshots {
       storage.work(Math.min(lines, unitsPerSlice(config)));
     } catch (error) {
       if (!(error instanceof LineTooLong || error instanceof SnapshotMalformed)) throw error;
-      // All nodes have this state, so a stop would end them all. The log still has everything.
+      // Every node would get this error, so throwing would stop the cluster. The log still has all the data.
       const message =
         error instanceof LineTooLong
           ? error.message
@@ -166,7 +163,7 @@ export class Snapshots {
     const { config, raft, storage } = this.#dependencies;
     const { trailingEntries, trailingBytes } = config;
     const trailing = Math.max(index - trailingEntries, storage.reach(index, trailingBytes));
-    const transferBytes = Math.max(trailingBytes, size * TRANSFER_SHARE);
+    const transferBytes = Math.max(trailingBytes, size * TRANSFER_FRACTION);
     const forTransfers = Math.max(
       Math.min(index, ...raft.snapshotsInUse()),
       index - TRANSFER_ENTRIES_MAX,

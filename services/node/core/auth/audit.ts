@@ -52,6 +52,7 @@ export function auditWrite(
   refusal: Refused | null,
   isRepeat = false,
 ): void {
+  // A write succeeds without a user only while authentication is off.
   if (user === undefined && refusal === null && operation.kind !== 'auth') return;
   const record = auditRecord(operation, user, address, refusal);
   if (record !== null) audit?.(isRepeat && refusal === null ? { ...record, isRepeat } : record);

@@ -14,16 +14,13 @@ import type { Watches } from '../watches/watches.js';
 type Context = Pick<RequestContext, 'store' | 'duties' | 'leader'>;
 
 /** The id of a report. It travels like a forwarded request, which never has this id, and gets no reply. */
-export const USE_REPORT = 0;
+export const LOGIN_REPORT_ID = 0;
 
 export class LoginUses {
   readonly #times: ReturnType<typeof deriveLoginTimes>;
   readonly #ports: Pick<Ports, 'digest' | 'network'>;
   readonly #watches: Pick<Watches, 'tokens'>;
-  /**
-   * The tokens that were reported in this period. They are all valid, so a client cannot make this set grow at
-   * will.
-   */
+  /** The tokens reported in this period. Only valid ones are added, so a client cannot flood this set. */
   readonly #reported = new Set<string>();
   /** The ids of the logins that were used in this period, by token. It saves computing the digest for each request. */
   readonly #ids = new Map<string, number>();
@@ -46,7 +43,7 @@ export class LoginUses {
 
   /** Renews or reports the login of this token. An unknown token is ignored. */
   recordUse(token: string, { store, duties, leader }: Context, now: number): void {
-    // The leader also gets the reports of others. If it skipped some, two periods could pass between a renewal and a use.
+    // Only a follower (no `duties`) skips repeats. On the leader, that would add a second period of delay.
     if (duties === null && this.#reported.has(token)) return;
     if (this.#periodEnd === Infinity) this.#periodEnd = now + this.#times.reportMs;
     const id = this.#ids.get(token) ?? this.#findLoginId(token, store);
@@ -54,9 +51,9 @@ export class LoginUses {
     if (duties !== null) {
       duties.logins.renew(id, this.#times.lifetimeMs, now);
     } else if (leader !== null) {
-      const request = emptyRequest(USE_REPORT, RequestKind.keepAlive);
+      const request = emptyRequest(LOGIN_REPORT_ID, RequestKind.keepAlive);
       request.caller = { token };
-      const message = { type: 'forward-request', id: USE_REPORT, request } as const;
+      const message = { type: 'forward-request', id: LOGIN_REPORT_ID, request } as const;
       if (this.#ports.network.send(leader, message)) this.#reported.add(token);
     }
   }

@@ -78,6 +78,7 @@ export class Completeness {
       const enables =
         body.kind === 'command' &&
         (body.startsWith?.(ENABLE_AUTH) ?? body.text.startsWith(ENABLE_AUTH));
+      // An entry at or before `#enableIndex` has replaced the entry that enabled authentication.
       this.#enableIndex = enables ? index : Math.min(this.#enableIndex, index - 1);
     }
   }

@@ -4,10 +4,7 @@
  */
 import type { Raft } from '../../../../core/raft/index.js';
 
-/**
- * A leader tolerates this multiple of its mean write time, so that a disk that is always slow does not count as
- * stalled.
- */
+/** A leader tolerates this multiple of its mean write time, so a disk that is always slow is not stalled. */
 const MEAN_MULTIPLE_MAX = 8;
 /** The weight of the newest write in the moving average. */
 const MEAN_WEIGHT = 1 / 4;
@@ -16,8 +13,8 @@ export class DiskStall {
   #isStalled = false;
   #isSlowest = false;
   readonly #limitMs: number;
-  /** The number of the oldest pending write, or null if none is pending. */
-  #request: number | null = null;
+  /** The id of the oldest pending write, or null if none is pending. */
+  #writeId: number | null = null;
   /** When that write became the oldest, and its age at the last check. */
   #since = 0;
   #ageMs = 0;
@@ -40,20 +37,20 @@ export class DiskStall {
     return this.#isSlowest;
   }
 
-  /** `request` is the number of the oldest pending write of the log or the vote, or null. */
-  check(request: number | null, raft: Raft, now: number): void {
-    if (request !== this.#request) {
-      if (this.#request !== null) {
+  /** Updates `isStalled` and `isSlowest`. `writeId` is the oldest pending write of the log or the vote, or null. */
+  check(writeId: number | null, raft: Raft, now: number): void {
+    if (writeId !== this.#writeId) {
+      if (this.#writeId !== null) {
         this.#meanMs += MEAN_WEIGHT * (Math.min(this.#ageMs, this.#limitMs) - this.#meanMs);
       }
-      this.#request = request;
+      this.#writeId = writeId;
       this.#since = now;
       this.#overtakenAt = null;
     }
     this.#ageMs = now - this.#since;
-    if (request !== null && isOvertaken(raft)) this.#overtakenAt ??= now;
+    if (writeId !== null && isOvertaken(raft)) this.#overtakenAt ??= now;
     const toleratedMs = raft.role === 'leader' ? MEAN_MULTIPLE_MAX * this.#meanMs : 0;
-    this.#isStalled = request !== null && this.#ageMs > Math.max(this.#limitMs, toleratedMs);
+    this.#isStalled = writeId !== null && this.#ageMs > Math.max(this.#limitMs, toleratedMs);
     this.#isSlowest = this.#isStalled && now - (this.#overtakenAt ?? now) >= this.#limitMs / 2;
   }
 }

@@ -27,17 +27,18 @@ export function guardAgainstDivergence(dependencies: DivergenceDependencies): vo
   const before = stateCheck.difference;
   stateCheck.compare(raft.membership);
   const { difference } = stateCheck;
-  const isNew = difference?.isOutvoted !== before?.isOutvoted;
+  // `isOutvoted` says that a majority agrees on another hash. Without a majority, a difference is only reported.
+  const hasChanged = difference?.isOutvoted !== before?.isOutvoted;
   if (difference === null) {
     health.setDivergence(null);
-    if (isNew) ports.report({ type: 'state-agrees' });
+    if (hasChanged) ports.report({ type: 'state-agrees' });
     return;
   }
   const message = describeDifference(difference);
-  if (isNew) ports.report({ type: 'state-differs', message });
+  if (hasChanged) ports.report({ type: 'state-differs', message });
   health.setDivergence(difference.isOutvoted ? message : null);
   if (!difference.isOutvoted) return;
-  if (isNew) reads.abandonAll(message);
+  if (hasChanged) reads.abandonAll(message);
   if (raft.role === 'leader' && raft.transferTarget === null)
     handOver(dependencies, difference.others);
 }

@@ -35,7 +35,7 @@ export class NodeHealth {
   readonly #self: NodeId;
   readonly #silenceMs: number;
   /** Why each peer rejected this node's last connection, or null if the peer accepted it. */
-  readonly #admissions = new Map<NodeId, string | null>();
+  readonly #peerRefusals = new Map<NodeId, string | null>();
   #failure: Failure | null = null;
   #divergence: Problem | null = null;
   #hasLostQuorum = false;
@@ -99,7 +99,7 @@ export class NodeHealth {
     }
     if (failure !== null) return failure;
     if (this.#divergence !== null) return this.#divergence;
-    const excluded = checkAdmissions(this.#admissions, this.#raft.membership.voters.length);
+    const excluded = checkPeerRefusals(this.#peerRefusals, this.#raft.membership.voters.length);
     if (excluded !== null) return excluded;
     if (this.#isStopping) return STOPPING;
     if (this.disk.isStalled) return DISK_STALLED;
@@ -110,10 +110,7 @@ export class NodeHealth {
     return reason === null || hasOtherCause ? problem : { code: 'behind', message: reason };
   }
 
-  /**
-   * Returns whether the state has just become complete. `caughtUp` says that the node has applied an entry of its
-   * term.
-   */
+  /** Updates `completeness`; returns true if the state became complete. `caughtUp`: an entry of this term is applied. */
   checkCompleteness(caughtUp: boolean, now: number): boolean {
     const problem = this.contactProblem;
     const isAnswered = this.#failure === null && (problem === null || problem.code === 'behind');
@@ -121,10 +118,7 @@ export class NodeHealth {
     return this.completeness.update(isAnswered ? progress : 'none', now);
   }
 
-  /**
-   * Checks the disk and the contact with the other nodes. `oldestRequest` is the number of the oldest pending disk
-   * write.
-   */
+  /** Checks the disk and the contact with other nodes. `oldestRequest` is the id of the oldest pending disk write. */
   check(oldestRequest: number | null, now: number): void {
     this.disk.check(oldestRequest, this.#raft, now);
     const { timeoutMs = 0, roundTripMs = 0 } = this.#raft.detection ?? {};
@@ -150,8 +144,8 @@ export class NodeHealth {
   }
 
   /** Records the peer's answer to this node's connection. `refusal` is null if it accepted the connection. */
-  setAdmission(peer: NodeId, refusal: string | null): void {
-    this.#admissions.set(peer, refusal);
+  setPeerRefusal(peer: NodeId, refusal: string | null): void {
+    this.#peerRefusals.set(peer, refusal);
   }
 
   beginStop(now: number): void {
@@ -159,10 +153,7 @@ export class NodeHealth {
     this.checkSoon(now);
   }
 
-  /**
-   * Call it when no leadership transfer is in progress any more. A stopping leader then stops, even without a
-   * successor.
-   */
+  /** Call it when a leadership transfer has ended. A stopping leader then stops, even without a successor. */
   onTransferEnded(): void {
     if (this.#isStopping) this.#hasHandedOver = true;
   }
@@ -178,17 +169,14 @@ export class NodeHealth {
   }
 }
 
-/**
- * Returns the problem `refused` if peers reject this node, and it has no majority of the `voters` with those that
- * accept it.
- */
-export function checkAdmissions(
-  admissions: ReadonlyMap<NodeId, string | null>,
+/** Returns `refused` if a peer rejects this node, and this node and the accepting peers are no majority. */
+export function checkPeerRefusals(
+  peerRefusals: ReadonlyMap<NodeId, string | null>,
   voters: number,
 ): Problem | null {
-  const refusals = [...admissions].filter(([, refusal]) => refusal !== null);
+  const refusals = [...peerRefusals].filter(([, refusal]) => refusal !== null);
   const [first] = refusals;
-  const admitted = admissions.size - refusals.length;
+  const admitted = peerRefusals.size - refusals.length;
   if (first === undefined || admitted + 1 > voters / 2) return null;
   const [peer, refusal] = first;
   return { code: 'refused', message: `node ${peer} refuses it: ${refusal}` };

@@ -43,10 +43,7 @@ export interface Failure extends Problem {
   readonly code: 'disk-full' | 'failed' | 'unreadable-entry';
 }
 
-/**
- * Returns a failure if the release of this node cannot read this format level (docs/releases.md), and otherwise
- * null.
- */
+/** Returns a failure if this release cannot read this version of the data format, and otherwise null. */
 export function checkFormatLevel(
   { name, program = PROGRAM }: Pick<ReplicaConfig, 'name' | 'program'>,
   level: number,

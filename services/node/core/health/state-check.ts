@@ -98,7 +98,7 @@ export class StateCheck {
     this.#difference = this.#findNewestDifference(membership);
   }
 
-  /** The newest snapshot with a majority decides. After it, any other hash is a difference. */
+  /** Searches back to the newest snapshot on which a majority agrees. A mismatch in a newer one is undecided. */
   #findNewestDifference({ voters }: Membership): Difference | null {
     const isMajority = (nodes: readonly NodeId[]): boolean =>
       isQuorum(nodes.filter((node) => voters.includes(node)).length, voters.length);

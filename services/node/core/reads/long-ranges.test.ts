@@ -64,12 +64,12 @@ describe('LongRanges', () => {
 
   test('parts come one in each event, in turn', () => {
     const store = filled();
-    const shares = new ReadShares();
-    const ranges = new LongRanges(() => 0, shares);
+    const counts = new ReadShares();
+    const ranges = new LongRanges(() => 0, counts);
     ranges.add(readOf(1, 1));
     ranges.add(readOf(2, 2));
     const order: string[] = [];
-    for (let now = 0; shares.reads > 0; now = ranges.deadline) {
+    for (let now = 0; counts.reads > 0; now = ranges.deadline) {
       const slice = ranges.next(store, now);
       expect(slice).toHaveLength(1);
       for (const { read, result, number, more } of slice) {
@@ -113,15 +113,15 @@ describe('LongRanges', () => {
 
   test('one that is given up holds nothing any more', () => {
     const store = filled();
-    const shares = new ReadShares();
-    const ranges = new LongRanges(() => 0, shares);
+    const counts = new ReadShares();
+    const ranges = new LongRanges(() => 0, counts);
     for (const id of [1, 2, 3]) ranges.add(readOf(id, id, { dueAt: id * 100 }));
     for (const now of [0, 10, 20]) ranges.next(store, now);
     expect(ranges.open).toBe(3);
     ranges.forget(3);
     expect(ranges.expire(100).map(({ id }) => id)).toEqual([1]);
     expect(ranges.expire(Infinity).map(({ id }) => id)).toEqual([2]);
-    expect([ranges.open, shares.reads, shares.bytes]).toEqual([0, 0, 0]);
+    expect([ranges.open, counts.reads, counts.bytes]).toEqual([0, 0, 0]);
   });
 
   test('one whose parts nobody takes is ended, and lets the history go', () => {

@@ -83,27 +83,28 @@ export interface Part {
 
 export class LongRanges {
   readonly #unread: (connection: ConnectionId) => number;
-  readonly #shares: ReadShares;
+  readonly #counts: ReadShares;
   /** The maximum number of keys in one part. */
   readonly #keysMax: number | undefined;
   /** The queues, in the order of their turns. */
   readonly #queues = new Map<ConnectionId, RangeQueue>();
   #openCount = 0;
+  /** When the next slice is due. -Infinity means at once, and Infinity only after the next `add` or `grant`. */
   #sliceAt = 0;
-  /** The pause after each slice, ms, and the end of the last one. */
+  /** The pause after each slice. Only the simulator needs one, because work takes no time there. */
   readonly #pauseMs: number;
   #pausesUntil = -Infinity;
 
   /** `unread` returns the bytes of replies in the send buffer of a connection. */
   constructor(
     unread: (connection: ConnectionId) => number,
-    shares = new ReadShares(),
+    counts = new ReadShares(),
     keysMax?: number,
     pauseMs = 0,
   ) {
     this.#pauseMs = pauseMs;
     this.#unread = unread;
-    this.#shares = shares;
+    this.#counts = counts;
     this.#keysMax = keysMax;
   }
 
@@ -117,7 +118,7 @@ export class LongRanges {
   }
 
   add(read: LongRead): void {
-    this.#shares.enter(read);
+    this.#counts.enter(read);
     const { connection, dueAt } = read;
     const queue = this.#queues.get(connection) ?? new RangeQueue(connection);
     queue.waiting.push(read);
@@ -153,6 +154,7 @@ export class LongRanges {
       if (part === null) continue;
       turns.push(queue);
       slice.push(part);
+      // A part of a long answer fills a slice by itself.
       if (part.more || part.number > 0) break;
       if (part.result.kind === 'range') bytes += bytesOfPairs(part.result);
       if (slice.length >= SLICE_ANSWERS_MAX || bytes >= SLICE_BYTES_MAX) break;
@@ -163,10 +165,7 @@ export class LongRanges {
     return slice;
   }
 
-  /**
-   * Removes and returns the reads that have timed out, or whose parts could not be sent for too long, or all if `now`
-   * is Infinity.
-   */
+  /** Removes and returns the reads that have timed out or stalled. If `now` is Infinity, these are all reads. */
   expire(now: number): WaitingRead[] {
     const expired: WaitingRead[] = [];
     for (const queue of [...this.#queues.values()]) {
@@ -193,10 +192,7 @@ export class LongRanges {
     return [...this.#queues.values()].some(mayContinue) ? now + BLOCKED_RETRY_MS : Infinity;
   }
 
-  /**
-   * Returns the next part for this connection, or null if it cannot have one now. After a part, its next turn
-   * comes last.
-   */
+  /** Returns the next part for this connection, or null if none can be sent now. */
   #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
     if (this.#unread(queue.connection) > UNSENT_BYTES_MAX) return null;
     const at = queue.open.findIndex(hasCredit);
@@ -204,10 +200,11 @@ export class LongRanges {
     const begins = queue.waiting.length > 0 && hasRoom && (queue.beginsNext || at < 0);
     if (!begins && at < 0) return null;
     queue.beginsNext = !begins;
+    // A Map keeps the order of insertion, so this moves the connection to the end of the round.
     this.#queues.delete(queue.connection);
     this.#queues.set(queue.connection, queue);
     const part = begins ? this.#begin(queue, store, now) : this.#continue(queue, at, now);
-    if (!part.more) this.#shares.leave(part.read);
+    if (!part.more) this.#counts.leave(part.read);
     this.#forgetIfEmpty(queue);
     return part;
   }
@@ -252,7 +249,7 @@ export class LongRanges {
     this.#openCount -= open.length;
     this.#forgetIfEmpty(queue);
     const dropped = [...open.map(({ read }) => read), ...waiting];
-    for (const read of dropped) this.#shares.leave(read);
+    for (const read of dropped) this.#counts.leave(read);
     return dropped;
   }
 

@@ -35,8 +35,8 @@ const ids = (reads: readonly WaitingRead[]): number[] => reads.map(({ id }) => i
 
 describe('rule 30: a read waits until its index is applied', () => {
   test('rule 30: not before, at once then, and once', () => {
-    const shares = new ReadShares();
-    const reads = new PendingReads(NODE_RULES, shares);
+    const counts = new ReadShares();
+    const reads = new PendingReads(NODE_RULES, counts);
     reads.collect(read(1));
     reads.collect(read(2));
     const question = reads.closeBatch() ?? 0;
@@ -46,7 +46,7 @@ describe('rule 30: a read waits until its index is applied', () => {
     expect(answerable(reads, 6, 99)).toEqual([]);
     expect(ids(answerable(reads, 7, 3))).toEqual([1, 2]);
     expect(answerable(reads, 8, 9)).toEqual([]);
-    expect(shares.reads).toBe(0);
+    expect(counts.reads).toBe(0);
   });
 
   test('rule 30: each question has an index of its own, and the later one does not hold up the other', () => {
@@ -71,8 +71,8 @@ describe('rule 30: a read waits until its index is applied', () => {
 });
 
 test('reads that wait for revisions are each looked at when theirs comes, or their time is up', () => {
-  const shares = new ReadShares();
-  const reads = new PendingReads(NODE_RULES, shares);
+  const counts = new ReadShares();
+  const reads = new PendingReads(NODE_RULES, counts);
   for (const [id, minRevision, dueAt] of [
     [1, 9, 50],
     [2, 5, 900],
@@ -85,12 +85,12 @@ test('reads that wait for revisions are each looked at when theirs comes, or the
   expect(ids(answerable(reads, 1, 5))).toEqual([2, 4]);
   expect(ids(reads.expire(100))).toEqual([1]);
   expect(ids(answerable(reads, 1, 8))).toEqual([3]);
-  expect(shares.reads).toBe(0);
+  expect(counts.reads).toBe(0);
 });
 
 test('a connection that is gone is answered nothing, wherever its reads wait', () => {
-  const shares = new ReadShares();
-  const reads = new PendingReads(NODE_RULES, shares);
+  const counts = new ReadShares();
+  const reads = new PendingReads(NODE_RULES, counts);
   const other = { connection: 2 };
   reads.collect(read(1));
   reads.collect(read(2, other));
@@ -103,11 +103,11 @@ test('a connection that is gone is answered nothing, wherever its reads wait', (
   reads.awaitRevision(read(5, { minRevision: 6 }));
   reads.awaitRevision(read(6, { minRevision: 5, ...other }));
   reads.forget(1);
-  expect(shares.reads).toBe(3);
+  expect(counts.reads).toBe(3);
   reads.confirmed(asked, 7);
   expect(ids(answerable(reads, 7, 9)).sort()).toEqual([2, 6]);
   expect(ids(reads.failed(failing))).toEqual([4]);
-  expect([shares.reads, shares.bytes]).toEqual([0, 0]);
+  expect([counts.reads, counts.bytes]).toEqual([0, 0]);
 });
 
 test('an event does not check the reads that wait for a later revision', () => {

@@ -59,17 +59,17 @@ export class PendingReads {
   readonly #byRevision = new Heap<WaitingRead>();
   readonly #byTime = new Heap<WaitingRead>();
   readonly #revisionWaiters = new Map<ConnectionId, Map<WaitingRead, HeapEntries>>();
-  readonly #shares: ReadShares;
+  readonly #counts: ReadShares;
   #nextReadIndexId = 1;
 
-  constructor(rules: NodeRules = NODE_RULES, shares = new ReadShares()) {
+  constructor(rules: NodeRules = NODE_RULES, counts = new ReadShares()) {
     this.#rules = rules;
-    this.#shares = shares;
+    this.#counts = counts;
   }
 
   /** Adds the read to the next batch. */
   collect(read: WaitingRead): void {
-    this.#shares.enter(read);
+    this.#counts.enter(read);
     this.#collected.reads.push(read);
     this.#collected.dueAt = Math.min(this.#collected.dueAt, read.dueAt);
   }
@@ -101,7 +101,7 @@ export class PendingReads {
 
   /** Keeps the read until the state has its revision. */
   awaitRevision(read: WaitingRead): void {
-    this.#shares.enter(read);
+    this.#counts.enter(read);
     const { connection, minRevision, dueAt } = read;
     const waiters = this.#revisionWaiters.get(connection) ?? new Map<WaitingRead, HeapEntries>();
     this.#revisionWaiters.set(connection, waiters);
@@ -129,7 +129,8 @@ export class PendingReads {
   #takeFromBatch(batch: ConfirmedBatch, revision: number): WaitingRead | null {
     while (batch.taken < batch.reads.length) {
       const read = batch.reads[batch.taken++] as WaitingRead;
-      if (!this.#shares.leave(read)) continue;
+      // The read needs no answer if its connection is closed.
+      if (!this.#counts.leave(read)) continue;
       if (read.minRevision <= revision) return read;
       this.awaitRevision(read);
     }
@@ -139,7 +140,7 @@ export class PendingReads {
   /** Removes and returns the reads that have timed out, or all if `now` is Infinity. */
   expire(now: number): WaitingRead[] {
     const expired: WaitingRead[] = [];
-    for (const batch of this.#batches()) {
+    for (const batch of this.#trimBatches()) {
       if (batch.dueAt > now) continue;
       expired.push(...this.#leave(batch.reads.filter(({ dueAt }) => dueAt <= now)));
       batch.reads = batch.reads.filter(({ dueAt }) => dueAt > now);
@@ -157,10 +158,11 @@ export class PendingReads {
     for (const read of [...(this.#revisionWaiters.get(connection)?.keys() ?? [])]) {
       this.#takeWaiter(read);
     }
-    this.#shares.forget(connection);
+    this.#counts.forget(connection);
   }
 
-  #batches(): Batch[] {
+  /** Drops the reads that `next` has taken from the confirmed batches, and returns all batches. */
+  #trimBatches(): Batch[] {
     for (const batch of this.#confirmed) {
       if (batch.taken > 0) batch.reads = batch.reads.slice(batch.taken);
       batch.taken = 0;
@@ -170,7 +172,7 @@ export class PendingReads {
 
   /** Ends the wait of these reads. Returns those whose connection is still open. */
   #leave(reads: readonly WaitingRead[]): WaitingRead[] {
-    return reads.filter((read) => this.#shares.leave(read));
+    return reads.filter((read) => this.#counts.leave(read));
   }
 
   #takeWaiter(read: WaitingRead): WaitingRead {
@@ -184,7 +186,7 @@ export class PendingReads {
     this.#byTime.remove(entries.byTime);
     waiters.delete(read);
     if (waiters.size === 0) this.#revisionWaiters.delete(connection);
-    this.#shares.leave(read);
+    this.#counts.leave(read);
     return read;
   }
 }

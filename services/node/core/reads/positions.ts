@@ -1,10 +1,10 @@
 /**
- * Encodes and validates positions, for `ReadHandler`. A position says how far a long range or a watch was sent, so
- * that another node can resume it after a failover. It also has the newest revision that the client has seen, with
- * its epoch, so that a node notices when the cluster was replaced meanwhile.
+ * Encodes and validates positions, for `ReadHandler`. A position says how far a long range or a watch was sent, so that
+ * another node can resume it after a failover. It also has the newest revision that the client has seen, and its epoch:
+ * a random id of the leadership that wrote it, or 0 if unknown. Another epoch shows a replaced cluster.
  *
- * Positions come back from the client, which may have changed them. So they are validated like any other input,
- * and can only move a request within the keys that it asks for.
+ * Positions come back from the client, which may have changed them. So they are validated like any other input, and can
+ * only move a request within the keys that it asks for.
  */
 import {
   epochOf,
@@ -25,10 +25,7 @@ import { Position as PositionMessage } from '../../../../proto/generated/message
 /** A watch uses only `revision`, `nextKey`, and `counted` for the sub-revision. */
 export type Position = RangeProgress;
 
-/**
- * No answer has this many messages or keys. The node continues to count from a position, and `Reply.number` has 32
- * bits.
- */
+/** The limit for the counts in a position. The node counts on from them, and `Reply.number` has only 32 bits. */
 const COUNT_MAX = 2 ** 31;
 
 export function positionOfWatch({ revision, sub, key }: HistoryPosition): Position {

@@ -37,7 +37,7 @@ import { findUser } from '../auth/users.js';
 import type { ConnectionId, Ports } from '../ports.js';
 import { CLIENT_BOUNDS, clientUnitsPerEvent, type ReplicaConfig } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
-import { admit, refuseWrongKind } from '../requests/admission.js';
+import { validateRequest, wrongKindRefusal } from '../requests/admission.js';
 import { SMALL_BYTES_MAX, type Replies } from '../requests/replies.js';
 import type { RequestContext } from '../requests/request-context.js';
 import { type NodeRules, NODE_RULES } from '../rules.js';
@@ -63,11 +63,11 @@ export class ReadHandler {
   readonly #replies: Replies;
   readonly #rules: NodeRules;
   /** Counts all pending reads, in total and for each connection. */
-  readonly shares = new ReadShares();
+  readonly counts = new ReadShares();
   readonly #pending: PendingReads;
   readonly #longRanges: LongRanges;
   readonly watches: Watches;
-  /** Reads whose ReadIndex request failed. It is repeated at `#retryAt`. */
+  /** Reads that need a new ReadIndex request at `#retryAt`: theirs failed, or the leader could not answer yet. */
   #postponed: WaitingRead[] = [];
   #retryAt = Infinity;
   /** The approximate maximum work of one call of `answer`, in units. */
@@ -81,9 +81,9 @@ export class ReadHandler {
     this.#counters = counters;
     this.#replies = replies;
     this.#rules = rules;
-    this.#pending = new PendingReads(rules, this.shares);
+    this.#pending = new PendingReads(rules, this.counts);
     const unread = (connection: ConnectionId): number => ports.network.unread(connection);
-    this.#longRanges = new LongRanges(unread, this.shares, config.partKeys, config.partPauseMs);
+    this.#longRanges = new LongRanges(unread, this.counts, config.partKeys, config.partPauseMs);
     this.watches = new Watches(unread, rules, config.watchUnits, config.heldMs);
   }
 
@@ -94,7 +94,7 @@ export class ReadHandler {
 
   /** Whether `answer` may have something to do. */
   get isActive(): boolean {
-    return this.shares.reads > 0 || this.watches.size > 0;
+    return this.counts.reads > 0 || this.watches.size > 0;
   }
 
   get deadline(): number {
@@ -110,9 +110,9 @@ export class ReadHandler {
     now: number,
   ): void {
     const { store, failure } = context;
-    const operation = resume(admit(request, this.#config.limits), request.position);
+    const operation = resume(validateRequest(request, this.#config.limits), request.position);
     if (!isRead(operation)) {
-      this.#replies.refused({ connection, id: request.id }, refuseWrongKind(operation));
+      this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
       return;
     }
     const { revision = 0, progress } = operation.kind === 'range' ? operation : {};
@@ -121,7 +121,7 @@ export class ReadHandler {
     const neededRevision = Math.max(linearizable ? 0 : revision, progress?.revision ?? 0);
     const minRevision = Math.max(request.minRevision, neededRevision);
     const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
-    if (!this.#checkLimits(read)) return;
+    if (!this.#enforceLimits(read)) return;
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
     const { auth } = store;
     // A login that this node does not know may be newer than its state.
@@ -142,13 +142,13 @@ export class ReadHandler {
    * grant.
    */
   leaderRead(connection: ConnectionId, request: Request, now: number): void {
-    const operation = admit(request, this.#config.limits);
+    const operation = validateRequest(request, this.#config.limits);
     if (operation.kind === 'refused' || !isQuery(operation)) {
-      this.#replies.refused({ connection, id: request.id }, refuseWrongKind(operation));
+      this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
       return;
     }
     const read = this.#createRead(connection, request, operation, now);
-    if (this.#checkLimits(read)) this.#pending.collect(read);
+    if (this.#enforceLimits(read)) this.#pending.collect(read);
   }
 
   /**
@@ -157,25 +157,26 @@ export class ReadHandler {
    */
   watch(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     const { store, completeness } = context;
-    const operation = resume(admit(request, this.#config.limits), request.position);
+    const operation = resume(validateRequest(request, this.#config.limits), request.position);
     if (operation.kind !== 'watch') {
-      this.#replies.refused({ connection, id: request.id }, refuseWrongKind(operation));
+      this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
       return;
     }
-    // From an incomplete state, it would send old changes as new ones, and check them against old rights.
+    // A node that is still catching up would send old changes as new ones, and check them against old rights.
     const isComplete = completeness.reason === null && readableIndex(store) > 0;
     const skipsLeader = request.minRevision > 0 && isComplete;
     const newest = Math.max(store.revision, request.minRevision);
     const from = operation.from ?? (skipsLeader ? startOf(newest + 1) : null);
-    // Without a leader, a node that lags looks like a cluster that went back in time, so the watch waits for the revision that it has
-    // seen. A new watch begins unchecked, as in etcd, unless this node may just have started from an older disk.
+    // `seen` is the newest revision that the client has seen. Without the leader, this node cannot tell its own lag
+    // from a replaced cluster, so it waits for that revision. A new watch (`seenEpoch` 0) does not wait, as in etcd,
+    // unless this node has had no leader since its start: its disk may be an older copy.
     const isUnchecked =
       skipsLeader && operation.seen?.seenEpoch === 0 && this.#counters.leadersSeen > 0;
     const seen = isUnchecked ? undefined : operation.seen;
     const minRevision = skipsLeader ? seen?.seenRevision : 0;
     const watch = { ...operation, from, seen };
     const read = this.#createRead(connection, request, watch, now, true, minRevision);
-    if (!this.#checkLimits(read)) return;
+    if (!this.#enforceLimits(read)) return;
     if (!skipsLeader && this.#rules.watchAsksLeader()) this.#pending.collect(read);
     else this.#pending.awaitRevision(read);
   }
@@ -194,11 +195,15 @@ export class ReadHandler {
     return { connection, id, operation, caller, bytes, linearizable, minRevision, dueAt, credit };
   }
 
-  /** Rejects the read if too many wait already. */
-  #checkLimits(read: WaitingRead): boolean {
-    const limit = this.shares.checkLimits(read, this.#config.bounds ?? CLIENT_BOUNDS, this.#rules);
-    if (limit === null) return true;
-    const message = `${limit}, and accepts no more until some are answered.`;
+  /** Returns true if the read may wait. If too many wait already, it rejects the read and returns false. */
+  #enforceLimits(read: WaitingRead): boolean {
+    const limitMessage = this.counts.checkLimits(
+      read,
+      this.#config.bounds ?? CLIENT_BOUNDS,
+      this.#rules,
+    );
+    if (limitMessage === null) return true;
+    const message = `${limitMessage}, and accepts no more until some are answered.`;
     this.#replies.notDone(read, 'overloaded', message);
     return false;
   }
@@ -230,10 +235,9 @@ export class ReadHandler {
   failed(batchId: number, reason: 'no-leader' | 'leader-changed', leader: NodeId | null): void {
     for (const read of this.#pending.failed(batchId)) {
       if (reason === 'leader-changed' && leader !== null) {
-        // The retry comes after a pause. Otherwise a leader that cannot confirm reads yet would get requests in a
-        // tight loop.
+        // Without a pause, a leader that cannot confirm reads yet would get retries in a tight loop.
         this.#postponed.push(read);
-        this.shares.enter(read);
+        this.counts.enter(read);
         continue;
       }
       const message = 'there is no leader to confirm the read; wait, or use a stale read.';
@@ -241,9 +245,7 @@ export class ReadHandler {
     }
   }
 
-  /**
-   * Answers the reads that the state can answer now, up to the limit for one event. Returns whether more may be ready.
-   */
+  /** Answers the reads that are ready, up to the work limit of one event. Returns true if more may be ready. */
   answer(context: AnswerContext, now: number): boolean {
     const { store } = context;
     const unitsEnd = store.workDone + this.#unitsMax;
@@ -279,7 +281,7 @@ export class ReadHandler {
     // A read may be postponed again in this same event, and then needs a new pause.
     this.#retryAt = Infinity;
     for (const read of this.#postponed.splice(0)) {
-      this.shares.leave(read);
+      this.counts.leave(read);
       this.#pending.collect(read);
     }
   }
@@ -312,7 +314,7 @@ export class ReadHandler {
   abandonAll(message: string): void {
     this.endWatches(message);
     const postponed = this.#postponed.splice(0);
-    for (const read of postponed) this.shares.leave(read);
+    for (const read of postponed) this.counts.leave(read);
     const reads = [...this.#pending.expire(Infinity), ...this.#longRanges.expire(Infinity)];
     for (const read of [...reads, ...postponed]) {
       this.#replies.notDone(read, 'stopping', message);
@@ -327,6 +329,7 @@ export class ReadHandler {
 
   #answerQuery(read: WaitingRead, query: Query, context: AnswerContext, now: number): void {
     const { store, caughtUp, members } = context;
+    // undefined: the query needs no leader. null: it needs one, and this node no longer leads.
     const duties = needsLeader(query) ? context.duties : undefined;
     if (duties === null) {
       const message = `${this.#config.name} is no longer the leader; send it again.`;
@@ -341,7 +344,7 @@ export class ReadHandler {
       duties && !caughtUp ? null : store.answer(query, { user, deadlines, members, audit });
     if (answer === null) {
       this.#postponed.push(read);
-      this.shares.enter(read);
+      this.counts.enter(read);
     } else if ('kind' in answer) this.#refuse(read, answer, store);
     else this.#replies.response(read, answer, read.linearizable);
   }
@@ -436,16 +439,16 @@ export class ReadHandler {
   }
 
   #answerInParts(read: LongRead): void {
-    this.#count(read);
+    this.#countServed(read);
     this.#longRanges.add(read);
   }
 
   #reply(read: WaitingRead, operation: Operation, result: OperationResult | Refused): void {
-    this.#count(read);
+    this.#countServed(read);
     this.#replies.read(read, operation, result);
   }
 
-  #count({ linearizable }: WaitingRead): void {
+  #countServed({ linearizable }: WaitingRead): void {
     if (linearizable) this.#counters.readsServed++;
     else this.#counters.staleReadsServed++;
   }
@@ -454,8 +457,7 @@ export class ReadHandler {
   #answerParts(store: Store, now: number): void {
     for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
       try {
-        // Rights may change between two parts. A snapshot is checked only once, because it may take longer than a
-        // login lasts.
+        // Rights may change between parts. A snapshot is checked only once, because it may outlast a login.
         const { operation } = read;
         const isChecked = operation.kind === 'range' || part.number === 0;
         const denial = isChecked ? this.#checkRights(read, store) : null;
@@ -478,7 +480,10 @@ export class ReadHandler {
   }
 }
 
-/** Before the first epoch of a restored cluster, a new watch would begin at a revision that is compacted a moment later. */
+/**
+ * Returns the applied index, or 0 to make reads wait until a restored cluster has applied its first leader's
+ * `begin-epoch`. A watch would otherwise begin at a revision that is compacted a moment later.
+ */
 function readableIndex({ epochs, appliedIndex }: Store): number {
   return epochs.source === undefined ? appliedIndex : 0;
 }

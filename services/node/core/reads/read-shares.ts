@@ -1,6 +1,6 @@
 /**
- * Counts the pending reads of each connection (its share) and of the whole node. `ReadHandler` rejects reads
- * beyond the limits, so that clients cannot fill the memory.
+ * Counts the pending reads and their bytes, for each connection (its share) and for the whole node. `ReadHandler`
+ * rejects reads beyond the limits, so that clients cannot fill the memory.
  */
 import type { ClientBounds } from '../replica-config.js';
 import type { ConnectionId } from '../ports.js';
@@ -12,14 +12,14 @@ interface Read {
   readonly bytes: number;
 }
 
-interface Share {
+interface Usage {
   reads: number;
   bytes: number;
 }
 
 export class ReadShares {
-  /** The shares of the open connections that have pending reads. The reads of any other connection need no answer. */
-  readonly #shares = new Map<ConnectionId, Share>();
+  /** Has only open connections with pending reads. So if the connection of a pending read is missing, it is closed. */
+  readonly #byConnection = new Map<ConnectionId, Usage>();
   #reads = 0;
   #bytes = 0;
 
@@ -35,11 +35,11 @@ export class ReadShares {
 
   /** Counts a read that begins to wait. */
   enter({ connection, bytes }: Read): void {
-    const share = this.#shares.get(connection);
-    if (share === undefined) this.#shares.set(connection, { reads: 1, bytes });
+    const usage = this.#byConnection.get(connection);
+    if (usage === undefined) this.#byConnection.set(connection, { reads: 1, bytes });
     else {
-      share.reads += 1;
-      share.bytes += bytes;
+      usage.reads += 1;
+      usage.bytes += bytes;
     }
     this.#reads += 1;
     this.#bytes += bytes;
@@ -47,11 +47,11 @@ export class ReadShares {
 
   /** Ends the wait of a read. Returns false if its connection is closed. */
   leave({ connection, bytes }: Read): boolean {
-    const share = this.#shares.get(connection);
-    if (share === undefined) return false;
-    share.reads -= 1;
-    share.bytes -= bytes;
-    if (share.reads === 0) this.#shares.delete(connection);
+    const usage = this.#byConnection.get(connection);
+    if (usage === undefined) return false;
+    usage.reads -= 1;
+    usage.bytes -= bytes;
+    if (usage.reads === 0) this.#byConnection.delete(connection);
     this.#reads -= 1;
     this.#bytes -= bytes;
     return true;
@@ -59,11 +59,11 @@ export class ReadShares {
 
   /** Stops counting the reads of a closed connection. */
   forget(connection: ConnectionId): void {
-    const share = this.#shares.get(connection);
-    if (share === undefined) return;
-    this.#reads -= share.reads;
-    this.#bytes -= share.bytes;
-    this.#shares.delete(connection);
+    const usage = this.#byConnection.get(connection);
+    if (usage === undefined) return;
+    this.#reads -= usage.reads;
+    this.#bytes -= usage.bytes;
+    this.#byConnection.delete(connection);
   }
 
   /** Returns a message if this read would exceed a limit, and otherwise null. */
@@ -72,13 +72,14 @@ export class ReadShares {
     bounds: ClientBounds,
     { hasRoom }: NodeRules = NODE_RULES,
   ): string | null {
-    const share = this.#shares.get(connection);
+    const usage = this.#byConnection.get(connection);
     const { requestsPerConnection, bytesPerConnection, waitingReadsMax, waitingReadBytesMax } =
       bounds;
-    if (share !== undefined && !hasRoom(share.reads, requestsPerConnection)) {
+    if (usage !== undefined && !hasRoom(usage.reads, requestsPerConnection)) {
       return `this connection has its maximum of ${requestsPerConnection} reads waiting`;
     }
-    if (share !== undefined && share.bytes + bytes > bytesPerConnection) {
+    // The limits of bytes never reject the only read, however large it is.
+    if (usage !== undefined && usage.bytes + bytes > bytesPerConnection) {
       return `this connection has its maximum of ${bytesPerConnection} bytes of reads waiting`;
     }
     if (!hasRoom(this.#reads, waitingReadsMax)) {

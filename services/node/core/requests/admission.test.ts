@@ -3,7 +3,7 @@ import { RequestKind } from '../../../../core/session/frames.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { TxnRequest } from '../../../../proto/generated/messages.js';
 import { encodeRequest } from '../../../client/core/encoded-request.js';
-import { admit } from './admission.js';
+import { validateRequest } from './admission.js';
 
 const LIMITS = { requestBytesMax: 200, txnOperationsMax: 4 };
 
@@ -111,7 +111,7 @@ test.each([
     'too many parts',
   ],
 ])('the refusal names %s', (_, request, code, text) => {
-  expect(admit(request, LIMITS)).toEqual({
+  expect(validateRequest(request, LIMITS)).toEqual({
     kind: 'refused',
     code,
     message: expect.stringContaining(text) as string,
@@ -119,22 +119,22 @@ test.each([
 });
 
 test('a request at its limits is admitted', () => {
-  expect(admit(put(sized(10, 100)), LIMITS).kind).toBe('put');
-  expect(admit(txn(sized(1, 40), sized(2, 40)), LIMITS).kind).toBe('txn');
+  expect(validateRequest(put(sized(10, 100)), LIMITS).kind).toBe('put');
+  expect(validateRequest(txn(sized(1, 40), sized(2, 40)), LIMITS).kind).toBe('txn');
 });
 
 test('transactions that are nested too deeply for the stack are refused', () => {
   let payload = encode(TxnRequest, {});
   for (let depth = 0; depth < 300; depth += 1)
     payload = encode(TxnRequest, { success: [{ requestTxn: payload }] });
-  expect(admit(bytesOfTxn(payload), LIMITS)).toMatchObject({
+  expect(validateRequest(bytesOfTxn(payload), LIMITS)).toMatchObject({
     message: expect.stringMatching(/more than 400 levels/) as string,
   });
 });
 
 test('an error quotes only the beginning of what it does not know', () => {
   const request = encodeRequest('CheckRights', { purpose: '\x01'.repeat(800_000) });
-  expect(admit(request, LIMITS)).toMatchObject({
+  expect(validateRequest(request, LIMITS)).toMatchObject({
     message: expect.stringMatching(/^the purpose .{1,90} is not known/) as string,
   });
 });
@@ -147,5 +147,10 @@ test('only the size of the request limits keys and values, and a read may be lar
     encodeRequest('Range', read),
     encodeRequest('Txn', { success: [{ requestRange: read }] }),
   ];
-  expect(requests.map((each) => admit(each, LIMITS).kind)).toEqual(['put', 'put', 'range', 'txn']);
+  expect(requests.map((each) => validateRequest(each, LIMITS).kind)).toEqual([
+    'put',
+    'put',
+    'range',
+    'txn',
+  ]);
 });

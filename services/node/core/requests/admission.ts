@@ -1,6 +1,9 @@
 /**
- * Turns the bytes of a request into a validated operation. The handlers of reads, writes and logins call it first,
- * because a node trusts neither the payload nor the route that the sender has chosen.
+ * Validates a request, and parses its payload into an operation. The handlers of reads, writes and logins call it
+ * first, because a node does not trust the sender.
+ *
+ * A request names a method of the API, such as Put, and a `RequestKind`, such as `write` or `staleRead`. The request
+ * kind selects the handler, so it must fit the method: a Put must not reach the handler of reads.
  */
 import { methodWithNumber, type Method } from '../../../../core/api/methods.js';
 import { RequestKind, type Request } from '../../../../core/session/frames.js';
@@ -12,39 +15,33 @@ import {
   type RequestLimits,
 } from '../../../../core/kv/index.js';
 
-/**
- * Returns the operation of a request, or why it is refused. Never throws, whatever the bytes. The sender chooses the kind of
- * the request, so this checks that the method allows it. `Store.read` refuses a transaction that is not read-only.
- */
-export function admit(
-  { kind, method: number, payload }: Pick<Request, 'kind' | 'method' | 'payload'>,
+/** Returns the operation, or a refusal if the request is not valid. Never throws, whatever the payload is. */
+export function validateRequest(
+  { kind, method: methodNumber, payload }: Pick<Request, 'kind' | 'method' | 'payload'>,
   limits: RequestLimits,
 ): AnyOperation | Refused {
-  const method = methodWithNumber(number);
+  const method = methodWithNumber(methodNumber);
   if (method === undefined) {
-    const message = `method ${number} is not known here; is the client newer than this node?`;
+    const message = `method ${methodNumber} is not known here; is the client newer than this node?`;
     return refused('unimplemented', message);
   }
-  return allowsKind(method, kind)
+  return allowsRequestKind(method, kind)
     ? parseRequest(method, payload, limits)
-    : refuseWrongKind(method.name);
+    : wrongKindRefusal(method.name);
 }
 
-/**
- * A route is a function if it depends on the payload, as that of a transaction does. Such a method may read or
- * write.
- */
-function allowsKind({ route }: Method, kind: RequestKind): boolean {
+/** Whether the method may be sent with this request kind. Most routes are the name of the only allowed kind. */
+function allowsRequestKind({ route }: Method, kind: RequestKind): boolean {
   const isRead = kind === RequestKind.read || kind === RequestKind.staleRead;
+  // The route of Txn and Range depends on the payload. `Store.read` later refuses a read that contains a write.
   if (typeof route === 'function') return isRead || kind === RequestKind.write;
+  // Only a proxy answers a method with the route `proxy`. It passes here, and `parseRequest` refuses it with that reason.
   return route === 'proxy' || (route === 'read' ? isRead : kind === RequestKind[route]);
 }
 
-/**
- * Returns the refusal for a method or an operation that came with the wrong kind of request. A refusal is returned
- * unchanged.
- */
-export function refuseWrongKind(subject: string | AnyOperation | Refused): Refused {
+/** Returns the refusal for a method name or an operation that does not fit the request kind. */
+export function wrongKindRefusal(subject: string | AnyOperation | Refused): Refused {
+  // Handlers pass any result of `validateRequest` that they cannot use. A refusal keeps its own, more exact reason.
   if (typeof subject !== 'string' && subject.kind === 'refused') return subject;
   const name = typeof subject === 'string' ? subject : subject.kind;
   return refused('invalid', `${name} does not fit the kind of the request (session.proto).`);

@@ -12,9 +12,9 @@ const REQUESTS_MAX = 1_024;
 const REQUESTS_PER_TURN = 256;
 
 /** The waiting requests of one connection. */
-export type Burst = Omit<Extract<ReplicaEvent, { type: 'requests' }>, 'type'>;
+export type RequestBatch = Omit<Extract<ReplicaEvent, { type: 'requests' }>, 'type'>;
 
-/** Returns the work to parse a request, in units. A small request counts as 0, because `REQUESTS_MAX` limits those. */
+/** Returns the work to parse a request, in units of 256 bytes. A smaller one is free: `REQUESTS_MAX` limits those. */
 export function unitsToParse({ kind, payload }: Request): number {
   const units = Math.floor(payload.length / BYTES_OF_UNIT);
   return kind === RequestKind.watch ? units + NEW_WATCH_UNITS : units;
@@ -22,39 +22,39 @@ export function unitsToParse({ kind, payload }: Request): number {
 
 export class Backlog {
   /** The waiting requests of each connection, in the order of their turns. */
-  readonly #bursts = new Map<ConnectionId, Burst>();
+  readonly #batches = new Map<ConnectionId, RequestBatch>();
 
   get isEmpty(): boolean {
-    return this.#bursts.size === 0;
+    return this.#batches.size === 0;
   }
 
-  add(burst: Burst): void {
-    const earlier = this.#bursts.get(burst.connection);
+  add(batch: RequestBatch): void {
+    const earlier = this.#batches.get(batch.connection);
     const requests =
-      earlier === undefined ? burst.requests : [...earlier.requests, ...burst.requests];
-    this.#bursts.set(burst.connection, { ...burst, requests });
+      earlier === undefined ? batch.requests : [...earlier.requests, ...batch.requests];
+    this.#batches.set(batch.connection, { ...batch, requests });
   }
 
   forget(connection: ConnectionId): void {
-    this.#bursts.delete(connection);
+    this.#batches.delete(connection);
   }
 
   /** Passes requests to `handle` until `isFull` returns true, or the maximum for one event is reached. */
-  drain(isFull: () => boolean, handle: (burst: Burst, request: Request) => void): void {
-    const bursts = this.#bursts;
+  drain(isFull: () => boolean, handle: (batch: RequestBatch, request: Request) => void): void {
+    const batches = this.#batches;
     for (let left = REQUESTS_MAX; left > 0 && !isFull();) {
-      const [burst] = bursts.values();
-      if (burst === undefined) return;
-      const { connection, requests } = burst;
-      const turnMax = bursts.size === 1 ? left : Math.min(left, REQUESTS_PER_TURN);
+      const [batch] = batches.values();
+      if (batch === undefined) return;
+      const { connection, requests } = batch;
+      const turnMax = batches.size === 1 ? left : Math.min(left, REQUESTS_PER_TURN);
       const end = Math.min(requests.length, turnMax);
       let done = 0;
-      while (done < end && !isFull()) handle(burst, requests[done++] as Request);
+      while (done < end && !isFull()) handle(batch, requests[done++] as Request);
       left -= done;
-      // The rest of the connection waits for its next turn.
-      bursts.delete(connection);
+      // A Map keeps the order of insertion, so the remaining requests of this connection move to the end.
+      batches.delete(connection);
       if (done < requests.length) {
-        bursts.set(connection, { ...burst, requests: requests.slice(done) });
+        batches.set(connection, { ...batch, requests: requests.slice(done) });
       }
     }
   }

@@ -44,7 +44,7 @@ import { UNREAD_BYTES_MAX } from '../reads/pending-reads.js';
 import { encodePosition, positionOfWatch } from '../reads/positions.js';
 import type { WatchMessage } from '../watches/watch-feed.js';
 
-/** A response up to this size is always sent at once. A connection has a limit for its requests in flight. */
+/** A response up to this size is always sent at once. The limit of requests in flight bounds their total. */
 export const SMALL_BYTES_MAX = 4 * 1024;
 /** While a connection has more unread bytes than this, larger responses leave out their pairs. */
 const BACKLOG_BYTES_MAX = 4 * UNREAD_BYTES_MAX;
@@ -164,6 +164,7 @@ export class Replies {
     const next = position === null ? null : encodePosition(positionOfWatch(position), seen);
     for (const read of reads) {
       const reply = this.response(read, payload, true);
+      // The messages of a watch are not counted. The number only marks the one that confirms the watch.
       reply.number = isFirst ? 0 : 1;
       reply.more = next !== null;
       if (next !== null) reply.position = next;
@@ -233,8 +234,8 @@ export class Replies {
   }
 
   /**
-   * Leaves the pairs out for a slow reader. Otherwise many large responses would end its connection, with all
-   * other requests.
+   * Adds the reply to a write or a transaction. A slow client gets it without the key-value pairs, and the reply says
+   * so. Otherwise large responses would overflow its connection, and end all its other requests too.
    */
   #result(
     to: Requester,

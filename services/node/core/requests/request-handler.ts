@@ -1,11 +1,9 @@
 /**
- * Routes the requests of clients, proxies and other nodes for `Replica`. Every node serves reads and watches
- * itself (`ReadHandler`). Other requests depend on the current role: a leader executes them (`Writes`), and a
- * follower sends them to the leader (`Forwarding`). Each request gets exactly one answer, unless its connection is
- * closed.
+ * Routes the requests of clients, proxies and other nodes for `Replica`. Every node serves reads and watches itself
+ * (`ReadHandler`). A leader executes the other requests (`Writes`), and a follower sends them to the leader
+ * (`Forwarding`). Each request that awaits an answer gets exactly one, unless its connection is closed.
  *
  * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
- * `Applier` does that, and an error there stops the node.
  */
 import type { NodeId } from '../../../../core/raft/index.js';
 import {
@@ -16,18 +14,18 @@ import {
 } from '../../../../core/session/frames.js';
 import { Forwarding } from '../../../follower/core/forwarding.js';
 import { Writes } from '../../../leader/core/writes.js';
-import { LoginUses, USE_REPORT } from '../auth/login-uses.js';
+import { LoginUses, LOGIN_REPORT_ID } from '../auth/login-uses.js';
 import { type ConnectionId, type Ports, isFromPeer, type PasswordResult } from '../ports.js';
 import { ReadHandler } from '../reads/read-handler.js';
 import { type ReplicaConfig, CLIENT_BOUNDS } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
-import type { Burst } from './backlog.js';
+import type { RequestBatch } from './backlog.js';
 import { type Origin, Replies } from './replies.js';
 import type { RequestContext } from './request-context.js';
 import { SessionLimit } from './session-limit.js';
 
 /** How often pending requests are checked for timeouts. */
-const EXPIRE_EVERY_MS = 100;
+const TIMEOUT_CHECK_MS = 100;
 
 export class RequestHandler {
   readonly replies: Replies;
@@ -39,7 +37,8 @@ export class RequestHandler {
   readonly #name: string;
   readonly #ports: Ports;
   readonly #counters: ReplicaCounters;
-  #expireAt = Infinity;
+  /** When the next check for timeouts is due, in ms. It is Infinity while no read or forwarded request is pending. */
+  #timeoutCheckAt = Infinity;
 
   constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters) {
     this.#name = config.name;
@@ -55,26 +54,31 @@ export class RequestHandler {
 
   /** The number of requests that the node should finish before it stops. */
   get waiting(): number {
-    return this.writes.size + this.reads.shares.reads + this.forwarding.size;
+    return this.writes.size + this.reads.counts.reads + this.forwarding.size;
   }
 
   /** When the next tick is due, in ms. */
   get deadline(): number {
-    const deadline = Math.min(this.#expireAt, this.writes.passwords.deadline, this.logins.deadline);
+    const deadline = Math.min(
+      this.#timeoutCheckAt,
+      this.writes.passwords.deadline,
+      this.logins.deadline,
+    );
     return this.reads.isActive ? Math.min(deadline, this.reads.deadline) : deadline;
   }
 
   /** Handles a new request from a client or a proxy that is connected to this node. */
   handleFromClient(
-    sender: Pick<Burst, 'connection' | 'isProxy' | 'address'>,
+    sender: Pick<RequestBatch, 'connection' | 'isProxy' | 'address'>,
     request: Request,
     context: RequestContext,
     now: number,
   ): void {
     const { connection, isProxy = false } = sender;
-    const refusal = isProxy ? null : this.#sessionLimit.check(sender, request, now);
-    if (refusal === null) this.handle(connection, request, context, now);
-    else this.replies.notDone({ connection, id: request.id }, 'too-many-sessions', refusal);
+    // A proxy has the sessions of many clients on one connection, and limits each client itself.
+    const limitMessage = isProxy ? null : this.#sessionLimit.check(sender, request, now);
+    if (limitMessage === null) this.handle(connection, request, context, now);
+    else this.replies.notDone({ connection, id: request.id }, 'too-many-sessions', limitMessage);
   }
 
   /** Handles any request, also one that a follower forwarded or that had to wait. It never throws. */
@@ -87,7 +91,7 @@ export class RequestHandler {
     }
   }
 
-  /** Handles the writes that a new leader has postponed, if it has caught up. */
+  /** Handles the postponed writes of a new leader, once the leader has applied the entries of earlier terms. */
   resumePostponed(context: RequestContext, now: number): void {
     if (!context.caughtUp || context.role !== 'leader') return;
     for (const { origin, request } of this.writes.takePostponed()) {
@@ -95,7 +99,7 @@ export class RequestHandler {
     }
   }
 
-  /** Continues the login or the write that waited for bcrypt. */
+  /** Continues the login or the write that waited for the check or the hash of its password. */
   onPasswordResult(result: PasswordResult, context: RequestContext, now: number): void {
     const write = this.writes.passwords.finishJob(result, context.store.auth, now);
     if (write !== null) this.handle(write.connection, write.request, context, now);
@@ -110,9 +114,9 @@ export class RequestHandler {
   /** Retries reads, and rejects the reads and forwarded requests that have timed out. */
   tick(now: number): void {
     this.replies.tick(now);
-    if (this.reads.shares.reads > 0) this.reads.tick(now);
-    if (now < this.#expireAt) return;
-    this.#expireAt = Infinity;
+    if (this.reads.counts.reads > 0) this.reads.tick(now);
+    if (now < this.#timeoutCheckAt) return;
+    this.#timeoutCheckAt = Infinity;
     this.reads.expire(now);
     this.forwarding.expire(now);
   }
@@ -126,13 +130,14 @@ export class RequestHandler {
 
   /** Sends the replies of this event, and plans the next check for timeouts. */
   endEvent(now: number): void {
-    if (this.reads.shares.reads + this.forwarding.size === 0) this.#expireAt = Infinity;
-    else if (this.#expireAt === Infinity) this.#expireAt = now + EXPIRE_EVERY_MS;
+    if (this.reads.counts.reads + this.forwarding.size === 0) this.#timeoutCheckAt = Infinity;
+    else if (this.#timeoutCheckAt === Infinity) this.#timeoutCheckAt = now + TIMEOUT_CHECK_MS;
     if (this.replies.isEmpty) return;
     const { network } = this.#ports;
     for (const [connection, replies] of this.replies.take()) {
       this.#sessionLimit.onReplies(connection, replies);
       if (isFromPeer(connection)) {
+        // The connection id of a forwarded request is the negated id of the node that forwarded it.
         const peer = -connection as NodeId;
         for (const reply of replies)
           network.send(peer, { type: 'forward-reply', id: reply.id, reply });
@@ -144,9 +149,10 @@ export class RequestHandler {
     const { id, kind, session, sequence, caller } = request;
     if (caller?.token !== undefined) {
       if (kind !== RequestKind.login) this.logins.recordUse(caller.token, context, now);
-      if (isFromPeer(connection) && id === USE_REPORT) return;
+      // With this id, a follower only reports that the token is in use. There is nothing to execute or answer.
+      if (isFromPeer(connection) && id === LOGIN_REPORT_ID) return;
     }
-    // These two kinds control a stream that is open already, so they work whatever the health of the node is.
+    // `grant` (flow control) and `cancel` refer to an open range or watch, so even an unhealthy node handles them.
     if (kind === RequestKind.grant) this.reads.grant(connection, id, request.credit);
     else if (kind === RequestKind.cancel) this.reads.cancel(connection, id);
     else this.#serve({ connection, id, session, sequence }, request, context, now);
@@ -174,11 +180,15 @@ export class RequestHandler {
     }
   }
 
-  /** Returns why this node cannot serve the request now, or null. With the code `stopping`, callers try another node. */
+  /**
+   * Returns why this node cannot serve the request now, or null. The code tells callers how to react, and only the
+   * message has the cause: `stopping` means "use another node", and `no-leader` means "retry soon".
+   */
   #checkAvailability(
     isStaleRead: boolean,
     { divergence, completeness, failure, stopping }: RequestContext,
   ): { code: ErrorCode; message: string } | null {
+    // The data of this node differs from that of the majority, so even a stale read could be wrong.
     if (divergence) return { code: 'stopping', message: divergence.message };
     if (isStaleRead && completeness.reason !== null) {
       const message = `${this.#name} does not have all data yet: ${completeness.reason}`;

@@ -6,7 +6,7 @@
 import { RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
 import { OpenSessions, SessionOwner } from '../../../../core/session/open-sessions.js';
 import type { ConnectionId } from '../ports.js';
-import type { Burst } from './backlog.js';
+import type { RequestBatch } from './backlog.js';
 
 export class SessionLimit {
   readonly #sessionsMax: number;
@@ -20,7 +20,10 @@ export class SessionLimit {
 
   /** Returns a message if the request would open one session too many, and otherwise null. */
   check(
-    { connection, address = `connection ${connection}` }: Pick<Burst, 'connection' | 'address'>,
+    {
+      connection,
+      address = `connection ${connection}`,
+    }: Pick<RequestBatch, 'connection' | 'address'>,
     request: Request,
     now: number,
   ): string | null {

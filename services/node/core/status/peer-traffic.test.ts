@@ -33,7 +33,7 @@ test('the time of an outage is no round trip', () => {
   traffic.sent(heartbeat('request', 1), 5, () => 0);
   traffic.received(heartbeat('reply', 2), 7, () => 9_000);
   traffic.sent(heartbeat('request', 3), 5, () => 9_000);
-  traffic.broken();
+  traffic.cancelTiming();
   traffic.received(heartbeat('reply', 3), 7, () => 20_000);
   expect(traffic.roundTrips.count).toBe(0);
 });

@@ -14,14 +14,11 @@ export class PeerTraffic {
   sendFailures = 0;
   /** The times from a heartbeat to its reply, which needs no disk. Only a leader measures them. */
   readonly roundTrips = newDurations(ROUND_TRIP_BOUNDS_MS);
-  /** The newest heartbeat that was sent. */
+  /** The newest heartbeat that was sent. A reply repeats its `round` number, which several heartbeats may share. */
   #last = { term: 0, round: 0 };
   /** The number of unanswered heartbeats that were sent after the last measured one. */
   #unanswered = 0;
-  /**
-   * The heartbeat that is measured. It is the first of its round or the only one in flight, so its reply is
-   * unambiguous.
-   */
+  /** The measured heartbeat. It is the first of its round or the only one in flight, so its reply is unambiguous. */
   #timed: { readonly term: number; readonly round: number; readonly at: number } | null = null;
 
   /** Counts a message to the peer. `clock` returns ms, and is read only for a heartbeat that is measured. */
@@ -29,7 +26,7 @@ export class PeerTraffic {
     this.sentBytes += bytes;
     if (sent.type !== 'raft' || sent.message.type !== 'heartbeat-request') return;
     const { term, round } = sent.message;
-    if (term !== this.#last.term) this.broken();
+    if (term !== this.#last.term) this.cancelTiming();
     const isDistinct = round !== this.#last.round || this.#unanswered === 0;
     this.#last = { term, round };
     if (this.#timed === null && isDistinct) {
@@ -52,11 +49,8 @@ export class PeerTraffic {
     this.#timed = null;
   }
 
-  /**
-   * Cancels the measurement when a stream breaks or begins, because the time until the next reply is then no round
-   * trip.
-   */
-  broken(): void {
+  /** Call it when a stream breaks or opens, because the time until the next reply is then no round trip. */
+  cancelTiming(): void {
     this.#timed = null;
     this.#unanswered = 0;
   }

@@ -1,7 +1,6 @@
 /**
- * Describes the reports of a replica for the dashboard, the log and the simulator's traces, so that all use the
- * same words. A replica knows other nodes only by id, so they appear as `#` and the id until `named` replaces
- * that.
+ * Describes the reports of a replica for the dashboard, the log and the simulator, so that all use the same words. A
+ * replica knows other nodes only by id, so it writes `#6789`. The function `named` replaces that with the name.
  */
 import { loggedRequestId } from '../../../../core/diagnostics/request-log.js';
 import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';

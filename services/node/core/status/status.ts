@@ -130,8 +130,8 @@ function formatMembers({ raft, members, store }: StatusView): string {
     .join(',');
 }
 
-/** Returns the status with at most `cells` of the newest log entries. `now` is the clock of the replica, in ms. */
-export function buildStatus(view: StatusView, now: number, cells: number): NodeStatus {
+/** Returns the status with at most `entriesMax` of the newest log entries. `now` is the clock of the replica, in ms. */
+export function buildStatus(view: StatusView, now: number, entriesMax: number): NodeStatus {
   const { config, raft, store, health } = view;
   const { role, election, snapshot } = raft;
   const { voters, learners } = raft.membership;
@@ -154,7 +154,7 @@ export function buildStatus(view: StatusView, now: number, cells: number): NodeS
       ? { index: snapshot.index, term: snapshot.term, bytes: snapshot.size }
       : undefined,
     timers: describeTimers(config, raft, now),
-    log: describeLog(raft, cells),
+    log: describeLog(raft, entriesMax),
     peers: raft.progress().map(({ node, matchIndex, nextIndex, state, lastContactAt }) => {
       return { node, matchIndex, nextIndex, state, silentMs: Math.max(0, now - lastContactAt) };
     }),
@@ -188,9 +188,9 @@ function describeTimers(config: ReplicaConfig, raft: Raft, now: number): TimerSt
   });
 }
 
-function describeLog(raft: Raft, cells: number): LogCell[] {
+function describeLog(raft: Raft, entriesMax: number): LogCell[] {
   const { firstIndex, lastIndex } = raft;
-  const after = Math.max(firstIndex - 1, lastIndex - cells);
+  const after = Math.max(firstIndex - 1, lastIndex - entriesMax);
   if (after >= lastIndex) return [];
   return raft.entriesBetween(logIndex(after), lastIndex).map(describeEntry);
 }
@@ -217,6 +217,7 @@ function describeEntry({ index, term, body }: Entry): LogCell {
  */
 function describeCommand(text: string): Omit<LogCell, 'index' | 'term' | 'kind'> {
   const start = withoutVerifiers(text.slice(0, PARSED_MAX));
+  // A command is a JSON member, such as `"put":{"key":"a","value":"b"}`. A binary key has the name `key64`.
   const [, operation = '', rest = start] = /^"([^"]+)":(.*)$/s.exec(start) ?? [];
   const [, fullKey] = /"key(?:64)?":"((?:[^"\\]|\\.)*)/.exec(rest) ?? [];
   if (fullKey !== undefined) {

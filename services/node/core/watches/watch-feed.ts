@@ -43,7 +43,7 @@ export interface OpenWatch {
   readonly read: WatchRead;
   /** It is equal for watches that can share their messages (`topicName`). */
   readonly name: string;
-  /** The start revision if that was the compacted one, and otherwise 0. As in etcd, it has no previous pairs. */
+  /** The start revision if it is the compacted one, or else 0. As in etcd, its changes lack the previous values. */
   readonly compactedStart: number;
   /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
   credit: number;
@@ -90,7 +90,7 @@ export class WatchFeed {
   /** Topics whose last message said that more of a revision may follow, with that revision. Their clients wait for its end. */
   readonly #partial = new Map<Topic, number>();
   /** The compacted revision, for the watches that end. */
-  #compacted = 0;
+  #compactedRevision = 0;
 
   constructor(at: HistoryPosition, rules: NodeRules) {
     this.#at = at;
@@ -120,6 +120,7 @@ export class WatchFeed {
   add(watch: OpenWatch): void {
     const filter = watch.read.operation;
     const existing = this.#findTopic(watch);
+    // The watch must not join a topic that is sending, because that message has changes from before its position.
     if (existing?.waiting === null) {
       existing.watches.add(watch);
       watch.topic = existing;
@@ -152,7 +153,7 @@ export class WatchFeed {
 
   /** Returns a progress notification for one watch: a message without changes that has its position. */
   createProgress(watch: OpenWatch, topic: Topic): WatchMessage {
-    // It may begin with a revision that does not exist yet.
+    // The watch may begin at a revision that does not exist yet.
     const at = isBefore(this.#at, topic.from) ? topic.from : this.#at;
     this.#trackPartial(topic, at);
     return createMessage([watch.read], topic.filter, [], at);
@@ -175,10 +176,10 @@ export class WatchFeed {
   }
 
   /**
-   * Reads up to `units` of further changes, unless messages are still unsent. With `gathers`, it holds a few
-   * changes back.
+   * Reads further changes, for up to `units` of work, unless messages are still unsent. With `mayGather`, it holds a
+   * few changes back, to send them in one message with later ones.
    */
-  read(store: Store, units: number, gathers = false): void {
+  read(store: Store, units: number, mayGather = false): void {
     if (this.isSending) return;
     this.#mergeTopics();
     const earlier = this.#gathered;
@@ -189,6 +190,7 @@ export class WatchFeed {
     }
     const from = earlier?.next ?? this.#at;
     const read = store.history.heldChangesFrom(from, units);
+    // A result with a `kind` is a refusal: the changes are compacted. Gathered changes are still sent first.
     if ('kind' in read) {
       if (earlier === null) this.#endCompacted(store);
       else this.#distribute(earlier);
@@ -196,7 +198,7 @@ export class WatchFeed {
     }
     const all = { changes: earlier?.changes.concat(read.changes) ?? read.changes, next: read.next };
     const isAtEnd = read.next.revision > store.revision;
-    if (gathers && isAtEnd && weigh(all.changes) < GATHERED_WEIGHT_MAX) this.#gathered = all;
+    if (mayGather && isAtEnd && weigh(all.changes) < GATHERED_WEIGHT_MAX) this.#gathered = all;
     else this.#distribute(all);
   }
 
@@ -209,6 +211,7 @@ export class WatchFeed {
       const position = { revision, sub: change.sub, key };
       for (const topic of this.#topics.containing(key)) {
         const { filter, from, changes } = topic;
+        // The version 0 marks a deletion.
         if (isBefore(position, from) || !(version === 0 ? filter.deletes : filter.puts)) {
           continue;
         }
@@ -227,7 +230,7 @@ export class WatchFeed {
   /** Ends the watches whose next changes are gone. */
   #endCompacted({ history, compactedRevision }: Store): void {
     const oldest = startOf(history.oldestHeldChange);
-    this.#compacted = compactedRevision;
+    this.#compactedRevision = compactedRevision;
     this.#at = oldest;
     const compacted = [...this.#reached.values(), ...this.#ahead].filter(({ from }) =>
       isBefore(from, oldest),
@@ -236,10 +239,7 @@ export class WatchFeed {
     this.#queue(compacted);
   }
 
-  /**
-   * Queues progress notifications for the topics whose last message is outdated. Returns false if that is not
-   * possible now.
-   */
+  /** Queues progress notifications for topics whose last message is outdated. Returns false if the feed is busy. */
   queueProgress(): boolean {
     if (this.isSending || isInsideRevision(this.#at)) return false;
     this.#mergeTopics();
@@ -274,7 +274,13 @@ export class WatchFeed {
       if (reads.length > 0) {
         const { filter, changes, isCompacted } = topic;
         messages.push(
-          createMessage(reads, filter, changes, this.#at, isCompacted ? this.#compacted : 0),
+          createMessage(
+            reads,
+            filter,
+            changes,
+            this.#at,
+            isCompacted ? this.#compactedRevision : 0,
+          ),
         );
       }
       if (watch !== null) break;
@@ -344,6 +350,7 @@ export const MESSAGE_BYTES = 16 * 1024;
 /** Changes stop waiting for more when they count as this many messages. */
 const GATHERED_WEIGHT_MAX = 2;
 
+/** Returns how many messages these changes count as: one for each `MESSAGE_BYTES`, and at least one. */
 function weigh(changes: readonly Change[]): number {
   let bytes = 0;
   for (const { pair, previous } of changes) {
@@ -385,10 +392,7 @@ function hideForeignKey(filter: Watch, at: HistoryPosition): HistoryPosition {
   return isAhead ? { ...at, key: filter.key } : { ...at, sub: at.sub + 1, key: '' };
 }
 
-/**
- * Returns the name of the watch's topic. It includes the caller, because the rights are checked once for each
- * message.
- */
+/** Returns the name of the watch's topic. It includes the caller, because rights are checked once per message. */
 export function topicName({ operation, caller }: WatchRead, compactedStart: number): string {
   const { key, end, puts, deletes, previous } = operation;
   const { token, certificate } = caller;

@@ -25,10 +25,7 @@ import {
 } from './watch-feed.js';
 import { hasCredit, UNREAD_BYTES_MAX } from '../reads/pending-reads.js';
 
-/**
- * An idle watch gets its new position at this interval. So the position is recent enough for another node to
- * resume it.
- */
+/** An idle watch gets its new position at this interval, so that another node can still resume from it. */
 export const PROGRESS_EVERY_MS = 5_000;
 const BLOCKED_RETRY_MS = 20;
 /** The work of one event, in units: about half a millisecond. A message has at most about 128 KiB, or one change. */
@@ -64,7 +61,7 @@ export class Watches {
   #progressAt = Infinity;
   /** `#live` gathers changes until this time. */
   #gatherUntil = -Infinity;
-  /** When work is due that the last event left. */
+  /** When unfinished work is due, in ms. -Infinity means at once, and Infinity that there is none. */
   #workAt = Infinity;
 
   /** `unread` returns the bytes of replies in the send buffer of a connection. `hold` explains `heldMs`. */
@@ -122,8 +119,9 @@ export class Watches {
       read,
       name: topicName(read, compactedStart),
       compactedStart,
+      // The credit is the number of messages that the client allows. The first message takes one.
       credit: credit - 1,
-      // Otherwise a watch that moves again and again would keep its old position.
+      // A resumed watch gets a new position soon. Otherwise repeated failovers would leave it with its old one.
       owesProgress: isResumed,
       topic: null,
       next,
@@ -134,7 +132,7 @@ export class Watches {
     this.#longBytes += countLongKeyBytes(read);
     const oldest = isResumed ? store.history.oldestHeldChange : compactedRevision;
     if (next.revision < oldest) this.#compacted.add(watch);
-    else this.#serve(watch);
+    else this.#assignToFeed(watch);
     this.#workAt = -Infinity;
     const message = createMessage([read], operation, [], next);
     return isResumed ? message : { ...message, isFirst: true, newestRevision: revision };
@@ -152,7 +150,7 @@ export class Watches {
     if (credit === 0) return;
     const isPaused = watch.topic === null && !this.#waiting.has(watch) && !this.#blocked.has(watch);
     watch.credit += credit;
-    if (isPaused) this.#serve(watch);
+    if (isPaused) this.#assignToFeed(watch);
   }
 
   /** Ends the watch. Returns false if there is none. */
@@ -193,7 +191,7 @@ export class Watches {
     const gathers = now < this.#gatherUntil && this.#progressRequests.size === 0;
     this.#live.read(store, this.#readUnits, gathers);
     this.#readLate(store);
-    const trySend = (watch: OpenWatch): boolean => this.#trySend(watch, now);
+    const trySend = (watch: OpenWatch): boolean => this.#tryTakeCredit(watch, now);
     const messages = this.#live.takeMessages(MESSAGES_PER_EVENT, trySend);
     const sent = messages.reduce(
       (sum, { reads, result }) => (result.changes.length > 0 ? sum + reads.length : sum),
@@ -234,9 +232,12 @@ export class Watches {
     return this.#live.isGathering ? this.#gatherUntil : -Infinity;
   }
 
-  /** A watch that is behind, or has no credit, comes here again through `#serve` or `grant`. */
+  /**
+   * Returns the progress notifications. It skips a watch that is behind or has no credit; that one is queued again
+   * later.
+   */
   #answerProgressRequests(): WatchMessage[] {
-    // Each message would have the key of this place. The feed moves on in the next event.
+    // Each notification would repeat the long key of the feed's position, so they wait until the feed has moved on.
     if (this.#live.isSending || this.#live.at.key.length > MESSAGE_BYTES) return [];
     const messages: WatchMessage[] = [];
     for (const watch of [...this.#progressRequests].slice(0, MESSAGES_PER_EVENT)) {
@@ -260,12 +261,12 @@ export class Watches {
     if (late === null) return;
     if (isBefore(late.at, this.#live.at)) late.read(store, this.#readUnits);
     if (late.isSending || isBefore(late.at, this.#live.at)) return;
-    // They have caught up.
+    // The late feed has reached the live one, which takes over its watches.
     this.#late = null;
-    for (const watch of late.takeAll()) this.#serve(watch);
+    for (const watch of late.takeAll()) this.#assignToFeed(watch);
   }
 
-  #serve(watch: OpenWatch): void {
+  #assignToFeed(watch: OpenWatch): void {
     if (!isBefore(watch.next, this.#live.at)) this.#live.add(watch);
     else if (this.#late !== null && !isBefore(watch.next, this.#late.at)) this.#late.add(watch);
     else this.#waiting.add(watch);
@@ -274,7 +275,7 @@ export class Watches {
   }
 
   /** Takes one credit if the watch can get a message now. Otherwise `grant` or `#retryBlocked` serves it later. */
-  #trySend(watch: OpenWatch, now: number): boolean {
+  #tryTakeCredit(watch: OpenWatch, now: number): boolean {
     if (!hasCredit(watch)) return false;
     if (this.#unread(watch.read.connection) > UNREAD_BYTES_MAX) {
       this.#blocked.add(watch);
@@ -293,7 +294,7 @@ export class Watches {
         this.#retryAt = now + BLOCKED_RETRY_MS;
       } else {
         this.#blocked.delete(watch);
-        this.#serve(watch);
+        this.#assignToFeed(watch);
       }
     }
   }

@@ -31,7 +31,11 @@ import { forwardHashKeys } from '../../../../runtime/rpc/admin/hash-keys.js';
 import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
 import { internalError } from '../../../../runtime/rpc/server/call-boundary.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import type { TransferOutcome, LeadershipTransfers } from '../../../leader/leadership-transfers.js';
+import {
+  ANY_FOLLOWER,
+  type TransferOutcome,
+  type LeadershipTransfers,
+} from '../../../leader/leadership-transfers.js';
 import { ChangeFailed, MemberChanges, nextMemberId } from '../../../leader/member-changes.js';
 import type { ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
@@ -81,7 +85,7 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
           if (error) operators.auditFailure(call, TRANSFER, `to node ${to}`, error);
           callback(error, response);
         });
-      atLeader(dependencies, call, callback, transfer, (client, ...others) =>
+      runOnLeader(dependencies, call, callback, transfer, (client, ...others) =>
         client.transferLeadership({ to }, ...others),
       );
     },
@@ -110,7 +114,7 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
           )
           .catch((error: unknown) => callback(internalError(action, error)));
       };
-      atLeader(dependencies, call, callback, change, (client, ...others) =>
+      runOnLeader(dependencies, call, callback, change, (client, ...others) =>
         client.changeMember(call.request, ...others),
       );
     },
@@ -141,7 +145,7 @@ function hashKeysHandler(dependencies: AdminDependencies): AdminServer['hashKeys
 }
 
 /** Does the work if this node leads. Otherwise sends the request to the leader, once. */
-function atLeader<Request, Response>(
+function runOnLeader<Request, Response>(
   { replica, identity }: AdminDependencies,
   call: ServerUnaryCall<Request, Response>,
   callback: sendUnaryData<Response>,
@@ -154,6 +158,7 @@ function atLeader<Request, Response>(
     return;
   }
   const cannotForward = leader === null || wasForwarded(call.metadata);
+  // With an empty address, `forwardToLeader` answers with an error.
   const address = cannotForward ? '' : clientAddress(replica, leader);
   forwardToLeader(forward, call, { address, identity, lastHop: true }, callback);
 }
@@ -237,7 +242,7 @@ function describePeer({ config, replica, peers }: AdminDependencies, id: NodeId)
 /** Why node `to` can't become leader, or null if it can. */
 function checkTransferee({ replica }: AdminDependencies, to: number): UnaryError | null {
   const voters = replica.raft.membership.voters.map(Number);
-  if (to === 0 || voters.includes(to)) return null;
+  if (to === ANY_FOLLOWER || voters.includes(to)) return null;
   const message = `node ${to} is not a voter; the voters are ${voters.join(', ')}`;
   return unaryError({ code: 'invalid', outcome: 'refused', message });
 }
@@ -272,7 +277,7 @@ function toTransferError(
     const message = `${name} gave up the leadership, but no new leader appeared in time; check with \`relevo cluster\``;
     return unaryError({ code: 'timeout', outcome: 'unknown', message });
   }
-  const transferee = to === 0 ? 'another voter is' : `node ${to} is`;
+  const transferee = to === ANY_FOLLOWER ? 'another voter is' : `node ${to} is`;
   const message =
     `${name} is still the leader: ${outcome.reason === '' ? 'no other node took over' : outcome.reason}; ` +
     `check that ${transferee} reachable and up to date, and try again`;

@@ -25,8 +25,8 @@ const REPORT_EVERY_MS = 100;
 /** The report interval while nothing changes. */
 const IDLE_REPORT_EVERY_MS = 1_000;
 /** The number of log entries in a report, by default and at most. */
-const CELLS = 60;
-const CELLS_MAX = 500;
+const LOG_ENTRIES = 60;
+const LOG_ENTRIES_MAX = 500;
 /** The number of past decisions that a new subscriber gets. */
 const LINES_KEPT = 200;
 /** The maximum number of streams. A proxy needs one. */
@@ -41,7 +41,7 @@ export interface Observed {
 
 interface Subscriber {
   readonly call: ObserveCall;
-  readonly cells: number;
+  readonly entriesMax: number;
   /** The number of feed lines that this subscriber has got. */
   sentLines: number;
   /** The messages to each peer that were not reported to this subscriber yet, by peer and type. */
@@ -104,10 +104,10 @@ export class Observation {
   /** Starts to send reports on this stream, until it ends. */
   add(call: ObserveCall): void {
     const { logCells } = call.request;
-    const cells = Math.min(logCells === 0 ? CELLS : logCells, CELLS_MAX);
+    const entriesMax = Math.min(logCells === 0 ? LOG_ENTRIES : logCells, LOG_ENTRIES_MAX);
     const subscriber: Subscriber = {
       call,
-      cells,
+      entriesMax,
       sentLines: 0,
       unreported: new Map(),
       isFull: false,
@@ -153,7 +153,7 @@ export class Observation {
   }
 
   #reportTo(subscriber: Subscriber): void {
-    const { call, cells, sentLines, unreported } = subscriber;
+    const { call, entriesMax, sentLines, unreported } = subscriber;
     const { replica, faultInjector, peers } = this.#observed();
     // Authentication may have been enabled since the stream began.
     const problem = checkRoot(replica, call);
@@ -176,8 +176,9 @@ export class Observation {
     subscriber.isFull = !call.write({
       sequence: subscriber.sequence,
       atMs: now,
-      // The entries show keys and values. The rest says what the node is doing.
-      status: replica.status(now, replica.completeness.knowsRights ? cells : 0),
+      // Log entries show keys and values, so they are left out while this node cannot check rights.
+      status: replica.status(now, replica.completeness.knowsRights ? entriesMax : 0),
+      // The argument of `slice` is negative: it selects the newest lines, which this subscriber lacks.
       feed: sentLines === this.#lineCount ? [] : this.#lines.slice(sentLines - this.#lineCount),
       sent: [...unreported.values()],
       faults: [...(faultInjector?.diskFaults() ?? [])],

@@ -42,17 +42,14 @@ export class Operators {
     this.#audit = audit;
   }
 
-  /**
-   * Returns an error if the caller is not allowed, and otherwise null. `action` names the request for the audit
-   * log.
-   */
+  /** Returns an error, or null if the call is allowed. It also renews the login, and audits a denial as `action`. */
   checkRights(call: OperatorCall, action: string): UnaryError | null {
     return checkRightsAreKnown(this.#replica) ?? this.checkRightsLeniently(call, action);
   }
 
   /**
-   * Like `checkRights`, but also works with an incomplete state, which may allow everybody. Use it only for calls
-   * that neither show nor change data.
+   * Like `checkRights`, but also works while the node is catching up. Its state may then lack the users, and allow
+   * everybody. Use it only for calls that neither show nor change data.
    */
   checkRightsLeniently(call: OperatorCall, action: string): UnaryError | null {
     const { token } = callerOf(call);

@@ -13,9 +13,9 @@ import type { AuditRecord } from '../../core/ports.js';
 const RETRY_MS = 1_000;
 /** When this many characters are buffered, further lines are lost. */
 const BUFFERED_MAX = 32 * 1024 * 1024;
-/** Above this size, refusals are dropped and long subjects are cut. So a flood of either cannot hide who did what. */
+/** Above this size, refusals are dropped and long subjects truncated, so that neither displaces other lines. */
 const SHEDDING_FROM = BUFFERED_MAX / 2;
-const CUT_SUBJECT_LENGTH = 1_024;
+const TRUNCATED_LENGTH = 1_024;
 
 export class AuditLog {
   readonly #path: string;
@@ -28,10 +28,7 @@ export class AuditLog {
   #writing: Promise<void> | null = null;
   #isClosed = false;
 
-  /**
-   * Creates the file if necessary. `node` is the name of this node. Rejects with `StartRefused` if the file cannot
-   * be written.
-   */
+  /** Creates the file if necessary, or rejects with `StartRefused`. `node` is the name of this node. */
   static async open(path: string, node: string, log: Log): Promise<AuditLog> {
     await appendFile(path, '', { mode: FILE_MODE }).catch((error: unknown) => {
       throw new StartRefused(`AUDIT_LOG ${path}: ${ownerProblem(path, 'write') ?? String(error)}`);
@@ -51,7 +48,7 @@ export class AuditLog {
       this.#lost += 1;
       return;
     }
-    const isCut = this.#buffered >= SHEDDING_FROM && subject.length > CUT_SUBJECT_LENGTH;
+    const isTruncated = this.#buffered >= SHEDDING_FROM && subject.length > TRUNCATED_LENGTH;
     const time = new Date().toISOString();
     const line = {
       time,
@@ -59,8 +56,8 @@ export class AuditLog {
       user,
       from: address,
       act,
-      subject: isCut ? subject.slice(0, CUT_SUBJECT_LENGTH) : subject,
-      cut: isCut || undefined,
+      subject: isTruncated ? subject.slice(0, TRUNCATED_LENGTH) : subject,
+      cut: isTruncated || undefined,
       outcome: describeOutcome(record),
       code: refusal,
     };

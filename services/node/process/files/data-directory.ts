@@ -39,7 +39,7 @@ function holdsOnlyEtcd(directory: string): boolean {
 }
 
 /** Returns a warning if this process runs as root in the directory of another user, and otherwise null. */
-export function warnIfRoot(directory: string): string | null {
+export function rootUserWarning(directory: string): string | null {
   const { uid } = statSync(directory);
   if (process.geteuid?.() !== 0 || uid === 0) return null;
   const owner = userName(uid);
@@ -68,10 +68,7 @@ export function checkOwners(directory: string, root = directory): string | null 
   return null;
 }
 
-/**
- * Creates one directory at a time. If a parent fails with ENOENT (as /proc does), the option `recursive` would
- * never return.
- */
+/** Avoids the option `recursive` of `mkdir`, which never returns if a parent fails with ENOENT (as /proc does). */
 async function makeWithParents(directory: string): Promise<string[]> {
   if (existsSync(directory)) return [];
   const parent = dirname(directory);

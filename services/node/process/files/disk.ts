@@ -77,9 +77,9 @@ export class FileDisk implements Disk {
   #damage: Failure | null = null;
 
   /**
-   * `deliver` receives the completed operations. `lease` is checked before each operation, because another process
-   * may have taken over the directory while this one was paused. `warn` is called for each repair, and once for
-   * each operation that waits for a file descriptor.
+   * `deliver` receives the completed operations. `lease` is this process's time-limited lock of the directory. It is
+   * checked before each operation, because another process may have taken over while this one was paused. `warn` is
+   * called for each repair, and once for each operation that waits for a file descriptor.
    */
   constructor(
     root: string,
@@ -299,10 +299,7 @@ export class FileDisk implements Disk {
     await file.close();
   }
 
-  /**
-   * Keeps a copy of the newest segment in memory. An editor that saves it in place cuts off the lines that were
-   * added meanwhile.
-   */
+  /** Keeps a copy of the newest log file in memory, because an editor that saves it drops the latest lines. */
   #keepNewestSegment(): void {
     const newest = [...this.#open.keys()].filter(isSegment).sort().at(-1);
     for (const [name, file] of this.#open) file.keepInMemory(name === newest);
@@ -320,6 +317,7 @@ export class FileDisk implements Disk {
     await this.#finishRepair(name, 'removed', null);
   }
 
+  /** Saves the other program's version in quarantine/. Returns its name there, or null if the file is missing. */
   async #quarantine(name: string, change: Change): Promise<string | null> {
     const foreign = this.#resolve(name);
     if (statOrUndefined(foreign) === undefined) return null;
@@ -330,7 +328,7 @@ export class FileDisk implements Disk {
     let step = steps.next();
     while (step.done !== true) step = steps.next(await this.#repairStep(step.value));
     const kept = this.#resolve(step.value);
-    // With a link, the name exists at every moment. Not every file system or owner allows one.
+    // Unlike a rename, a hard link never leaves the original name missing. Not every file system allows one.
     await link(foreign, kept)
       .catch(() => replaceFile(foreign, kept))
       .catch(ignoreMissing);

@@ -41,10 +41,7 @@ export class FileChecks {
     this.#check();
   }
 
-  /**
-   * Plans to record `index`, the last entry that is committed and durable here. It is cheap enough to call after
-   * each event.
-   */
+  /** Plans to record the last index that is committed and durable here. It is cheap enough for each event. */
   noteCommitted(index: number): void {
     if (index <= this.#committed) return;
     this.#committed = index;
@@ -56,22 +53,19 @@ export class FileChecks {
     clearInterval(this.#timer);
     this.#closing.abort();
     await Promise.all([this.#checking, this.#recording]);
-    await this.#files.disk.check(true);
+    await this.#files.disk.check(/* isLast */ true);
   }
 
   #check(): void {
     const { disk, keysFile, fatal } = this.#files;
     this.#checking ??= disk
-      .check(false)
+      .check(/* isLast */ false)
       .then(() => keysFile.check())
       .catch(fatal)
       .finally(() => (this.#checking = null));
   }
 
-  /**
-   * The write needs no sync and may fail: an older index is still true, and recovery ignores a file that it cannot
-   * read.
-   */
+  /** The write needs no sync and may fail: an older index is still true, and recovery ignores a damaged file. */
   async #record(): Promise<void> {
     const { directory, owner, lease } = this.#files;
     const inPlace = { flag: constants.O_WRONLY | constants.O_CREAT, mode: FILE_MODE };

@@ -31,7 +31,6 @@ export class FileContent {
     return this.#size <= this.#copyBytesMax;
   }
 
-  /** Appends these bytes. */
   add(data: Uint8Array): void {
     const start = this.#size;
     this.#size += data.length;

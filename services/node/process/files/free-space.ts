@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { DATA, PARTIAL, UNFINISHED } from '../../../../core/storage/index.js';
 
 const GIB = 1024 ** 3;
-/** A disk has room if this share of it is free, or a GiB if that is less. */
-const ROOM_SHARE = 0.05;
+/** A disk has room if this fraction of it is free, or a GiB if that is less. */
+const FREE_FRACTION_MIN = 0.05;
 
 /** Whether the disk will have room after a restart. */
 export async function hasRoom(dataDirectory: string): Promise<boolean> {
@@ -18,7 +18,7 @@ export async function hasRoom(dataDirectory: string): Promise<boolean> {
 /** Returns the free bytes beyond the room that a node needs. The result is negative if the disk has less. */
 export async function spareBytes(dataDirectory: string): Promise<number> {
   const { bavail, blocks, bsize } = await statfs(dataDirectory);
-  return bavail * bsize - Math.min(GIB, blocks * bsize * ROOM_SHARE);
+  return bavail * bsize - Math.min(GIB, blocks * bsize * FREE_FRACTION_MIN);
 }
 
 /** The size of interrupted snapshots. The next start removes them, and often they have filled the disk. */

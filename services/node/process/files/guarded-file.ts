@@ -27,6 +27,8 @@ import { FileContent } from './file-content.js';
 
 /** Each file up to this size has a copy in memory. */
 export const SMALL_FILE_BYTES = 1024 * 1024;
+/** With this limit, `FileContent` computes only the size and the checksum. */
+const NO_COPY = 0;
 const READ_BYTES = 256 * 1024;
 /** The routine check reads a file that was written to, but on average not faster than this. */
 const REREAD_BYTES_PER_MS = 1024;
@@ -130,7 +132,7 @@ export class GuardedFile {
     return this.#enqueue(async () => {
       await this.#handle.sync();
       this.#isUnsynced = false;
-      if (this.#hasOtherStats()) await this.#verify();
+      if (this.#haveStatsChanged()) await this.#verifyOrRepair();
     });
   }
 
@@ -145,10 +147,11 @@ export class GuardedFile {
 
   /** Repairs the file if necessary, and rejects if that is not possible. `isLast` says that no later check follows. */
   async check(isLast = false): Promise<void> {
-    const isSuspect = !(await this.#readsBack(isLast));
+    const isSuspect = !(await this.#readBackIfDue(isLast));
     await this.#enqueue(async () => {
       if (this.#isClosed) return;
-      if (isSuspect || this.#hasOtherStats()) await this.#verify();
+      if (isSuspect || this.#haveStatsChanged()) await this.#verifyOrRepair();
+      // The rest loads the copy that `keepInMemory` has asked for.
       if (this.#content.hasCopy || this.size > this.#copyBytesMax) return;
       const content = await readContent(this.#parts(this.size), this.#copyBytesMax);
       content.limitCopy(this.#copyBytesMax);
@@ -176,7 +179,7 @@ export class GuardedFile {
    */
   #write(work: () => Promise<void>): Promise<void> {
     return this.#enqueue(async () => {
-      if (this.#hasOtherStats()) await this.#verify();
+      if (this.#haveStatsChanged()) await this.#verifyOrRepair();
       this.#isTorn = true;
       await work();
       this.#isTorn = false;
@@ -184,29 +187,29 @@ export class GuardedFile {
       const found = statOrUndefined(this.#path);
       if (isSameFile(found, this.#lastGoodStats) && found?.size === this.size)
         this.#lastGoodStats = found;
-      else await this.#verify();
+      else await this.#verifyOrRepair();
     });
   }
 
-  #hasOtherStats(): boolean {
+  #haveStatsChanged(): boolean {
     return !isUnchanged(statOrUndefined(this.#path), this.#lastGoodStats);
   }
 
   /**
-   * Returns false if the file has the wrong bytes. Only they reveal a change that happened during a write of the
-   * node.
+   * Reads a written file back if that is due, and returns false if its bytes are wrong. Size and time cannot reveal a
+   * change that another program made during a write of the node.
    */
-  async #readsBack(isLast: boolean): Promise<boolean> {
+  async #readBackIfDue(isLast: boolean): Promise<boolean> {
     const { size, crc, hasCopy } = this.#content;
     if (this.#writtenAt === null || !hasCopy) return true;
     if (!isLast && performance.now() < this.#writtenAt + size / REREAD_BYTES_PER_MS) return true;
     this.#writtenAt = null;
-    const found = await readContent(readChunks(this.#handle, size), 0).catch(() => null);
+    const found = await readContent(readChunks(this.#handle, size), NO_COPY).catch(() => null);
     return found !== null && isEqual(found, { size, crc });
   }
 
-  /** Returns when the path leads to this descriptor, and the content is right and durable. */
-  async #verify(): Promise<void> {
+  /** Repairs the file until the path leads to this descriptor, with the right and durable content. Throws if it cannot. */
+  async #verifyOrRepair(): Promise<void> {
     for (;;) {
       const found = statOrUndefined(this.#path);
       const change = await this.#detectChange();
@@ -224,6 +227,7 @@ export class GuardedFile {
         await pause(NO_DESCRIPTOR_PAUSE_MS);
         continue;
       }
+      // There is no complete copy. But an editor may still be saving the right bytes, so wait before giving up.
       await pause(DAMAGED_MS);
       if (!isUnchanged(statOrUndefined(this.#path), found)) continue;
       throw new Error(
@@ -239,7 +243,7 @@ export class GuardedFile {
     if (found === undefined) return 'removed';
     if (!isSameFile(found, await this.#handle.stat({ bigint: true }))) return 'replaced';
     if (found.size < this.size) return 'shortened';
-    const content = await readContent(readChunks(this.#handle, this.size), 0);
+    const content = await readContent(readChunks(this.#handle, this.size), NO_COPY);
     if (!isEqual(content, this.#content)) return 'overwritten';
     return found.size > this.size && !this.#isTorn ? 'extended' : null;
   }
@@ -250,7 +254,7 @@ export class GuardedFile {
     const unfinished = `${this.#path}.repair${UNFINISHED}`;
     let spare = await open(unfinished, 'w+', FILE_MODE);
     try {
-      const written = new FileContent(0);
+      const written = new FileContent(NO_COPY);
       for await (const part of this.#parts(this.size)) {
         await writeAll(spare.fd, part, written.size);
         written.add(part);
@@ -277,10 +281,7 @@ export class GuardedFile {
   }
 }
 
-/**
- * Returns undefined for a missing file. It is synchronous, because the kernel answers faster than the thread pool
- * could.
- */
+/** Returns undefined for a missing file. It is synchronous, because that is faster than the thread pool. */
 export const statOrUndefined = (path: string): Stats | undefined =>
   statSync(path, { throwIfNoEntry: false });
 

@@ -11,10 +11,7 @@ import { LOCK_FILE, readLock } from '../../../../runtime/lifecycle/lock/record.j
 /** A lock file that is older than this has no owner, because a running node writes it each second. */
 const LOCK_STALE_MS = 5_000;
 
-/**
- * Orders the candidates. Followers leave the first node to the leader, so that it gets the same node after a
- * restart.
- */
+/** Followers try the first node last, so that `npm run leader` gets that same node after a restart. */
 export function orderCandidates(
   nodes: readonly NodeConfig[],
   asksToLead: boolean,
@@ -35,6 +32,7 @@ export async function isClusterRestart(
   const stoppedAt = (await statLock(own.dataDirectory))?.mtimeMs ?? 0;
   for (const { dataDirectory } of local.filter((node) => node !== own)) {
     const file = await statLock(dataDirectory);
+    // This node is not running, or it started after `own` had stopped.
     if (file === null || file.birthtimeMs > stoppedAt || Date.now() - file.mtimeMs > LOCK_STALE_MS)
       continue;
     if ((await readLock(dataDirectory)).record?.state === 'held') return false;

@@ -60,6 +60,7 @@ function toKind(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: Li
     case 'append-request': {
       const { previous, entries, commitIndex, confirmed } = value;
       const [first, last] = [entries[0], entries.at(-1)];
+      // The checksum of each line depends on that of the line before, so the receiver needs the preceding one.
       const previousChain = log.chainAt(previous.index);
       const lines = first && last ? log.linesBetween(first.index, last.index) : NO_BYTES;
       return {

@@ -69,6 +69,8 @@ export interface PeersDependencies {
   readonly log: Log;
 }
 
+/** Only the greeting of the dialling node names its addressee. The answer has this value. */
+const NO_ADDRESSEE = 0;
 const clock = (): number => performance.now();
 
 export class Peers {
@@ -86,7 +88,7 @@ export class Peers {
   /** The peers that have a stream to this node. */
   readonly #incoming = new Set<number>();
   readonly #traffic = new Map<number, PeerTraffic>();
-  readonly #watch: ConnectionWatch;
+  readonly #connectionWatch: ConnectionWatch;
   #isClosed = false;
 
   constructor(
@@ -101,18 +103,18 @@ export class Peers {
     const own = config.nodes.find(({ id }) => id === config.nodeId);
     this.#address = own === undefined ? '' : formatNodeAddress(own);
     const { identity, names, event, log } = dependencies;
-    this.#watch = new ConnectionWatch(() => this.#findMissingConnections(), names, log);
+    this.#connectionWatch = new ConnectionWatch(() => this.#findMissingConnections(), names, log);
     this.#malformed = new RejectionLog(logRejections(log, 'malformed peer message'));
     const refusals = new RejectionLog(logRejections(log, 'peer refused'));
     const handler: PeerServerHandler = {
-      greeting: () => this.#createGreeting(0),
+      greeting: () => this.#createGreeting(NO_ADDRESSEE),
       refusal: (greeting) => replica.checkDirectory(nodeId(greeting.nodeId), greeting),
       exclusion: ({ nodeId: peer, address }) =>
-        this.#isExcluded(peer) ? notMemberText(nodeId(peer), address) : null,
+        this.#isKnownNonMember(peer) ? notMemberText(nodeId(peer), address) : null,
       opened: (greeting) => {
         refusals.forget();
         this.#incoming.add(greeting.nodeId);
-        this.trafficOf(greeting.nodeId).broken();
+        this.trafficOf(greeting.nodeId).cancelTiming();
         this.#receiveGreeting(greeting);
         this.#links.get(greeting.nodeId)?.reconnectNow();
       },
@@ -120,7 +122,7 @@ export class Peers {
       receiving: (from) => event({ type: 'peer-receiving', peer: nodeId(from) }),
       closed: (from) => {
         this.#incoming.delete(from);
-        this.trafficOf(from).broken();
+        this.trafficOf(from).cancelTiming();
         log('info', 'peer stream closed', { peer: from });
         event({ type: 'peer-broken', peer: nodeId(from) });
         // Ends the link to a peer that is not a member.
@@ -167,7 +169,6 @@ export class Peers {
     return false;
   }
 
-  /** Returns the counters for the traffic with this peer. */
   trafficOf(peer: number): PeerTraffic {
     let traffic = this.#traffic.get(peer);
     if (traffic === undefined) this.#traffic.set(peer, (traffic = new PeerTraffic()));
@@ -192,18 +193,18 @@ export class Peers {
 
   /** Returns the state of this node, with the reasons why peers cannot be reached. */
   withProblems(state: NodeState): NodeState {
-    const connectionProblems = this.#watch.problems;
+    const connectionProblems = this.#connectionWatch.problems;
     return connectionProblems === undefined ? state : { ...state, connectionProblems };
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#watch.close();
+    this.#connectionWatch.close();
     for (const link of this.#links.values()) link.close();
   }
 
   /** Whether this node leads, and the peer is certainly not a member. */
-  #isExcluded(peer: number): boolean {
+  #isKnownNonMember(peer: number): boolean {
     const { raft, isConfirmedLeader } = this.#replica;
     const isIn = (membership: Membership): boolean => isMember(membership, nodeId(peer));
     return (
@@ -257,7 +258,7 @@ export class Peers {
         this.#receiveGreeting(greeting);
       },
       lost: ({ redialRefused, newIncarnation, message }) => {
-        this.trafficOf(peer).broken();
+        this.trafficOf(peer).cancelTiming();
         log('info', 'lost peer', { peer, redialRefused, newIncarnation, message });
         event({ type: 'peer-broken', peer: nodeId(peer) });
         if (redialRefused || newIncarnation) event({ type: 'peer-lost', peer: nodeId(peer) });
@@ -320,8 +321,8 @@ export class Peers {
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */
   #receive(from: NodeId, batch: readonly Envelope[]): void {
     if (this.#isRejected(from)) return;
-    if (this.#isExcluded(from)) {
-      // It connects again, and learns that it was removed.
+    if (this.#isKnownNonMember(from)) {
+      // The peer will connect again, and the refusal then tells it that it was removed.
       this.#disconnect(from);
       return;
     }

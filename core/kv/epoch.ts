@@ -1,5 +1,5 @@
 /**
- * An epoch is the time of one leader. Unlike a Raft term, it has a random id.
+ * An epoch is the period in which one node leads. Unlike a Raft term, it has a random id.
  *
  * Clients outlive a cluster that is wiped, restored, or started from older copies of its disks. Such a cluster uses the
  * same log indexes, terms and revisions again. So the ids of leases and sessions contain the id of the epoch. A
@@ -20,20 +20,18 @@ export interface Epochs {
   /** The newest epochs, the oldest first. Each made the revisions above `after`, until the next one began. */
   readonly recent: readonly (readonly [id: number, after: number])[];
   /**
-   * Marks a state from a backup until its first epoch begins. A `moved` state keeps its revisions, a `restored` one
-   * skips ahead.
+   * Marks a state from a backup, until its first epoch begins. A `moved` state continues at the revision of the old
+   * cluster. A `restored` state jumps to `revisionAfterRestore`.
    */
   readonly source?: 'restored' | 'moved';
 }
 
 export const NO_EPOCHS: Epochs = { origin: 0, recent: [] };
 
-/**
- * The number of epochs that the state keeps. A watch that resumes from an older epoch is checked only by its revision.
- */
+/** The number of epochs that the state keeps. A watch from an older epoch is checked only by its revision. */
 const RECENT_MAX = 16;
 
-/** Epoch ids have ten digits. The derived ids then stay below those of proxies' leases and of secret sessions. */
+/** Epoch ids have ten digits. `deriveId` then stays below the ids reserved for proxy leases and for random sessions. */
 const EPOCH_ID_MIN = 1e9;
 const EPOCH_ID_COUNT = 2.9e9;
 /** In a derived id, the epoch id is followed by six digits. */
@@ -57,6 +55,7 @@ export function withEpoch(
 ): Epochs {
   // The first epoch claims all earlier revisions, so that no client of another cluster can continue from them.
   const begins = origin === 0 && source !== 'moved' ? 0 : revision;
+  // Epochs that made no revision are dropped. The slice leaves room for the new epoch.
   const withWrites = recent.filter(([, after]) => after < begins).slice(1 - RECENT_MAX);
   return { origin: origin || id, recent: [...withWrites, [id, begins]] };
 }

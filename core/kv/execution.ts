@@ -7,7 +7,7 @@
 import { copies } from '../protobuf/index.js';
 import { AnswerReader } from './ranges/answer-reader.js';
 import type { Item } from './data/item.js';
-import { visibleVersion, type Keyspace } from './data/keyspace.js';
+import { NEWEST, visibleVersion, type Keyspace } from './data/keyspace.js';
 import type { ResultOf } from './sessions/outline.js';
 import {
   revisionCompacted,
@@ -40,8 +40,8 @@ import { unitsOf, type Steps, type WorkCounter } from './work.js';
 import { exclusiveEnd } from './data/key-range.js';
 
 /**
- * All other writes wait for a transaction. So its compares may read all data this many times, and do this many units of
- * work besides. All replicas must refuse the same transactions, so other numbers need a new format level.
+ * A transaction blocks all other writes. So it is refused if its compares need more work than `COMPARE_PASSES_MAX`
+ * scans of all data, plus `COMPARE_UNITS_FREE`. All replicas must agree, so a change needs a new format level.
  */
 const COMPARE_PASSES_MAX = 4;
 const COMPARE_UNITS_FREE = 2 ** 21;
@@ -71,13 +71,10 @@ export function* transact<Given extends Operation>(
   const execution = new Execution(state);
   const result = yield* perform(operation, branches[Symbol.iterator](), execution);
   execution.end();
-  return (execution.readsTooMuch ? { ...result, readGone: true } : result) as ResultOf<Given>;
+  return (execution.hasOmittedPairs ? { ...result, readGone: true } : result) as ResultOf<Given>;
 }
 
-/**
- * Returns the most work that the compares of ranges can take, whichever branches are taken. It is the same on all
- * replicas.
- */
+/** Returns an upper bound for the work of the range compares, in any branches. It is the same on all replicas. */
 function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
   if (operation.kind !== 'txn') return 0;
   const unitsOfList = (list: readonly Operation[]): number =>
@@ -92,10 +89,7 @@ function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
   return units;
 }
 
-/**
- * A put that keeps a value copies it. So a small transaction could double the data, and every node would run out of
- * memory.
- */
+/** Checks the quota for puts with `ignoreValue`. Each copies a value, so a small transaction could double the data. */
 function checkKeptValues(steps: readonly SimpleOperation[], state: State): Refused | null {
   let bytes = 0;
   for (const step of steps) {
@@ -118,33 +112,30 @@ export function* endLease(contents: KeysAndLeases, lease: LeaseId): Steps<number
 export function* perform(
   operation: Operation,
   branches: Iterator<boolean>,
-  executor: Execution,
+  execution: Execution,
 ): Steps<OperationResult> {
   switch (operation.kind) {
     case 'put':
-      return yield* executor.put(operation);
+      return yield* execution.put(operation);
     case 'range':
-      return yield* executor.range(operation);
+      return yield* execution.range(operation);
     case 'delete':
-      return yield* executor.delete(operation);
+      return yield* execution.delete(operation);
     case 'txn': {
       const succeeded = branches.next().value === true;
       const taken = succeeded ? operation.success : operation.failure;
       const results: OperationResult[] = [];
-      for (const each of taken) results.push(yield* perform(each, branches, executor));
-      return { kind: 'txn', revision: executor.revision, succeeded, results };
+      for (const each of taken) results.push(yield* perform(each, branches, execution));
+      return { kind: 'txn', revision: execution.revision, succeeded, results };
     }
   }
 }
 
-/**
- * Finds the branches that the operation takes, before it changes anything. If `at` is 0, the compares see the newest
- * state, otherwise the state at revision `at`.
- */
+/** Evaluates the compares at revision `at`, before anything changes. Appends each transaction's outcome to `branches`. */
 export function* chooseBranches(
   operation: Operation,
   keyspace: Keyspace,
-  at = 0,
+  at = NEWEST,
   branches: boolean[] = [],
 ): Steps<Branches> {
   if (operation.kind !== 'txn') return branches;
@@ -175,10 +166,7 @@ export function listSteps(operation: Operation, branches: Branches): readonly Si
 /** The keys and the leases, which change together. */
 type KeysAndLeases = Pick<State, 'keyspace' | 'leases'>;
 
-/**
- * Refuses a put whose lease does not exist, or that keeps the value or the lease of a missing key. Otherwise returns
- * null.
- */
+/** Refuses a put whose lease does not exist, or that keeps the value or the lease of a missing key. */
 export function checkPut(
   { key, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: KeysAndLeases,
@@ -188,7 +176,7 @@ export function checkPut(
   return keeps && keyspace.get(key) === undefined ? noKeyToKeep(key) : null;
 }
 
-/** Sets the key as part of `revision`, and attaches it to the lease. Returns the previous pair. */
+/** Sets the key at `revision` and sub-revision `sub`, and attaches it to the lease. Returns the previous pair. */
 export function putKey(
   { key, value, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: KeysAndLeases,
@@ -224,7 +212,8 @@ function checkRevision(range: Range, keyspace: Keyspace): Refused | null {
   if (negativeRevision !== undefined && negativeRevision < (compacted || -1))
     return revisionCompacted(negativeRevision, compacted);
   if (revision > keyspace.revision) return revisionInFuture(revision, keyspace.revision);
-  const isCompacted = revision !== 0 && revision < (isHeld ? oldestHeld : compacted);
+  // A range with `isHeld` may also read compacted revisions that are still in memory.
+  const isCompacted = revision !== NEWEST && revision < (isHeld ? oldestHeld : compacted);
   return isCompacted ? revisionCompacted(revision, compacted) : null;
 }
 
@@ -236,7 +225,7 @@ function* evaluateCompare(compare: Compare, keyspace: Keyspace, at: number): Ste
     counter.total += 1 + unitsOf(compare.key.length);
     return pair === undefined ? holdsForMissing(compare) : holdsFor(compare, pair, counter);
   }
-  const walk = keyspace.items(compare.key, exclusiveEnd(compare), at === 0);
+  const walk = keyspace.items(compare.key, exclusiveEnd(compare), at === NEWEST);
   let isFound = false;
   for (let item = walk.next(); item !== null; item = walk.next()) {
     if (counter.left <= 0) yield;
@@ -289,8 +278,8 @@ export class Execution {
   /** How many keys were changed so far. This is the sub-revision of the next operation. */
   #changes = 0;
 
-  /** If `at` is 0, reads see the newest state, with the changes of this operation. Otherwise they see revision `at`. */
-  constructor(contents: KeysAndLeases, at = 0, bytesMax?: number) {
+  /** Reads see revision `at`. `NEWEST` includes the changes of this operation. `bytesMax` limits the returned pairs. */
+  constructor(contents: KeysAndLeases, at = NEWEST, bytesMax?: number) {
     const { keyspace } = contents;
     this.#contents = contents;
     this.#keyspace = keyspace;
@@ -304,9 +293,9 @@ export class Execution {
     return this.#changes > 0 ? this.#revisionBefore + 1 : this.#revisionBefore;
   }
 
-  /** True if the operation read more data than one answer may contain. */
-  get readsTooMuch(): boolean {
-    return this.#reader.exceedsLimit;
+  /** Whether pairs were left out because of the limits of `AnswerReader`. The result then needs the flag `readGone`. */
+  get hasOmittedPairs(): boolean {
+    return this.#reader.hasOmittedPairs;
   }
 
   *put(put: Put): Steps<PutResult> {
@@ -319,21 +308,20 @@ export class Execution {
   range(range: Range): Steps<RangeResult> {
     return this.#reader.range(
       range,
-      range.revision === 0 ? this.#at : range.revision,
+      range.revision === NEWEST ? this.#at : range.revision,
       this.revision,
     );
   }
 
   *delete(deletion: Delete): Steps<DeleteResult> {
     const previous = deletion.prevKv ? yield* this.#reader.previousPairs(deletion) : [];
-    yield* this.#detach(deletion);
+    yield* this.#detachFromLeases(deletion);
     const deleted = yield* this.#keyspace.remove(deletion, this.#revisionBefore + 1, this.#changes);
     this.#changes += deleted;
     return { kind: 'delete', revision: this.revision, deleted, previous };
   }
 
-  /** Detaches the keys of the range from their leases. */
-  *#detach(range: KeyRange): Steps<void> {
+  *#detachFromLeases(range: KeyRange): Steps<void> {
     const { counter } = this.#keyspace;
     for (;;) {
       const found = this.#contents.leases.detachSome(range, Math.max(1, Math.ceil(counter.left)));

@@ -16,13 +16,14 @@ interface OpenCursor {
   readonly oldestRevision: number;
 }
 
-/** Held changes may use the free part of the quota. At the quota they may still use this share of it, up to a size. */
-const HELD_SHARE_MAX = 1 / 8;
+/** Held changes may use the free part of the quota. If little is free, they may still use the smaller of these limits. */
+const HELD_QUOTA_FRACTION_MAX = 1 / 8;
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
 export class History {
   readonly #state: State;
   readonly #cursors = new Set<OpenCursor>();
+  /** The oldest revision that a watch of this node still needs, or Infinity if there is none. */
   #heldFrom = Infinity;
   /** While this is false, `work` has nothing to free. A compaction or a closed cursor sets it. */
   hasWork = true;
@@ -84,18 +85,20 @@ export class History {
     return [...this.#cursors].filter((cursor) => cursor instanceof DatabaseCursor);
   }
 
-  /** Ends the downloads that use the memory for a second state. Call it while the node receives a snapshot. */
+  /** Ends downloads that pin too much memory. Call it while the node builds a second state from the leader's snapshot. */
   makeRoomForState(): void {
-    for (const cursor of this.downloads) cursor.checkMemory('besideSecondState');
+    for (const cursor of this.downloads) cursor.closeIfOutOfMemory('besideSecondState');
   }
 
-  /** Frees versions that no reader needs. Call it through `Store.work`, which waits for the end of an entry. */
+  /** Frees versions that no reader needs, and returns whether more remain. Call it only through `Store.work`. */
   work(steps: number): boolean {
     const { keyspace, rules } = this.#state;
-    for (const cursor of this.downloads) cursor.checkMemory('alone');
+    for (const cursor of this.downloads) cursor.closeIfOutOfMemory('alone');
+    // Watches keep versions only within the memory limit. Cursors keep theirs in any case.
     let oldestNeeded = Math.max(this.#heldFrom, keyspace.revisionHolding(this.#heldBytesMax));
     for (const cursor of this.#cursors)
       oldestNeeded = Math.min(oldestNeeded, cursor.oldestRevision);
+    // In production, this rule returns the lower of the two revisions.
     const floor = rules.compactionSparesMarkers(keyspace.compacted, oldestNeeded);
     this.hasWork = keyspace.work(steps, floor);
     return this.hasWork;
@@ -104,6 +107,6 @@ export class History {
   get #heldBytesMax(): number {
     const { quota } = this.#state;
     const free = quota === Infinity ? 0 : quota - estimateMemory(this.#state);
-    return Math.max(free, Math.min(HELD_BYTES_MAX, quota * HELD_SHARE_MAX));
+    return Math.max(free, Math.min(HELD_BYTES_MAX, quota * HELD_QUOTA_FRACTION_MAX));
   }
 }

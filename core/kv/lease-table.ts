@@ -1,7 +1,6 @@
 /**
- * The leases. A lease has a time to live, and keys that are attached to it. When it expires or is revoked, its keys are
- * deleted. The state contains no deadlines: the leader measures them on its own clock
- * (`services/leader/core/expiry.ts`).
+ * The leases of the replicated state. When a lease expires or is revoked, the keys attached to it are deleted. The
+ * state has no deadlines: the leader measures them on its own clock (`services/leader/core/expiry.ts`).
  */
 import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';
@@ -23,21 +22,18 @@ const ID_STEP = 2 ** 32;
 /** Listing this many leases is one unit of work. It is a power of two, so that fractions add up exactly. */
 const LEASES_PER_UNIT = 4;
 
-/** A position in the order of the leases. */
+/** Leases are ordered by `granted`, the log index of their grant, and then by id. This is a position in that order. */
 export type LeasePosition = Pick<LeaseView, 'granted' | 'lease'>;
 export const BEFORE_ALL_LEASES: LeasePosition = { granted: 0, lease: 0 };
 
 export interface Lease extends LeaseView {
-  /** This is 0 while the lease exists, and n if it was the n-th lease to end. Views use it to ignore later ends. */
+  /** This is 0 while the lease exists, and n if it was the n-th lease to end. `view` uses it to ignore later ends. */
   ended: number;
 }
 
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, Lease>();
-  /**
-   * The leases ordered by `granted` and id, including some ended ones. Views read this array, so it is only appended to
-   * or replaced.
-   */
+  /** The leases in order, including some ended ones. `view` shares this array, so it is only appended to or replaced. */
   #ordered: Lease[] = [];
   #endedCount = 0;
   /** The attached keys of each lease. */
@@ -76,7 +72,7 @@ export class LeaseTable {
   }
 
   /** Returns `wanted` if no lease has this id, and otherwise another free id. */
-  freeId(wanted: number): number {
+  findUnusedId(wanted: number): number {
     let id = wanted;
     while (this.#leases.has(id)) id += ID_STEP;
     return id;
@@ -156,7 +152,7 @@ export class LeaseTable {
     return this.#keys.keys();
   }
 
-  /** Returns the present leases in order, which can be read in slices while they change. */
+  /** Iterates over the leases as they are now, for a snapshot. Later grants and ends do not affect the iteration. */
   view(): Generator<LeaseView, undefined> {
     return listEarlierLeases(this.#ordered, this.#ordered.length, this.#endedCount);
   }

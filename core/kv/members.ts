@@ -16,9 +16,7 @@ export interface Member {
   readonly capacity: number;
   /** The URLs that an operator gave through etcd's API. They are only displayed, because nodes connect to `address`. */
   readonly peerUrls?: readonly string[];
-  /**
-   * The operator added the member as a voter. It starts as a learner, and the leader promotes it when it has the log.
-   */
+  /** The member was added as a voter. It starts as a learner, and the leader promotes it when it has caught up. */
   readonly becomesVoter?: true;
 }
 

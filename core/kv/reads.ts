@@ -1,14 +1,20 @@
 /**
- * Executes the ranges and read-only transactions that `Store` answers within one event, without a log entry. Their work
- * is limited, because nothing else runs meanwhile. A longer range needs a `RangeCursor`.
+ * Executes ranges and read-only transactions for `Store.read`, without a log entry. Such a read never pauses, so it
+ * blocks the node. Therefore a transaction has three limits:
  *
- * In this file, `at` is 0 for the newest state. While an entry is partly applied, it is the revision before that entry.
+ * 1. Its compares cover more than `TXN_READ_KEYS_MAX` keys: it is refused. The client resends it as a write, which can
+ *    pause.
+ * 2. Its compares and ranges together visit more keys than that: the result has the chosen branches, but no pairs.
+ * 3. Its ranges exceed the size or the work that `AnswerReader` allows: the result omits the pairs that do not fit.
+ *
+ * In cases 2 and 3, the result has the flag `readGone`. The client or the proxy then fetches the omitted pairs with
+ * separate ranges. A range outside a transaction has no limit here: the node uses a `RangeCursor` if `Store.isLong`.
  */
 import type { Operation, OperationResult, Refused, Range } from './types.js';
 import type { State } from './state.js';
 import { validateOperation, isReadOnly } from './validation.js';
 import { writeSentAsRead, comparesTooManyKeys } from './refusal.js';
-import { TXN_READ_KEYS_MAX, rangeResult } from './ranges/answer-reader.js';
+import { READ_BYTES_MAX, TXN_READ_KEYS_MAX, rangeResult } from './ranges/answer-reader.js';
 import { finish } from './work.js';
 import {
   chooseBranches,
@@ -19,25 +25,26 @@ import {
   type SimpleOperation,
 } from './execution.js';
 import { buildOutline } from './sessions/outline.js';
-import type { Keyspace } from './data/keyspace.js';
+import { NEWEST, type Keyspace } from './data/keyspace.js';
 import { passesFilters, countCandidates, estimateValueSortWork } from './ranges/range-selection.js';
 
-/** Implements `Store.read`. */
+/** `at` is the revision to read: `NEWEST`, or the last complete revision while a log entry is partly applied. */
 export function executeRead(
   operation: Operation,
   state: State,
   at: number,
 ): OperationResult | Refused {
   const { keyspace } = state;
-  if (operation.kind === 'range' && operation.end === null && operation.revision === 0) {
+  if (operation.kind === 'range' && operation.end === null && operation.revision === NEWEST) {
     if (operation.key !== '') return readKey(operation, keyspace, at);
   }
   const problem = validateOperation(operation);
   if (problem !== null) return problem;
   if (!isReadOnly(operation)) return writeSentAsRead(operation.kind);
-  const compared = countComparedKeys(operation, keyspace);
-  if (compared > TXN_READ_KEYS_MAX) return comparesTooManyKeys(compared, TXN_READ_KEYS_MAX);
+  const comparedKeys = countComparedKeys(operation, keyspace);
+  if (comparedKeys > TXN_READ_KEYS_MAX) return comparesTooManyKeys(comparedKeys, TXN_READ_KEYS_MAX);
 
+  // An unlimited work budget keeps the generators below from pausing.
   keyspace.counter.beginSlice(Infinity);
   const branches = finish(chooseBranches(operation, keyspace, at));
   const steps = listSteps(operation, branches);
@@ -45,15 +52,16 @@ export function executeRead(
   if (refusal !== null) return refusal;
   if (
     operation.kind === 'txn' &&
-    !visitsAtMost(TXN_READ_KEYS_MAX - compared, steps, keyspace, at)
+    !visitsAtMost(TXN_READ_KEYS_MAX - comparedKeys, steps, keyspace, at)
   ) {
+    // Limit 2. An outline is a result without pairs. It can't be null, because `branches` come from this operation.
     return buildOutline(operation, { revision: keyspace.revision, branches }) as OperationResult;
   }
-  // The node can send the response to a range in parts, so its size has no limit here.
-  const bytesMax = operation.kind === 'range' ? Infinity : undefined;
+  // Limit 3. The node can send the response to a single range in parts, so only transactions are limited.
+  const bytesMax = operation.kind === 'range' ? Infinity : READ_BYTES_MAX;
   const execution = new Execution(state, at, bytesMax);
   const result = finish(perform(operation, branches[Symbol.iterator](), execution));
-  return execution.readsTooMuch ? { ...result, readGone: true } : result;
+  return execution.hasOmittedPairs ? { ...result, readGone: true } : result;
 }
 
 /** This is a fast path for the most frequent read: one key at the newest revision. */
@@ -63,6 +71,7 @@ function readKey(range: Range, keyspace: Keyspace, at: number): OperationResult 
   keyspace.counter.total++;
   if (pair === undefined) return rangeResult(range, [], 0, revision);
   if (passesFilters(pair, range)) return rangeResult(range, [pair], 1, revision);
+  // As in etcd, `count` includes a key that the filters exclude.
   return { kind: 'range', revision, pairs: [], more: false, count: 1 };
 }
 
@@ -70,7 +79,7 @@ function readKey(range: Range, keyspace: Keyspace, at: number): OperationResult 
 function countComparedKeys(operation: Operation, keyspace: Keyspace): number {
   if (operation.kind !== 'txn') return 0;
   let keys = 0;
-  for (const compare of operation.compares) keys += keyspace.span(compare);
+  for (const compare of operation.compares) keys += keyspace.countWithDeleted(compare);
   for (const step of [...operation.success, ...operation.failure])
     keys += countComparedKeys(step, keyspace);
   return keys;
@@ -82,16 +91,17 @@ function visitsAtMost(
   keyspace: Keyspace,
   at: number,
 ): boolean {
-  let left = keysMax;
+  let keysLeft = keysMax;
   for (const step of steps) {
-    if (step.kind === 'range' && left >= 0) left -= countVisitedKeys(step, keyspace, at, left);
+    if (step.kind === 'range' && keysLeft >= 0)
+      keysLeft -= countVisitedKeys(step, keyspace, at, keysLeft);
   }
-  return left >= 0;
+  return keysLeft >= 0;
 }
 
 /**
- * Counts the keys that a range must visit. If it sorts by value, a large value counts as several keys. Values are not
- * measured if there are more than `max` keys anyway.
+ * Estimates the work of a range, in visited keys. In a sort by value, a large value counts as several keys. Measuring
+ * the values is work too, so it is skipped if the number of keys alone exceeds `max`.
  */
 export function countVisitedKeys(
   range: Range,
@@ -101,7 +111,10 @@ export function countVisitedKeys(
 ): number {
   if (range.end === null) return 1;
   const revision = range.revision || at;
+  // A read of the newest state can stop at its `limit`. A read of a given revision visits all keys, also deleted ones.
   const keys =
-    revision === 0 ? Math.min(countCandidates(range), keyspace.count(range)) : keyspace.span(range);
+    revision === NEWEST
+      ? Math.min(countCandidates(range), keyspace.count(range))
+      : keyspace.countWithDeleted(range);
   return keys > max ? keys : keys + estimateValueSortWork(keyspace, range, revision);
 }

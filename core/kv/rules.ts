@@ -5,7 +5,7 @@
 export interface StateRules {
   /** If the answer to a write is stored, the write gets that answer and is not executed again (dissertation, 6.3). */
   recognisesDuplicates(answers: ReadonlyMap<number, unknown>, sequence: number): boolean;
-  /** If the answer to a write was confirmed, and therefore removed, the write is not executed again. */
+  /** The client has acknowledged all answers below `lowestAwaited`, so they are gone. Such a write must not run again. */
   refusesConfirmedWrites(sequence: number, lowestAwaited: number): boolean;
   /** A session does not expire if it was active after the entry that the leader based its decision on. */
   expiresOnlyIdleSessions(lastActivity: number, activitySeenByLeader: number): boolean;

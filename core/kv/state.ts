@@ -9,7 +9,7 @@ import { Keyspace } from './data/keyspace.js';
 import { MEMORY_OF_LEASE, LeaseTable } from './lease-table.js';
 import { noSpace, noSpaceForObjects } from './refusal.js';
 import type { StateRules } from './rules.js';
-import { SessionTable, type Space } from './sessions/session-table.js';
+import { SessionTable, type MemoryUsage } from './sessions/session-table.js';
 import type { Refused } from './types.js';
 import type { Member } from './members.js';
 import type { WorkCounter } from './work.js';
@@ -63,14 +63,11 @@ export function estimateMemory({ keyspace, leases, sessions, auth }: State): num
   return keyspace.memory + leases.memory + sessions.memory + auth.memory;
 }
 
-export function measureSpace(state: State): Space {
+export function getMemoryUsage(state: State): MemoryUsage {
   return { memory: estimateMemory(state), quota: state.quota };
 }
 
-/**
- * Returns a refusal if the state is at its quota, or null. `copiedBytes` is what a write adds besides the data in its
- * request.
- */
+/** Returns a refusal if the state is at its quota, or null. `copiedBytes` are stored values that the write will copy. */
 export function checkQuota(state: State, copiedBytes = 0): Refused | null {
   return state.rules.hasSpace(estimateMemory(state) + copiedBytes, state.quota)
     ? null

@@ -13,7 +13,7 @@ import { decodeCommand } from './commands/command-text.js';
 import { checkSteps } from './execution.js';
 import type { Epochs } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
-import type { Keyspace } from './data/keyspace.js';
+import { NEWEST, type Keyspace } from './data/keyspace.js';
 import { computeQuota, type Member } from './members.js';
 import { checkPermission, type Guarded, type Query, answerQuery } from './operations/index.js';
 import { LONG_RANGE_KEYS, RangeCursor } from './ranges/range-cursor.js';
@@ -127,14 +127,12 @@ export class Store {
    */
   authorizeWrite(write: Write): Refused | null {
     const refused = checkPermission(write.operation, write.user, this.#state);
+    // A retry of a write that was permitted and applied earlier may still get its stored answer.
     const outcome = refused && answerForbiddenWrite(this.#state, write, refused);
     return outcome?.kind === 'refused' ? outcome : null;
   }
 
-  /**
-   * Returns the refusal if the user may not read this, or null. `user` is undefined without a login, and may be
-   * `LOGIN_ENDED`.
-   */
+  /** Returns the refusal if the user may not read this, or null. `user` is as in `checkPermission`. */
   authorizeRead(operation: Guarded, user: string | undefined): Refused | null {
     return checkPermission(operation, user, this.#state);
   }
@@ -185,6 +183,7 @@ export class Store {
     const command = decoded ?? decodeCommand(text);
     this.isRepeat =
       command.kind === 'write' && findStoredAnswer(this.#state, command) !== undefined;
+    // Bookkeeping commands and single puts are short, so they are applied at once, without a generator.
     if (command.kind !== 'write' && command.kind !== 'expire-lease') {
       this.#appliedIndex = index;
       return applyBookkeeping(this.#state, command, index);
@@ -261,9 +260,9 @@ export class Store {
     });
   }
 
-  /** The revision for reads of the newest state while an entry is in progress, and otherwise 0. */
+  /** While an entry is partly applied, reads use the last complete revision, so that they see none of its changes. */
   get #readsAt(): number {
-    return this.#entryInProgress === null ? 0 : this.#state.keyspace.revision;
+    return this.#entryInProgress === null ? NEWEST : this.#state.keyspace.revision;
   }
 
   /** Returns whether `read` would visit more than `keysMax` keys. Then use `beginRange`, which reads in slices. */
@@ -284,7 +283,8 @@ export class Store {
     const range = { ...requested, revision };
     const refused = validateOperation(range) ?? checkSteps([range], this.#state);
     if (refused !== null) {
-      return progress !== undefined && requested.revision === 0
+      // If the client asked for the newest state, a range that can't resume may restart at a newer revision.
+      return progress !== undefined && requested.revision === NEWEST
         ? this.beginRange(fromStart)
         : refused;
     }
@@ -303,7 +303,6 @@ export class Store {
     return this.#state.sessions.following(after, max).map(copySession);
   }
 
-  /** Returns the number of open sessions with this owner. */
   countSessions(owner: string): number {
     return this.#state.sessions.countOf(owner);
   }

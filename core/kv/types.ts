@@ -1,7 +1,6 @@
 /**
- * The types that the whole store shares: key-value pairs, the operations on them, their results, and the changes that
- * watches receive. They follow etcd's messages (proto/etcd/rpc.proto), after `operations/` has parsed and checked
- * those.
+ * The types that the whole store shares: key-value pairs, operations, their results, and the changes that watches
+ * receive. They follow etcd's messages (proto/etcd/rpc.proto), after `operations/` has parsed and checked those.
  */
 import type { RefusalCode } from '../api/errors.js';
 import type { Int64 } from '../protobuf/index.js';
@@ -64,9 +63,7 @@ export type Range = KeyRange & {
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
-  /**
-   * The range may read a compacted revision that is still in memory (`history.ts`). Such a range never enters the log.
-   */
+  /** The range may read a compacted revision that is still in memory (`history.ts`). It never enters the log. */
   readonly isHeld?: true;
   /** After a failover, this says how much of the response another node has already sent. */
   readonly progress?: RangeProgress;
@@ -158,10 +155,7 @@ export interface LeaseView {
   readonly lease: LeaseId;
   /** The time to live, in seconds. */
   readonly ttl: number;
-  /**
-   * The index of the log entry that granted it. After an end and another grant, the same id has another index. It is 1
-   * for leases of a backup.
-   */
+  /** The log index of the grant, or 1 for a lease from a backup. It distinguishes two grants of the same id. */
   readonly granted: number;
 }
 
@@ -239,10 +233,7 @@ export interface WatchResult {
   readonly changes: readonly Change[];
   /** The next message has more changes of `revision`. */
   readonly isPartial: boolean;
-  /**
-   * If this is not 0, the watch has ended because of a compaction, and this is the oldest revision that it could start
-   * at.
-   */
+  /** This is 0 unless a compaction has ended the watch. Then it is the oldest revision at which a watch can start. */
   readonly oldest: number;
 }
 

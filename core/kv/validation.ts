@@ -1,7 +1,6 @@
 /**
  * Checks the structure of an operation before it is executed: no key is empty, transactions are not nested too deeply,
- * and no key changes twice. The last rule is etcd's. The history needs it, because it has one version of a key per
- * revision.
+ * and no key changes twice. The history needs the last rule, because it has one version of a key per revision.
  */
 import { refused } from './refusal.js';
 import { binarySearch, upperBound } from '../collections/binary-search.js';
@@ -54,8 +53,8 @@ interface Writes {
 function checkDuplicateKeys(operation: Operation): Refused | null {
   if (operation.kind !== 'txn') return null;
   const keys = collectPutKeys(operation, []).sort();
-  for (const list of [operation.success, operation.failure]) {
-    const writes = collectWrites(list, keys);
+  for (const branch of [operation.success, operation.failure]) {
+    const writes = collectWrites(branch, keys);
     if (typeof writes === 'number') return changedTwice(keys[writes] as ByteString);
   }
   return null;
@@ -69,13 +68,13 @@ function collectPutKeys(operation: Operation, keys: ByteString[]): ByteString[] 
 }
 
 /**
- * Returns the writes of the list, or a key that it changes twice. It finds the same as `checkIntervals` in etcd, which
- * misses a delete that has no end, and a delete in a later transaction of the list. `checkDuplicateChanges` finds these
- * if they happen.
+ * Returns the writes of a branch. If the branch changes a key twice, it returns the position of that key in `keys`.
+ * Like etcd's `checkIntervals`, it misses a delete without an end, and a delete in a later nested transaction.
+ * `checkDuplicateChanges` finds those cases at execution.
  */
-function collectWrites(list: readonly Operation[], keys: readonly ByteString[]): Writes | number {
+function collectWrites(branch: readonly Operation[], keys: readonly ByteString[]): Writes | number {
   let puts: number[] = [];
-  let deletes = list
+  let deletes = branch
     .filter((step) => step.kind === 'delete')
     .filter(hasEnd)
     .map((range) => findRange(range, keys))
@@ -90,19 +89,20 @@ function collectWrites(list: readonly Operation[], keys: readonly ByteString[]):
     puts = merge(puts, added);
     return puts.find((key, at) => key === puts[at + 1]);
   };
-  for (const step of list) {
+  for (const step of branch) {
     if (step.kind !== 'txn') continue;
     const success = collectWrites(step.success, keys);
     if (typeof success === 'number') return success;
     const failure = collectWrites(step.failure, keys);
     if (typeof failure === 'number') return failure;
+    // Both branches may put the same key, because only one of them runs. The filter counts such a key once.
     const duplicate = addPuts(
       merge(success.puts, failure.puts).filter((key, at, all) => key !== all[at + 1]),
     );
     if (duplicate !== undefined) return duplicate;
     deletes = deletes.concat(success.deletes, failure.deletes);
   }
-  const directPuts = list
+  const directPuts = branch
     .filter((step) => step.kind === 'put')
     .map(({ key }) => findKey(key, keys));
   return addPuts(directPuts.sort(ascending)) ?? { puts, deletes };
@@ -147,6 +147,7 @@ export function checkDuplicateChanges(
     if (deletion.kind !== 'delete') continue;
     const { first, end } = findRange(deletion, uncheckedKeys);
     for (const key of uncheckedKeys.splice(first, end - first)) {
+      // A delete before the put is allowed if the key does not exist, because that delete does not change the key.
       if ((stepByKey.get(key) as number) < at || exists(key)) return changedTwice(key);
     }
   }

@@ -19,10 +19,7 @@ export const ROOT = 'root';
 export const LOGIN_ENDED = '';
 
 export interface User {
-  /**
-   * The bcrypt hash of the password, or `LOCKED`. It is empty for a user who was added without a password, and never
-   * gets one.
-   */
+  /** The bcrypt hash of the password. `LOCKED` matches no password. If it is empty, the user can never get a password. */
   readonly verifier: string;
   /** The revision of the tables at which the password was set, or 0 if it came from etcd's snapshot. */
   readonly passwordRevision: number;
@@ -52,15 +49,12 @@ const EMPTY_TABLES: AuthTables = {
 
 interface UserRights {
   readonly isRoot: boolean;
-  /** The keys that the user may not read, and may not write. */
+  /** The gaps between the user's permissions: the keys that it may not read, and may not write. */
   readonly read: readonly KeyRange[];
   readonly write: readonly KeyRange[];
 }
 
-/**
- * The tables are immutable, so that an open snapshot can read them: a change returns a new `Auth`. Only the logins
- * change in place.
- */
+/** A change returns a new `Auth`, so that an open snapshot can read the old tables. Only logins change in place. */
 export class Auth {
   readonly tables: AuthTables;
   readonly logins: LoginTable;
@@ -106,7 +100,6 @@ export class Auth {
     return this.logins.withDigest(digest)?.user;
   }
 
-  /** Returns whether the user has the role root. */
   isRoot(user: string): boolean {
     return this.#getRights(user).isRoot;
   }
@@ -159,6 +152,7 @@ export class Auth {
   /** Returns the state after the change, or why it is refused. */
   withChange(change: AuthChange): Auth | Refused {
     const tables = this.#changeTables(change);
+    // Only a refusal has a `kind`.
     if ('kind' in tables) return tables;
     if (tables === this.tables) return this;
     const revision = tables.revision + (change.change === 'enable' ? 0 : 1);
@@ -204,7 +198,7 @@ export class Auth {
       case 'grant-permission':
       case 'revoke-permission':
         return this.#changeRole(change);
-      default:
+      default: // The other changes need an existing user.
     }
     if (existing === undefined) return refusal.noUser(user);
     const { roles } = existing;
@@ -287,14 +281,14 @@ function isRoot(user: User | undefined): boolean {
 /** Returns the gaps: the ranges of keys that no permission covers. The permissions must be sorted by key. */
 function findGaps(permissions: readonly Permission[]): KeyRange[] {
   const gaps: KeyRange[] = [];
-  let covered: ByteString = '\0';
+  let coveredUpTo: ByteString = '\0';
   for (const permission of permissions) {
-    if (permission.key > covered) gaps.push({ key: covered, end: permission.key });
+    if (permission.key > coveredUpTo) gaps.push({ key: coveredUpTo, end: permission.key });
     const upTo = exclusiveEnd(permission);
     if (upTo === null) return gaps;
-    if (upTo > covered) covered = upTo;
+    if (upTo > coveredUpTo) coveredUpTo = upTo;
   }
-  return [...gaps, { key: covered, end: '\0' }];
+  return [...gaps, { key: coveredUpTo, end: '\0' }];
 }
 
 /** Returns the gap that contains the key, or else the next gap. */

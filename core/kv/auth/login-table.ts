@@ -62,7 +62,7 @@ export class LoginTable {
   add(login: Login): void {
     const replaced =
       this.#byDigest.get(login.digest) ??
-      (this.#all.length < LOGINS_MAX ? undefined : this.#oldestOfLargestUser());
+      (this.#all.length < LOGINS_MAX ? undefined : this.#chooseLoginToEvict());
     if (replaced !== undefined) this.end(replaced.index);
     this.#all.push(login);
     this.#byDigest.set(login.digest, login);
@@ -88,8 +88,8 @@ export class LoginTable {
     return new LoginTable(this.#all.filter((login) => login.user !== user));
   }
 
-  /** The order of `#byUser` differs after a snapshot, so the result must not depend on it. */
-  #oldestOfLargestUser(): Login | undefined {
+  /** In a tie between users, the older login is chosen. The order of `#byUser` differs between replicas. */
+  #chooseLoginToEvict(): Login | undefined {
     let found: Login | undefined;
     let countMax = 0;
     for (const userLogins of this.#byUser.values()) {

@@ -54,6 +54,7 @@ export class Rights {
     const { auth, leases, keyspace } = this.#state;
     const cacheKey = `${access} ${lease}`;
     if (this.#permittedLeases?.has(cacheKey) === true) return true;
+    // A gap is a range of forbidden keys. The loop jumps from gap to gap, and looks for a key of the lease in each.
     const gaps = auth.forbidden(this.user, access);
     for (let key = leases.nextKeyOf(lease, ''); key !== undefined;) {
       keyspace.counter.total++;

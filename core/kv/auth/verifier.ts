@@ -11,10 +11,7 @@ export const BCRYPT_COST_MAX = 14;
 /** bcrypt ignores the rest of a longer password. */
 export const PASSWORD_BYTES_MAX = 72;
 
-/**
- * This verifier matches no password, until a new one is set. In contrast, a user with the empty verifier never gets a
- * password.
- */
+/** This verifier matches no password until a new one is set. A user with the empty verifier can never get one. */
 export const LOCKED = '!';
 
 const VERIFIER = /^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$/;

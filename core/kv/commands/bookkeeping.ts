@@ -3,7 +3,7 @@
  * expired leases, members, epochs and the format level. `Store` calls these functions for committed entries.
  */
 import type { Command, Write, Applied } from './command.js';
-import { type State, measureSpace } from '../state.js';
+import { type State, getMemoryUsage } from '../state.js';
 import { noSpace, storeIdChanged } from '../refusal.js';
 import { deriveId, revisionAfterRestore, withEpoch } from '../epoch.js';
 import type { Steps } from '../work.js';
@@ -23,7 +23,7 @@ export function applyBookkeeping(
   const { keyspace, sessions, auth, epochs, rules } = state;
   switch (command.kind) {
     case 'open-session': {
-      if (!sessions.mayOpen(measureSpace(state))) return noSpace(state.quota);
+      if (!sessions.mayOpen(getMemoryUsage(state))) return noSpace(state.quota);
       const session = sessions.open(
         index,
         command.session ?? deriveId(epochs, index),

@@ -58,8 +58,8 @@ function unreadable(command: Command, reason: string): CommandProblem {
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Returns the path to the first field that differs, such as `.operation.key`, or null if there is none. It knows no
- * field by name, so it also finds a new one that the codec forgets. A missing field equals an undefined one.
+ * Returns the path to the first difference, such as `.operation.key`, or null if there is none. The empty path means
+ * `a` and `b` themselves. It visits all fields, so it finds a new one that the codec forgets. Missing equals undefined.
  */
 function findDifference(a: unknown, b: unknown): string | null {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) {
@@ -73,7 +73,7 @@ function findDifference(a: unknown, b: unknown): string | null {
     if (path !== null) return `.${name}${path}`;
     if (value !== undefined) fields++;
   }
-  // Counting is faster than looking each name up.
+  // If the counts differ, `b` has an extra field. Counting is faster than looking each name up.
   for (const name in b) if ((b as Fields)[name] !== undefined) fields--;
   return fields === 0 ? null : '';
 }

@@ -6,7 +6,7 @@
  * disk. A simple put has a fast path, because it is the most frequent command.
  */
 import { flatten } from '../text/conversions.js';
-import type { Command, Write } from './command.js';
+import { NO_SESSION, type Command, type Write } from './command.js';
 import { INITIAL_FORMAT } from '../format-level.js';
 import {
   readCount,
@@ -66,7 +66,7 @@ export function encodeCommand(command: Command): string {
   if (command.kind !== 'write') return BOOKKEEPING[command.kind].text.write(command);
   const operation = writeDefinition(command.operation).text.write(command.operation);
   const user = command.user === undefined ? '' : `,"user":${JSON.stringify(command.user)}`;
-  if (command.session === 0) return operation + user;
+  if (command.session === NO_SESSION) return operation + user;
   const { session, sequence, lowestAwaited } = command;
   const sum = command.sum === undefined ? '' : `,"sum":${command.sum}`;
   return `${operation},"session":${session},"seq":${sequence},"low":${lowestAwaited}${sum}${user}`;
@@ -116,6 +116,7 @@ function decodePlainPut(text: string): Command | null {
   const sequence = parseCount(after[4]);
   const lowestAwaited = parseCount(after[5]);
   const sum = parseCount(after[6]);
+  // `parseCount` returns -1 for a number above 2^53 - 1. The general parser handles that case.
   if (lease < 0 || session < 0 || sequence < 0 || lowestAwaited < 0 || sum < 0) return null;
   const operation: Put = {
     kind: 'put',
@@ -151,7 +152,8 @@ function decodeWrite(json: JsonObject, operation: WriteOperation): Command {
 
 function decodeSessionFields(json: JsonObject, operation: WriteOperation): Write {
   const session = readOptionalCount(json, 'session', 0);
-  if (session === 0) return { kind: 'write', session, sequence: 0, lowestAwaited: 0, operation };
+  if (session === NO_SESSION)
+    return { kind: 'write', session, sequence: 0, lowestAwaited: 0, operation };
   const sequence = readCount(json, 'seq');
   if (sequence === 0) throw new Malformed('has "seq" 0; sequence numbers begin at 1');
   const lowestAwaited = readCount(json, 'low');

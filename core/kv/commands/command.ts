@@ -6,13 +6,13 @@ import type { Member } from '../members.js';
 import type { WriteOperation, WriteResult } from '../operations/index.js';
 import type { LeaseId, LogIn, Refused } from '../types.js';
 
+/** A write with this session id is not deduplicated. Its sequence numbers are 0. */
+export const NO_SESSION = 0;
+
 export type Command =
   | {
       readonly kind: 'write';
-      /**
-       * The session and the sequence number identify the write, so that a retry is deduplicated. Both are 0 without a
-       * session.
-       */
+      /** The session and the sequence number identify the write, so that a retry is deduplicated. */
       readonly session: number;
       readonly sequence: number;
       /** The client has received the answers to all lower sequence numbers. */
@@ -23,9 +23,7 @@ export type Command =
       /** The user who sent the write, if one was logged in. */
       readonly user?: string;
     }
-  /**
-   * Without `session`, the id is derived from the epoch and the index of this entry. `SessionView` explains `owner`.
-   */
+  /** Without `session`, the id is derived from the index of this entry. Only `owner` may use the session. */
   | { readonly kind: 'open-session'; readonly session?: number; readonly owner?: string }
   | { readonly kind: 'close-session'; readonly session: number }
   /** Ends a session, unless it was active after the entry `lastActivity`. */

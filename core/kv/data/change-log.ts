@@ -18,29 +18,29 @@ export const BYTES_OF_ENTRY = 32;
 export const BYTES_OF_VERSION = 104;
 /** `#sorted` caches a sub-revision only if it has at least this many keys. */
 const CACHED_KEYS_MIN = 256;
+/** Marks an entry whose keys are in `#trees`. No item has the handle 0. */
+const IN_TREES = 0;
 
 /** The key that changed, or all the keys that one large deletion removed. */
 export type ChangedKeys = Handle | KeyIndex;
 
 export class ChangeLog {
   readonly #items: Items;
-  /**
-   * The item that changed, or 0 for a tree. `#revisions` and `#subs` have the revision and the sub-revision at the same
-   * position.
-   */
+  /** The item that changed, or `IN_TREES`. The four columns are parallel arrays, with one position for each entry. */
   readonly #changed = new Column();
   /** The trees of large deletions, by the position of their entry. */
   readonly #trees = new Map<number, KeyIndex>();
   readonly #revisions = new Column();
   readonly #subs = new Column();
-  /** A running total of the bytes that a compaction frees, up to each change. */
-  readonly #freed = new Column();
+  /** The prefix sums of the sizes of the entries. The size of an entry is the number of bytes that its removal frees. */
+  readonly #byteSums = new Column();
+  /** The position of the oldest entry that is still in memory. */
   #first = 0;
-  #freedTotal = 0;
-  /** Compacted changes are no longer counted, even if they are not removed yet. */
-  #freedByCompaction = 0;
-  /** What the changes before `#first` have freed. */
-  #freedByRemoval = 0;
+  #totalBytes = 0;
+  /** The prefix sum at the compacted revision. Compacted entries stay in memory until `removeOldest`. */
+  #compactedBytes = 0;
+  /** The prefix sum before `#first`. */
+  #removedBytes = 0;
   /** The keys of the last sub-revision with several entries that was read. A watch reads a large one in many parts. */
   #sorted: { revision: number; sub: number; items: KeyIndex } | null = null;
 
@@ -56,60 +56,56 @@ export class ChangeLog {
   /** Adds the deletion of one or many keys. `bytes` is the size of their keys and values. */
   addDeletion(deleted: ChangedKeys, revision: number, sub: number, bytes: number): void {
     const keys = deleted instanceof KeyIndex ? deleted.size : 1;
+    // Each key leaves two versions: its last pair, and the tombstone that marks the deletion.
     this.#add(deleted, revision, sub, bytes + 2 * BYTES_OF_VERSION * keys, keys);
   }
 
   #add(changed: ChangedKeys, revision: number, sub: number, bytes: number, keys: number): void {
-    this.#freedTotal += BYTES_OF_ENTRY * keys + bytes;
+    this.#totalBytes += BYTES_OF_ENTRY * keys + bytes;
     if (changed instanceof KeyIndex) this.#trees.set(this.#changed.length, changed);
-    this.#changed.push(changed instanceof KeyIndex ? 0 : changed);
+    this.#changed.push(changed instanceof KeyIndex ? IN_TREES : changed);
     this.#revisions.push(revision);
     this.#subs.push(sub);
-    this.#freed.push(this.#freedTotal);
+    this.#byteSums.push(this.#totalBytes);
   }
 
   /** Approximately how many bytes a compaction of all changes would free. */
   get bytes(): number {
-    return this.#freedTotal - this.#freedByCompaction;
+    return this.#totalBytes - this.#compactedBytes;
   }
 
   compact(revision: number): void {
-    this.#freedByCompaction = this.#freedUpTo(revision);
+    this.#compactedBytes = this.#bytesUpTo(revision);
   }
 
   /** Returns how many bytes a compaction frees for the revisions from `first` to `last`. */
   bytesBetween(first: number, last: number): number {
-    return first > last ? 0 : this.#freedUpTo(last) - this.#freedUpTo(first - 1);
+    return first > last ? 0 : this.#bytesUpTo(last) - this.#bytesUpTo(first - 1);
   }
 
-  /**
-   * Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if no compaction is needed.
-   */
+  /** Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if none is needed. */
   revisionLeaving(bytes: number): number {
-    const wanted = this.#freedTotal - bytes;
-    return wanted <= this.#freedByCompaction ? 0 : this.#revisionFreeing(wanted);
+    const bytesToFree = this.#totalBytes - bytes;
+    return bytesToFree <= this.#compactedBytes ? 0 : this.#revisionFreeing(bytesToFree);
   }
 
-  /**
-   * Returns the lowest revision after which the changes up to `last` fit into `bytes`, or 0 if all changes in memory
-   * fit.
-   */
+  /** Returns the lowest revision after which the changes up to `last` fit into `bytes`, or 0 if all of them fit. */
   revisionHolding(bytes: number, last: number): number {
-    const wanted = this.#freedUpTo(last) - bytes;
-    return wanted <= this.#freedByRemoval ? 0 : this.#revisionFreeing(wanted);
+    const bytesToFree = this.#bytesUpTo(last) - bytes;
+    return bytesToFree <= this.#removedBytes ? 0 : this.#revisionFreeing(bytesToFree);
   }
 
   #revisionFreeing(bytes: number): number {
-    const isEnough = (at: number): boolean => this.#freed.get(at) >= bytes;
-    const { length } = this.#freed;
+    const isEnough = (at: number): boolean => this.#byteSums.get(at) >= bytes;
+    const { length } = this.#byteSums;
     return this.#first < length
       ? this.#revisions.get(binarySearch(this.#first, length - 1, isEnough))
       : 0;
   }
 
-  #freedUpTo(revision: number): number {
+  #bytesUpTo(revision: number): number {
     const position = this.#findAfter(revision);
-    return position > this.#first ? this.#freed.get(position - 1) : this.#freedByRemoval;
+    return position > this.#first ? this.#byteSums.get(position - 1) : this.#removedBytes;
   }
 
   /** Returns the oldest change, if it is not newer than `revision`. */
@@ -125,8 +121,8 @@ export class ChangeLog {
   removeOldest(): void {
     if (this.#sorted?.revision === this.oldestRevision) this.#sorted = null;
     this.#trees.delete(this.#first);
-    this.#freedByRemoval = this.#freed.get(this.#first++);
-    for (const column of [this.#changed, this.#revisions, this.#subs, this.#freed])
+    this.#removedBytes = this.#byteSums.get(this.#first++);
+    for (const column of [this.#changed, this.#revisions, this.#subs, this.#byteSums])
       column.dropBefore(this.#first);
   }
 
@@ -161,19 +157,20 @@ export class ChangeLog {
    */
   read(position: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
     const changes: HistoryChange[] = [];
-    const end = work.total + units;
+    const workEnd = work.total + units;
     for (let at = this.#findFrom(position.revision, position.sub); ;) {
       const revision = this.#revisionAt(at);
       if (revision > newest) break;
       const sub = this.#subs.get(at);
-      const isStart = revision !== changes.at(-1)?.pair.modRevision;
-      if (isStart && work.total >= end && changes.length > 0)
+      const startsRevision = revision !== changes.at(-1)?.pair.modRevision;
+      if (startsRevision && work.total >= workEnd && changes.length > 0)
         return { changes, next: startOf(revision) };
+      // The entries [at, after) form one sub-revision. Most have a single entry, which needs no search.
       const isAlone = this.#revisionAt(at + 1) !== revision || this.#subs.get(at + 1) !== sub;
       const after = isAlone ? at + 1 : this.#findFrom(revision, sub + 1);
       const from = revision === position.revision && sub === position.sub ? position.key : '';
       for (const item of this.#listItems(at, after, from)) {
-        if (work.total >= end && changes.length > 0) {
+        if (work.total >= workEnd && changes.length > 0) {
           return { changes, next: { revision, sub, key: item.key } };
         }
         const change = readChange(item, revision, sub);
@@ -201,7 +198,7 @@ export class ChangeLog {
     }
   }
 
-  /** A tree is always alone in its sub-revision, so these entries are single keys. */
+  /** Sorts the entries of one sub-revision by key. None is a tree, because a tree has a sub-revision of its own. */
   #sort(first: number, after: number): KeyIndex {
     const [revision, sub] = [this.#revisions.get(first), this.#subs.get(first)];
     if (this.#sorted?.revision === revision && this.#sorted.sub === sub) return this.#sorted.items;

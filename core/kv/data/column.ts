@@ -38,6 +38,7 @@ export class Column {
     const chunk = this.#chunks[offset >>> CHUNK_BITS];
     if (chunk === undefined) this.#chunks.push(new Float64Array(CHUNK_LENGTH));
     else if (offset === chunk.length) {
+      // Only the first chunk can be shorter than `CHUNK_LENGTH`.
       const longer = new Float64Array(2 * offset);
       longer.set(chunk);
       this.#chunks[0] = longer;

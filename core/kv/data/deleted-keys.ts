@@ -8,7 +8,7 @@ import type { KeyIndex, KeyIterator } from './key-index.js';
 import type { Handle } from './slabs.js';
 import type { ByteString } from '../types.js';
 
-/** A deletion keeps its tree if it has this many keys for each tree that is kept already. So there are never many. */
+/** Each tree slows down lookups. So with n trees, only a deletion of more than n times this many keys adds another. */
 const KEYS_PER_TREE = 16;
 
 export class DeletedKeys {
@@ -26,8 +26,7 @@ export class DeletedKeys {
     return this.#single.size + this.#trees.size === 0;
   }
 
-  /** Returns whether a deletion of this many keys is large enough for `addTree`. */
-  keepsTree(keys: number): boolean {
+  isLargeDeletion(keys: number): boolean {
     return keys > KEYS_PER_TREE * this.#trees.size;
   }
 

@@ -14,12 +14,10 @@ import type { ByteString, LeaseId, Pair } from '../types.js';
 
 /** The byte offsets in the block of a version. Only the newest version uses `older`, `deletedAt` and `deletedSub`. */
 const Version = { sub: 0, older: 4, deletedAt: 8, deletedSub: 16, pair: 20 } as const;
-/**
- * The byte offsets in the block that lists the handles of the older versions. The positions [first, end) are in use,
- * the oldest first.
- */
+/** The byte offsets in the block that lists the older versions. The handles [first, end) are in use, oldest first. */
 const Older = { first: 0, end: 4, handles: 8 } as const;
 const HANDLE_BYTES = 4;
+const NO_BLOCK: Handle = 0;
 
 /** Creates the version that marks a deletion. Only its key and its revision have a meaning. */
 export function tombstone(key: ByteString, revision: number): Pair {
@@ -79,10 +77,7 @@ export class Item {
     return dataBytesOf(this.newest);
   }
 
-  /**
-   * The revision that deleted the key, or 0 if the key exists. A deletion only sets this number, because it may remove
-   * a million keys.
-   */
+  /** The revision that deleted the key, or 0 if the key exists. To be fast, a deletion allocates no tombstone. */
   get deletedAt(): number {
     const slabs = this.#slabs;
     return slabs
@@ -95,15 +90,12 @@ export class Item {
     return this.deletedAt || this.newest.modRevision;
   }
 
-  /** The number of versions, including the current one. */
+  /** The number of versions: the older ones, the newest pair, and its deletion if there is one. */
   get count(): number {
     return this.#olderCount + (this.deletedAt === 0 ? 1 : 2);
   }
 
-  /**
-   * Sets the value at `revision`. `key` is that of this item. Returns the pair before, or undefined if the key did not
-   * exist.
-   */
+  /** Sets the value at `revision`. `key` must be this item's key. Returns the previous pair, if the key existed. */
   put(
     key: ByteString,
     value: ByteString,
@@ -130,6 +122,7 @@ export class Item {
   supersede(pair: Pair, sub: number): void {
     const { deletedAt } = this;
     const other = allocateVersion(this.#slabs, pair, sub);
+    // The id of the item must not change. After the swap, it names the new version, and `other` names the previous one.
     this.#slabs.swap(this.id, other);
     this.#write(this.id, Version.older, this.#read(other, Version.older));
     this.#addOlder(other);
@@ -145,13 +138,17 @@ export class Item {
   /** Returns the version at position `at`: 0 is the oldest, count - 1 the current one. */
   versionAt(at: number): Pair {
     const handle = this.#handleAt(at);
-    return handle === 0 ? tombstone(this.key, this.deletedAt) : readPair(this.#slabs, handle);
+    return handle === NO_BLOCK
+      ? tombstone(this.key, this.deletedAt)
+      : readPair(this.#slabs, handle);
   }
 
   /** Returns the sub-revision of the version at position `at`. */
   subAt(at: number): number {
     const handle = this.#handleAt(at);
-    return handle === 0 ? this.#read(this.id, Version.deletedSub) : this.#read(handle, Version.sub);
+    return handle === NO_BLOCK
+      ? this.#read(this.id, Version.deletedSub)
+      : this.#read(handle, Version.sub);
   }
 
   /** Returns the position of the newest version that is not newer than `revision`, or -1 if there is none. */
@@ -176,10 +173,10 @@ export class Item {
     return isTombstone(version) ? undefined : version;
   }
 
-  /** Removes the versions before the newest pair that are older than `revision`, and also a deletion at `revision`. */
+  /** Frees the old versions before `revision`, and an old tombstone at `revision`. The newest pair always stays. */
   forgetBefore(revision: number): void {
     const older = this.#read(this.id, Version.older);
-    if (older === 0) return;
+    if (older === NO_BLOCK) return;
     let count = this.#olderCount;
     for (; count > 0; count--) {
       const handle = this.#handleAt(0);
@@ -200,20 +197,20 @@ export class Item {
 
   get #olderCount(): number {
     const older = this.#read(this.id, Version.older);
-    return older === 0 ? 0 : this.#read(older, Older.end) - this.#read(older, Older.first);
+    return older === NO_BLOCK ? 0 : this.#read(older, Older.end) - this.#read(older, Older.first);
   }
 
-  /** Returns the block of the version at this position, or 0 for the deletion after the newest pair. */
+  /** Returns the block of the version at this position, or `NO_BLOCK` for the deletion after the newest pair. */
   #handleAt(at: number): Handle {
     const count = this.#olderCount;
-    if (at >= count) return at === count ? this.id : 0;
+    if (at >= count) return at === count ? this.id : NO_BLOCK;
     const older = this.#read(this.id, Version.older);
     return this.#read(older, handleOffset(this.#read(older, Older.first) + at));
   }
 
   #addOlder(version: Handle): void {
     let older = this.#read(this.id, Version.older);
-    if (older === 0 || this.#read(older, Older.end) === this.#capacityOf(older)) {
+    if (older === NO_BLOCK || this.#read(older, Older.end) === this.#capacityOf(older)) {
       older = this.#resizeOlder(2 * this.#olderCount + 2);
     }
     const end = this.#read(older, Older.end);
@@ -225,18 +222,18 @@ export class Item {
     return (this.#slabs.lengthOf(older) - Older.handles) / HANDLE_BYTES;
   }
 
-  /** Moves the handles of the older versions to a new block, and returns that, or 0 if `capacity` is 0. */
+  /** Moves the handles of the older versions to a new block, and returns it, or `NO_BLOCK` if `capacity` is 0. */
   #resizeOlder(capacity: number): Handle {
     const slabs = this.#slabs;
     const [before, count] = [this.#read(this.id, Version.older), this.#olderCount];
-    const older = capacity === 0 ? 0 : slabs.allocate(handleOffset(capacity));
+    const older = capacity === 0 ? NO_BLOCK : slabs.allocate(handleOffset(capacity));
     if (count > 0) {
       const start = slabs.startOf(before) + handleOffset(this.#read(before, Older.first));
       const handles = slabs.slabOf(before).bytes.subarray(start, start + count * HANDLE_BYTES);
       slabs.slabOf(older).bytes.set(handles, slabs.startOf(older) + Older.handles);
       this.#write(older, Older.end, count);
     }
-    if (before !== 0) slabs.free(before);
+    if (before !== NO_BLOCK) slabs.free(before);
     this.#write(this.id, Version.older, older);
     return older;
   }

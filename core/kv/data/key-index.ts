@@ -10,17 +10,14 @@ import type { Handle } from './slabs.js';
 /** Gives the tree access to the keys, which it does not store itself. */
 export interface KeysOfItems {
   keyOf(id: Handle): string;
-  /**
-   * Returns a negative number if the key of the item is before `key`, 0 if they are equal, and otherwise a positive
-   * one.
-   */
+  /** Returns a negative number if the item's key is before `key`, 0 if they are equal, and otherwise a positive one. */
   compare(id: Handle, key: string): number;
 }
 
 const FAN_OUT = 64;
 /** A node with fewer keys than this is merged with a neighbour, if both fit into one node. */
 const MERGE_BELOW = 16;
-/** Separators are strings in the heap, and stay when their key is deleted. So they are only the start of a long key. */
+/** A separator is the key between two children. It stays in the heap after its key is deleted, so it is truncated. */
 const SEPARATOR_BYTES_MAX = 128;
 
 interface Leaf {
@@ -31,10 +28,7 @@ interface Leaf {
 
 interface Branch {
   readonly kind: 'branch';
-  /**
-   * The separators in ascending order. Child i has the keys below `keys[i]`. `isAtOrAfter` handles shortened
-   * separators.
-   */
+  /** The separators, ascending. Child i has the keys below `keys[i]`. `isAtOrAfter` handles truncated separators. */
   readonly keys: string[];
   /** There is one more child than there are separators. */
   readonly children: Node[];
@@ -151,10 +145,7 @@ export class KeyIndex {
     return this.#remove(key, 1);
   }
 
-  /**
-   * Removes up to `limit` entries from the first one in [from, to) on, all of one leaf, and returns their ids. It is
-   * empty if the range is empty.
-   */
+  /** Removes the first entries of [from, to), and returns their ids. It stops at `limit`, or at the end of a leaf. */
   take(from: string, to: string | null, limit: number): readonly Handle[] {
     const walk = this.walk(from, to);
     const first = walk.key;
@@ -303,16 +294,17 @@ function join(left: Node, right: Node, separator: string): Split | null {
     return merge(left, right, separator) ? null : { separator, right };
   }
   if (left.kind === 'leaf' || right.kind === 'leaf') throw new Error('the heights differ.');
-  const seam = join(left.children.at(-1) as Node, right.children[0] as Node, separator);
-  let between = seam?.separator;
-  if (seam === null) {
+  // Join the two children that touch. If they merge, `right` loses its first child and its first separator.
+  const childSplit = join(left.children.at(-1) as Node, right.children[0] as Node, separator);
+  let newSeparator = childSplit?.separator;
+  if (childSplit === null) {
     right.children.shift();
-    between = right.keys.shift();
+    newSeparator = right.keys.shift();
   }
   left.size = sum(left.children);
   right.size = sum(right.children);
-  if (between === undefined || merge(left, right, between)) return null;
-  return { separator: between, right };
+  if (newSeparator === undefined || merge(left, right, newSeparator)) return null;
+  return { separator: newSeparator, right };
 }
 
 /** Returns the number of keys below `key`. */
@@ -353,8 +345,8 @@ function findChild(keys: KeysOfItems, branch: Branch, key: string): number {
 }
 
 /**
- * Returns whether the key belongs after the separator `at`. Keys that begin with a shortened one are on both sides, and
- * the first item after it decides.
+ * Returns whether the key belongs after the separator `at`. Keys that begin with a truncated separator can be on either
+ * side. Such a key is compared with the first full key on the right side.
  */
 function isAtOrAfter(keys: KeysOfItems, branch: Branch, at: number, key: string): boolean {
   const separator = branch.keys[at] as string;

@@ -1,7 +1,7 @@
 /**
  * The multi-version key-value map of the store. It has the current keys, and their history from the compacted revision
- * on. Operations change it through `execution.ts`, and cursors read old revisions from it. A key changes at most once
- * per revision.
+ * on. An item is one key with all its versions, at most one per revision. `sub`, the sub-revision, orders the changes
+ * within a revision. Long operations add their work to `counter`, and yield when their budget is used (`work.ts`).
  */
 import { ChangeLog } from './change-log.js';
 import { DeletedKeys } from './deleted-keys.js';
@@ -22,6 +22,9 @@ import type {
 import { BYTES_OF_UNIT, KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from '../work.js';
 import { exclusiveEnd } from './key-range.js';
 
+/** In place of a revision, this reads the newest state, including the changes of a revision in progress. */
+export const NEWEST = 0;
+
 export interface PairsFound {
   /** The pairs, or none if they have more bytes than `bytesMax`. */
   readonly pairs: readonly Pair[];
@@ -32,7 +35,7 @@ export interface PairsFound {
 }
 
 interface RangeQuery {
-  /** Read the state at this revision, which must not be compacted, or 0 for the newest. */
+  /** Read the state at this revision, which must not be compacted, or `NEWEST`. */
   readonly at: number;
   /** The maximum number of pairs, or 0 for no limit. */
   readonly limit: number;
@@ -42,7 +45,7 @@ interface RangeQuery {
   readonly keysOnly: boolean;
 }
 
-/** The parts of a restored keyspace that do not follow from its keys in a short time. */
+/** The numbers that `Keyspace.restored` needs besides the keys. */
 export interface KeyspaceState {
   readonly revision: number;
   readonly compacted: number;
@@ -88,10 +91,7 @@ export class Keyspace {
     return this.#compacted;
   }
 
-  /**
-   * The oldest revision whose pairs are all still in memory, with all later changes. It is at most `compacted`, and
-   * differs between replicas.
-   */
+  /** The oldest revision that is still complete in memory. It is at most `compacted`, and differs between replicas. */
   get oldestHeld(): number {
     return this.#oldestHeld;
   }
@@ -117,26 +117,19 @@ export class Keyspace {
   }
 
   /**
-   * About how many bytes the compacted revision still takes. A watch may begin with it, so they are freed by the next
-   * compaction. They are not part of `memory`: a deletion and a compaction must make room, also if no other write is
-   * possible.
+   * The approximate bytes of the changes at the compacted revision. They stay until the next compaction, because a
+   * watch may begin there. `memory` excludes them, so that a deletion and one compaction make room in a full store.
    */
   get compactedBytes(): number {
     return this.#changes.bytesBetween(this.#compacted, this.#compacted);
   }
 
-  /**
-   * Returns the oldest revision from which compacted changes can stay in memory within `bytes`, or 0 if all of them
-   * can.
-   */
+  /** Returns up to which revision compacted changes must be freed so that the rest fits into `bytes`, or 0 if all fit. */
   revisionHolding(bytes: number): number {
     return this.#changes.revisionHolding(bytes, this.#compacted - 1);
   }
 
-  /**
-   * Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if there are no more than
-   * that.
-   */
+  /** Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if none is needed. */
   revisionLeaving(bytes: number): number {
     return Math.min(this.#revision, this.#changes.revisionLeaving(bytes));
   }
@@ -146,9 +139,8 @@ export class Keyspace {
     return id === undefined ? undefined : this.all.get(id).newest;
   }
 
-  /** Returns the pair of `key` at `revision`, which must not be compacted. With 0, it returns the newest pair. */
   getAsOf(key: ByteString, revision: number): StoredPair | undefined {
-    return revision === 0 ? this.get(key) : this.find(key)?.asOf(revision);
+    return revision === NEWEST ? this.get(key) : this.find(key)?.asOf(revision);
   }
 
   /** Returns the item of a current or a deleted key. */
@@ -184,13 +176,13 @@ export class Keyspace {
     const [from, to] = [range.key, exclusiveEnd(range)];
     if (this.counter.left <= 0) yield;
     const keys = this.#live.count(from, to);
-    if (keys > 1 && this.#deleted.keepsTree(keys)) {
+    if (keys > 1 && this.#deleted.isLargeDeletion(keys)) {
       yield* this.#removeTree(this.#live.cut(from, to), revision, sub);
       return keys;
     }
     for (let left = keys; left > 0;) {
       if (this.counter.left <= 0) yield;
-      const ids = this.#live.take(from, to, this.#deletedInSlice);
+      const ids = this.#live.take(from, to, this.#deletionsLeftInSlice);
       for (const id of ids) {
         this.#deleted.add(this.all.keyOf(id), id);
         this.#changes.addDeletion(id, revision, sub, this.#markDeleted(id, revision, sub));
@@ -207,13 +199,13 @@ export class Keyspace {
     const walk = items.walk('', null);
     while (walk.id !== undefined) {
       if (this.counter.left <= 0) yield;
-      for (const id of walk.take(this.#deletedInSlice)) this.#markDeleted(id, revision, sub);
+      for (const id of walk.take(this.#deletionsLeftInSlice)) this.#markDeleted(id, revision, sub);
     }
     this.#changes.addDeletion(items, revision, sub, before - this.#bytes);
   }
 
   /** How many keys may be deleted in the rest of the slice, at least one. */
-  get #deletedInSlice(): number {
+  get #deletionsLeftInSlice(): number {
     return Math.max(1, Math.ceil(this.counter.left * KEYS_DELETED_PER_UNIT));
   }
 
@@ -240,18 +232,18 @@ export class Keyspace {
     let pairs: Pair[] = [];
     let count = 0;
     let bytes = 0;
-    const items = this.items(range.key, exclusiveEnd(range), at === 0);
+    const items = this.items(range.key, exclusiveEnd(range), at === NEWEST);
     for (let item = items.next(); item !== null; item = items.next()) {
       if (this.counter.left <= 0) yield;
       const pair = visibleVersion(item, at);
       if (pair === undefined) continue;
       const isWanted = limit === 0 || count < limit;
-      // For the newest state, the tree knows the count.
-      if (at === 0 && !isWanted) return { pairs, count: this.count(range), bytes };
+      // The remaining keys would only be counted, and the index already has the count for the newest state.
+      if (at === NEWEST && !isWanted) return { pairs, count: this.count(range), bytes };
       count++;
       if (!isWanted) continue;
       const size = responseBytes(pair, keysOnly);
-      this.counter.total += unitsOf(size) - 1;
+      this.counter.total += unitsOf(size) - 1; // The iterator has already counted one unit.
       bytes += size;
       if (bytes <= bytesMax) pairs.push(pair);
       else if (pairs.length > 0) pairs = [];
@@ -277,15 +269,17 @@ export class Keyspace {
    * `units` of work. No revision may be in progress.
    */
   countAsOf(range: KeyRange, revision: number, units: number): number | null {
-    const bounds = 1 + Math.floor((range.key.length + (range.end?.length ?? 0)) / BYTES_OF_UNIT);
-    const work = (bounds * this.#changes.countAfter(revision)) / CHANGES_COUNTED_PER_UNIT;
+    const unitsPerComparison =
+      1 + Math.floor((range.key.length + (range.end?.length ?? 0)) / BYTES_OF_UNIT);
+    const work =
+      (unitsPerComparison * this.#changes.countAfter(revision)) / CHANGES_COUNTED_PER_UNIT;
     if (work > units) return null;
     this.counter.total += work;
     return this.count(range) - this.#changes.growthAfter(revision, range.key, exclusiveEnd(range));
   }
 
   /** Returns the number of keys in the range, including deleted keys that are not removed yet. */
-  span(range: KeyRange): number {
+  countWithDeleted(range: KeyRange): number {
     return this.count(range) + this.#deleted.count(range.key, exclusiveEnd(range));
   }
 
@@ -315,10 +309,10 @@ export class Keyspace {
    * from revision `floor` on needs. Then it makes their space usable again. Returns true if there is more to do.
    */
   work(steps: number, floor: number): boolean {
-    const goal = Math.min(this.#compacted, floor) - 1;
-    this.#oldestHeld = Math.max(this.#oldestHeld, goal);
+    const lastToFree = Math.min(this.#compacted, floor) - 1;
+    this.#oldestHeld = Math.max(this.#oldestHeld, lastToFree);
     for (let left = steps; ; left--) {
-      const changed = this.#changes.oldest(goal);
+      const changed = this.#changes.oldest(lastToFree);
       if (changed === undefined) {
         this.counter.total += this.all.slabs.work(left);
         return this.all.slabs.hasWork;
@@ -326,6 +320,7 @@ export class Keyspace {
       if (left === 0) return true;
       this.counter.total++;
       const revision = this.#changes.oldestRevision;
+      // A large deletion is one change with a tree of keys. Each step frees only a few of them.
       if (changed instanceof KeyIndex) {
         for (const id of changed.take('', null, KEYS_DELETED_PER_UNIT))
           this.#freeVersions(id, revision, false);
@@ -337,8 +332,8 @@ export class Keyspace {
   }
 
   /**
-   * Removes the versions that the change at `revision` replaced, or the whole key if that was its last change and
-   * deleted it.
+   * Frees the versions that the change at `revision` replaced, or the whole key if that change finally deleted it.
+   * `isSingle` is false for a key of a large deletion, whose whole tree the caller removes from `#deleted`.
    */
   #freeVersions(id: Handle, revision: number, isSingle: boolean): void {
     const item = this.all.get(id);
@@ -380,9 +375,9 @@ function responseBytes(pair: StoredPair, keysOnly: boolean): number {
   return bytesOfPair(pair) - (keysOnly ? pair.valueLength : 0);
 }
 
-/** Returns the pair that a read at `at` sees, if any. For `at` 0, the key must exist. */
+/** Returns the pair that a read at `at` sees, if any. With `NEWEST`, the key must not be deleted. */
 export function visibleVersion(item: Item, at: number): StoredPair | undefined {
-  return at === 0 ? item.newest : item.asOf(at);
+  return at === NEWEST ? item.newest : item.asOf(at);
 }
 
 function firstPair(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Pair {

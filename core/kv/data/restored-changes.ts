@@ -11,9 +11,7 @@ import type { Steps, WorkCounter } from '../work.js';
 
 /** The number of different digits in one pass of the sort. */
 const RADIX = 2048;
-/**
- * Sorting this many numbers in one pass is one unit of work. It is a power of two, so that fractions add up exactly.
- */
+/** One unit of work (`work.ts`) sorts this many numbers. It is a power of two, so that fractions add up exactly. */
 const SORTED_PER_UNIT = 16;
 
 /** The changes in the order of their keys. */
@@ -25,10 +23,7 @@ class Changes {
   readonly details = new Column();
 }
 
-/**
- * Adds the changes from the revision `compacted` on, in the order of the history. `items` are all keys with their
- * versions.
- */
+/** Adds the changes from the revision `compacted` on to `log`. `items` are all keys with their versions. */
 export function* restoreChanges(
   log: ChangeLog,
   compacted: number,
@@ -36,6 +31,7 @@ export function* restoreChanges(
   work: WorkCounter,
 ): Steps<void> {
   const changes = yield* collectChanges(compacted, items, work);
+  // The sort is stable. So these two sorts order the changes by revision, then by sub-revision, then by key.
   const bySub = yield* radixSort(changes.subs, null, work);
   const order = yield* radixSort(changes.revisions, bySub, work);
   for (let position = 0; position < changes.items.length; position++) {
@@ -63,7 +59,7 @@ function* collectChanges(
     if (work.left <= 0) yield;
     // A fast path: most keys have not changed since the compaction.
     if (item.changedAt < compacted) continue;
-    let superseded = 0;
+    let previousBytes = 0;
     for (let at = 0, { count } = item; at < count; at++) {
       if (work.left <= 0) yield;
       work.total++;
@@ -72,9 +68,9 @@ function* collectChanges(
         changes.items.push(item.id);
         changes.revisions.push(change.modRevision);
         changes.subs.push(item.subAt(at));
-        changes.details.push(2 * superseded + Number(isTombstone(change)));
+        changes.details.push(2 * previousBytes + Number(isTombstone(change)));
       }
-      superseded = isTombstone(change) ? 0 : dataBytesOf(change);
+      previousBytes = isTombstone(change) ? 0 : dataBytesOf(change);
     }
   }
   return changes;
@@ -83,14 +79,12 @@ function* collectChanges(
 /** A permutation of the positions in a column. Null stands for the unchanged order. */
 type Order = Uint32Array | null;
 
-/**
- * Sorts the positions by their numbers, which are integers from 0 on. It is a radix sort, so it is stable, and can
- * pause anywhere.
- */
+/** Sorts the positions by their numbers, which are non-negative integers. Equal numbers keep the `given` order. */
 function* radixSort(numbers: Column, given: Order, work: WorkCounter): Steps<Order> {
   const { length } = numbers;
   let order = given;
   for (let scale = 1, hasHigherDigits = true; hasHigherDigits; scale *= RADIX) {
+    // `starts[d + 1]` first counts the digit d. Prefix sums then make `starts[d]` the next output position for d.
     const starts = new Uint32Array(RADIX + 1);
     hasHigherDigits = false;
     for (let at = 0; at < length; at++) {

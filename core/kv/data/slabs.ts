@@ -11,17 +11,13 @@ import { unitsOf } from '../work.js';
 /** Identifies a block. No block has the handle 0. The handle of a freed block is used again. */
 export type Handle = number;
 
+const NO_HANDLE: Handle = 0;
 const SLAB_BYTES_MIN = 1024;
 const SLAB_BYTES_MAX = 1024 * 1024;
-/**
- * A new slab has this share of the bytes in use, within the limits. A block above this share of it gets a slab of its
- * own.
- */
-const SHARE = 1 / 16;
-/**
- * Below this share of bytes in use, a slab is emptied. So the slabs take at most 1.25 times as much as their blocks.
- */
-const USED_SHARE_MIN = 0.8;
+/** A new slab has this fraction of all bytes in use. A block above this fraction of a new slab gets its own slab. */
+const SLAB_FRACTION = 1 / 16;
+/** A slab that is less full than this is emptied. So the slabs take at most 1.25 times as much as their blocks. */
+const USED_FRACTION_MIN = 0.8;
 /** The header before each block has two 32-bit numbers: the handle (0 if the block is free), and the length. */
 const HEADER_BYTES = 8;
 const LENGTH_OFFSET = 4;
@@ -33,7 +29,7 @@ class Slab {
   end = 0;
   usedBytes = 0;
   /** No block before this position is in use. */
-  emptied = 0;
+  emptiedUpTo = 0;
 
   constructor(
     readonly id: number,
@@ -48,12 +44,9 @@ export class Slabs {
   /** The slabs by id. A dropped slab leaves null. */
   readonly #slabs: (Slab | null)[] = [];
   readonly #freeIds: number[] = [];
-  /**
-   * The address of each handle is its slab id times SLAB_BYTES_MAX, plus its offset. Free handles form a linked list
-   * here.
-   */
+  /** For each handle: its slab id times SLAB_BYTES_MAX, plus its offset. For a free handle: the next free handle. */
   readonly #addresses = new Column();
-  #freeHandle: Handle = 0;
+  #firstFreeHandle = NO_HANDLE;
   /** New blocks go here. */
   #current: Slab | null = null;
   /** The slabs with too much free space, which `work` empties. */
@@ -62,7 +55,7 @@ export class Slabs {
   #bytes = 0;
 
   constructor() {
-    this.#addresses.push(0);
+    this.#addresses.push(0); // Reserves the position of `NO_HANDLE`.
   }
 
   /** The size of all slabs. */
@@ -77,8 +70,8 @@ export class Slabs {
 
   /** Returns a new block, which is filled with zeros. */
   allocate(length: number): Handle {
-    let handle = this.#freeHandle;
-    if (handle !== 0) this.#freeHandle = this.#addresses.get(handle);
+    let handle = this.#firstFreeHandle;
+    if (handle !== NO_HANDLE) this.#firstFreeHandle = this.#addresses.get(handle);
     else {
       handle = this.#addresses.length;
       this.#addresses.push(0);
@@ -89,8 +82,8 @@ export class Slabs {
 
   free(handle: Handle): void {
     this.#release(this.slabOf(handle), this.startOf(handle));
-    this.#addresses.set(handle, this.#freeHandle);
-    this.#freeHandle = handle;
+    this.#addresses.set(handle, this.#firstFreeHandle);
+    this.#firstFreeHandle = handle;
   }
 
   /** Each of the two blocks gets the handle of the other. */
@@ -124,12 +117,12 @@ export class Slabs {
     for (const slab of this.#sparse) {
       while (slab.usedBytes > 0) {
         if (done >= units) return done;
-        const start = slab.emptied + HEADER_BYTES;
+        const start = slab.emptiedUpTo + HEADER_BYTES;
         const length = lengthAt(slab, start);
-        const handle = slab.numbers.getUint32(slab.emptied, true);
-        slab.emptied = start + length;
-        done += handle === 0 ? 1 : unitsOf(length);
-        if (handle === 0) continue;
+        const handle = slab.numbers.getUint32(slab.emptiedUpTo, true);
+        slab.emptiedUpTo = start + length;
+        done += handle === NO_HANDLE ? 1 : unitsOf(length);
+        if (handle === NO_HANDLE) continue;
         this.#append(handle, length);
         this.slabOf(handle).bytes.set(
           slab.bytes.subarray(start, start + length),
@@ -161,11 +154,11 @@ export class Slabs {
     if (current !== null && current.end + bytes < current.bytes.length) return current;
     const length = Math.min(
       SLAB_BYTES_MAX,
-      Math.max(SLAB_BYTES_MIN, Math.floor(this.#usedBytes * SHARE)),
+      Math.max(SLAB_BYTES_MIN, Math.floor(this.#usedBytes * SLAB_FRACTION)),
     );
-    if (bytes > length * SHARE) return this.#newSlab(bytes);
+    if (bytes > length * SLAB_FRACTION) return this.#newSlab(bytes);
     this.#current = this.#newSlab(length);
-    if (current !== null) this.#checkUsage(current);
+    if (current !== null) this.#reclaimIfSparse(current);
     return this.#current;
   }
 
@@ -178,20 +171,20 @@ export class Slabs {
 
   #release(slab: Slab, start: number): void {
     const bytes = HEADER_BYTES + lengthAt(slab, start);
-    slab.numbers.setUint32(start - HEADER_BYTES, 0, true);
+    slab.numbers.setUint32(start - HEADER_BYTES, NO_HANDLE, true);
     slab.usedBytes -= bytes;
     this.#usedBytes -= bytes;
-    if (slab !== this.#current) this.#checkUsage(slab);
+    if (slab !== this.#current) this.#reclaimIfSparse(slab);
   }
 
   /** Drops the slab if it is empty, and queues it for `work` if it is sparse. */
-  #checkUsage(slab: Slab): void {
+  #reclaimIfSparse(slab: Slab): void {
     if (slab.usedBytes === 0) {
       this.#sparse.delete(slab);
       this.#slabs[slab.id] = null;
       this.#freeIds.push(slab.id);
       this.#bytes -= slab.bytes.length;
-    } else if (slab.usedBytes < slab.bytes.length * USED_SHARE_MIN) this.#sparse.add(slab);
+    } else if (slab.usedBytes < slab.bytes.length * USED_FRACTION_MIN) this.#sparse.add(slab);
   }
 }
 

@@ -57,6 +57,7 @@ export class StoredPair implements Pair {
 
   get lease(): LeaseId {
     const rest = this.#at + this.valueLength;
+    // The lease is the last field. It is absent for a key without a lease, whose lease id is 0.
     return rest === this.#end
       ? 0
       : decodeViews(KeyValue, this.#bytes.subarray(rest, this.#end)).lease;
@@ -107,12 +108,9 @@ export class StoredPair implements Pair {
   }
 }
 
-/**
- * Compares the key of the pair at `start` with `key`, like `compareKey`. It creates no `StoredPair`, because each
- * lookup calls it often.
- */
+/** Compares the key of the pair at `start` with `key`. Lookups call it often, so it creates no `StoredPair`. */
 export function compareKeyAt(bytes: Uint8Array, start: number, key: ByteString): number {
-  let keyStart = start + 1;
+  let keyStart = start + 1; // Skips the tag. The loop reads the length of the key.
   let length = 0;
   for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
     byte = bytes[keyStart++] as number;
@@ -157,6 +155,7 @@ export function writePair(bytes: Uint8Array, start: number, pair: Pair): void {
   if (lease !== 0) bytes.set(encode(KeyValue, { lease }), at + value.length);
 }
 
+/** Returns the size of a tag and a varint. Protobuf omits a field whose value is 0. */
 function fieldBytes(number: number): number {
   let bytes = number === 0 ? 0 : 2;
   for (let limit = 0x80; number >= limit; limit *= 0x80) bytes++;

@@ -36,7 +36,7 @@ import { concatenate } from '../../collections/concatenate.js';
 /** The limits for one slice, which takes about 2 ms. */
 const UNITS_AT_ONCE = 2_000;
 const BYTES_AT_ONCE = 256 * 1024;
-/** How many keys or leases are sorted at once. */
+/** How many keys or leases are sorted at once. Each sorted list is a run of a merge sort (`merge.ts`). */
 const RUN_LENGTH = 1_024;
 /** How much of the history is read at once, in units. */
 const HISTORY_UNITS = 256;
@@ -45,9 +45,8 @@ const HISTORY_UNITS = 256;
 const CURSORS_MIN = 2;
 const INDEXED_KEYS_MAX = 4_000_000;
 /**
- * A download ends when the state and the compacted versions that it pins exceed the quota by this factor. A host
- * reserves memory for a second state. A download may use most of it, unless the node is receiving a snapshot from the
- * leader.
+ * A download pins compacted versions in memory. It ends when they and the state exceed the quota by this factor. A host
+ * reserves memory for a second state, which the node needs only while it receives a snapshot from the leader.
  */
 const MEMORY_FACTOR = { alone: 1.75, besideSecondState: 1.25 };
 const NO_MEMORY =
@@ -70,15 +69,13 @@ export interface DatabasePart {
   readonly remaining: number;
 }
 
-/**
- * One download. It needs 8 bytes for each key, and pins the history until it is closed. It closes itself at the end.
- */
+/** One download. It needs 8 bytes per key, and pins the history until it is closed. It closes itself at the end. */
 export class DatabaseCursor {
-  /** No other node can continue, because leases and users have no history. */
+  /** A download can't resume on another node after a failover, because leases and users have no history. */
   readonly progress = null;
   readonly #keyspace: Keyspace;
   readonly #liveState: State;
-  readonly #state: CapturedState;
+  readonly #captured: CapturedState;
   readonly #onClose: (cursor: DatabaseCursor) => void;
   readonly #steps: Generator<Uint8Array | undefined, void>;
   #parts = 0;
@@ -105,14 +102,14 @@ export class DatabaseCursor {
     const { revision, compacted } = keyspace;
     this.#keyspace = keyspace;
     this.#liveState = liveState;
-    this.#state = { revision, compacted, leases: leases.view(), auth: auth.tables };
+    this.#captured = { revision, compacted, leases: leases.view(), auth: auth.tables };
     this.#onClose = onClose;
     this.#steps = this.#writeFile();
   }
 
   /** Versions that are visible from this revision on stay in memory while the cursor is open. */
   get oldestRevision(): number {
-    return this.#state.compacted;
+    return this.#captured.compacted;
   }
 
   /** How many parts were returned. */
@@ -124,15 +121,12 @@ export class DatabaseCursor {
     return this.#isOpen;
   }
 
-  /**
-   * Returns the next part. After the last one, `isOpen` is false. Returns a refusal if `checkMemory` has closed the
-   * cursor.
-   */
+  /** Returns the next part, or a refusal after `closeIfOutOfMemory`. After the last part, `isOpen` is false. */
   next(unitsMax = UNITS_AT_ONCE): DatabasePart | Refused {
     if (!this.#isOpen) return refused('snapshot-memory', NO_MEMORY);
     const { counter } = this.#keyspace;
     const unitsEnd = counter.total + unitsMax;
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     let size = 0;
     while (counter.total < unitsEnd && size < BYTES_AT_ONCE) {
       const { done, value } = this.#steps.next();
@@ -141,30 +135,27 @@ export class DatabaseCursor {
         break;
       }
       if (value === undefined) continue;
-      pieces.push(value);
+      chunks.push(value);
       size += value.length;
     }
     this.#parts++;
     this.#remaining -= size;
     counter.total += unitsOf(size);
-    const { revision } = this.#state;
-    const bytes = concatenate(pieces);
+    const { revision } = this.#captured;
+    const bytes = concatenate(chunks);
     return { kind: 'database-part', revision, bytes, remaining: this.#remaining };
   }
 
-  /**
-   * Closes the cursor if the versions that it pins take too much memory. Call it after each compaction, because the
-   * client may stop reading.
-   */
-  checkMemory(situation: keyof typeof MEMORY_FACTOR): void {
+  /** Checks the memory of the pinned versions. Call it after each compaction, because the client may stop reading. */
+  closeIfOutOfMemory(situation: keyof typeof MEMORY_FACTOR): void {
     const { quota } = this.#liveState;
     const room =
       quota * MEMORY_FACTOR[situation] - Math.min(quota, estimateMemory(this.#liveState));
-    // Older versions do not count: others hold them, so closing this cursor would not free them.
+    // `revisionHolding` is the last revision that must be freed to fit into `room`, or 0 if everything fits.
+    // Closing this cursor helps only if it pins that revision.
     if (this.#keyspace.revisionHolding(room) >= Math.max(1, this.oldestRevision)) this.close();
   }
 
-  /** Ends the read early. */
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
@@ -173,14 +164,14 @@ export class DatabaseCursor {
 
   /** Yields the bytes of the file. It yields undefined where it may pause without having produced any. */
   *#writeFile(): Generator<Uint8Array | undefined, void> {
-    const { compacted, auth } = this.#state;
+    const { compacted, auth } = this.#captured;
     const keyRuns = yield* this.#sortKeyRuns();
     const leaseRuns = yield* this.#sortLeaseRuns();
     const contents: Partial<Record<schema.BucketName, () => Iterable<NewEntry>>> = {
       auth: () => authEntries(auth),
       authRoles: () => roleEntries(auth),
       authUsers: () => userEntries(auth),
-      key: () => versionEntries(this.#listVersions(keyRuns), this.#state.revision),
+      key: () => versionEntries(this.#listVersions(keyRuns), this.#captured.revision),
       lease: () => leaseEntries(leaseRuns),
       meta: () => metaEntries(compacted),
     };
@@ -203,12 +194,9 @@ export class DatabaseCursor {
     }
   }
 
-  /**
-   * Returns the keys whose version at the compacted revision is older than that. Each run is ordered by that version's
-   * revision.
-   */
+  /** Lists the keys with a surviving version from before the compacted revision, in runs sorted by its revision. */
   *#sortKeyRuns(): Steps<Handle[][]> {
-    const { compacted } = this.#state;
+    const { compacted } = this.#captured;
     const runs: Handle[][] = [];
     for (let from: ByteString | null = ''; from !== null;) {
       const items = this.#keyspace.items(from, null);
@@ -227,7 +215,7 @@ export class DatabaseCursor {
   }
 
   *#sortLeaseRuns(): Steps<LeaseView[][]> {
-    const { leases } = this.#state;
+    const { leases } = this.#captured;
     const runs: LeaseView[][] = [];
     for (let lease = leases.next().value; lease !== undefined;) {
       const run: LeaseView[] = [];
@@ -242,7 +230,7 @@ export class DatabaseCursor {
 
   /** Returns all versions and deletions, by revision. */
   *#listVersions(keyRuns: readonly Handle[][]): Generator<Pair, void> {
-    const { compacted, revision } = this.#state;
+    const { compacted, revision } = this.#captured;
     const { all } = this.#keyspace;
     const runs = keyRuns.map(function* (run) {
       for (const item of run) yield all.get(item).asOf(compacted) as Pair;
@@ -262,7 +250,7 @@ export class DatabaseCursor {
  * change. Then the file ends with a deletion of the empty key, which no client can see.
  */
 function* versionEntries(versions: Iterable<Pair>, lastRevision: number): Generator<NewEntry> {
-  let [revision, sub] = [1, -1];
+  let [revision, sub] = [1, -1]; // An empty store has revision 1. The first sub-revision will be 0.
   for (const version of versions) {
     sub = version.modRevision === revision ? sub + 1 : 0;
     revision = version.modRevision;
@@ -276,7 +264,7 @@ function* versionEntries(versions: Iterable<Pair>, lastRevision: number): Genera
   yield entryOf(last, new Uint8Array(0));
 }
 
-/** In the file, negative ids come last. */
+/** The file sorts ids as unsigned numbers, so negative ids come last. */
 function isLeaseBefore({ lease: a }: LeaseView, { lease: b }: LeaseView): boolean {
   return a < 0 === b < 0 ? a < b : b < 0;
 }

@@ -63,13 +63,10 @@ export class EtcdImport {
     this.auth = tables.auth;
     this.alarms = [...tables.alarms];
     this.leases = tables.leases;
-    this.counts = this.#count(tables.leases);
+    this.counts = this.#countAndDropProxyLeases(tables.leases);
   }
 
-  /**
-   * The number of omitted versions of keys with which a Relevo proxy deduplicated writes in that etcd. The new cluster
-   * has no use for them.
-   */
+  /** The number of omitted versions of keys with which a Relevo proxy deduplicated writes in that etcd. */
   get proxyRecords(): number {
     return this.#versions.proxyRecords;
   }
@@ -88,8 +85,8 @@ export class EtcdImport {
     for (const [version, status] of this.#classifyVersions()) {
       if (status !== 'current') continue;
       const pair = toPair(version);
-      const isAttached = pair.lease === 0 || this.leases.has(pair.lease);
-      yield encodeChangedKey(isAttached ? pair : { ...pair, lease: 0 }, subRevision(version));
+      const hasValidLease = pair.lease === 0 || this.leases.has(pair.lease);
+      yield encodeChangedKey(hasValidLease ? pair : { ...pair, lease: 0 }, subRevision(version));
     }
     if (keepsRevisions && counts.oldVersions > 0) {
       for (const [version, status] of this.#classifyVersions()) {
@@ -100,7 +97,7 @@ export class EtcdImport {
   }
 
   /** Computes the statistics, and removes from `leases` those that only a proxy has used. */
-  #count(leases: Map<LeaseId, number>): ImportCounts {
+  #countAndDropProxyLeases(leases: Map<LeaseId, number>): ImportCounts {
     const counts = new ImportCounts();
     const proxyLeases = new Set([...leases.keys()].filter(isReservedLease));
     for (const [{ key, revision, fields }, status] of this.#classifyVersions()) {
@@ -143,10 +140,7 @@ export class EtcdImport {
 
 const REQUIRED_BUCKETS = ['auth', 'authRoles', 'authUsers', 'key', 'lease', 'meta'];
 
-/**
- * The new state has the `current` and the `old` versions. A `replaced` version is hidden by another change of the same
- * revision.
- */
+/** The import keeps `current` and `old` versions. Another change of the same revision hides a `replaced` one. */
 type VersionStatus = 'current' | 'old' | 'compacted' | 'replaced';
 
 /** `kept` is the last earlier version of this key that is `old`. `next` is the following version of this key. */
@@ -160,6 +154,6 @@ function classifyVersion(
   if (next?.revision === revision) return 'replaced';
   if (!isDeletion) return next === null ? 'current' : 'old';
   if (revision < compacted) return 'compacted';
-  // A watch that begins at the compacted revision gets its deletions.
+  // A watch that begins at the compacted revision gets its deletions. A later deletion needs a kept put before it.
   return revision === compacted || kept?.isDeletion === false ? 'old' : 'replaced';
 }

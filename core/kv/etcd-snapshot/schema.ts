@@ -31,9 +31,7 @@ export type BucketName = (typeof BUCKETS)[number];
 export const AUTH_ENABLED = 'authEnabled';
 export const AUTH_REVISION = 'authRevision';
 export const FINISHED_COMPACTION = 'finishedCompactRev';
-/**
- * This revision is above the finished one while etcd removes versions. etcd completes the compaction at its next start.
- */
+/** This revision is above the finished one while etcd removes versions. etcd resumes that work after a restart. */
 export const SCHEDULED_COMPACTION = 'scheduledCompactRev';
 export const STORAGE_VERSION = 'storageVersion';
 

@@ -52,6 +52,7 @@ export class StoredTables {
   }
 
   #addAlarm(entry: StoredEntry): void {
+    // etcd stores an alarm in the key of its entry.
     const { alarm } = decodeValue(AlarmMember, { ...entry, value: entry.key });
     const [name = 'unknown'] = Object.entries(AlarmType).find(([, each]) => each === alarm) ?? [];
     this.alarms.add(name);
@@ -63,6 +64,7 @@ export class StoredTables {
       if (value.length !== 1 || (value[0] as number) > 1) throw damaged(entry, 'is not 0 or 1');
       this.#isAuthEnabled = value[0] === 1;
     } else if (name === schema.AUTH_REVISION) {
+      // A value of the wrong size becomes Infinity, so that the next check rejects it.
       this.#authRevision =
         value.length === schema.INTEGER_BYTES ? schema.readInteger(value, 0) : Infinity;
       if (this.#authRevision > AUTH_REVISION_MAX) throw damaged(entry, 'has no revision');

@@ -18,10 +18,7 @@ export interface AlarmChange extends Alarm {
 export interface AlarmResult {
   readonly kind: 'alarm';
   readonly revision: number;
-  /**
-   * Whether the response lists the alarm. As in etcd, it does if the alarm was active before the change, or is active
-   * after it.
-   */
+  /** Whether the response lists the alarm. As in etcd, it does if the alarm is active before or after the change. */
   readonly isListed: boolean;
 }
 

@@ -44,9 +44,7 @@ export interface GuardedDefinition<
 > extends RequestDefinition<Operation, Method> {
   /** Returns why the user may not do this, or null. It is not called for root, or while authentication is off. */
   authorize(operation: Operation, rights: Rights): Refused | null;
-  /**
-   * Names the keys, leases or users for the audit log, but never a value. `refused` is null if the operation succeeded.
-   */
+  /** Names the keys, leases or users for the audit log, but never a value. `refused` is null after a success. */
   subject?(operation: Operation, refused: Refused | null): string;
   /** Names the action for the audit log. The default is the kind of the operation. */
   action?(operation: Operation): string;
@@ -66,15 +64,15 @@ export interface WriteDefinition<
   Method extends NodeMethodName,
 > extends GuardedDefinition<Operation, Method> {
   /**
-   * The leader refuses it until all nodes can read this level. Until the first release, a new operation has
-   * `FIRST_RELEASE_FORMAT`. After it, it needs a new level (docs/releases.md).
+   * The version of the log format that introduced the operation (docs/releases.md). The leader refuses the operation
+   * until all nodes can read that version. Before the first release, use `FIRST_RELEASE_FORMAT`.
    */
   readonly formatLevel: number;
   /** Writes and reads the JSON fields of the operation in the log (`../text/json-fields.ts`). */
   readonly text: FieldCodec<Operation>;
   /** One line for people, such as `put x = 1`, for `relevo inspect`. */
   describe(operation: Operation): string;
-  /** Returns whether the audit log has it when it succeeds. A refusal for lack of a right is always there. */
+  /** Returns whether a success is written to the audit log. A denied permission is always written. */
   isAudited(operation: Operation): boolean;
   /**
    * Runs on every node, so it may use nothing but its arguments. A refusal must come before any change. Change keys
@@ -116,7 +114,7 @@ export interface Entry {
   readonly user: string | undefined;
 }
 
-/** A read with a short response. The node calls it when its state is new enough for the route of the method. */
+/** A read with a short response. The node answers it when its state is as recent as the gRPC method requires. */
 export interface QueryDefinition<
   Query extends HasKind,
   Method extends NodeMethodName,

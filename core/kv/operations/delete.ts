@@ -33,6 +33,7 @@ export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> =
   describe: (keys) => `delete ${describeKeys(keys)}`,
 
   execute: transact,
+  // The session stores one detail, the count. A retry gets an outline: the result without the deleted pairs.
   remember: ({ revision, deleted }) => ({ revision, counts: [deleted] }),
   detailsMax: () => 1,
   recall: buildOutline,

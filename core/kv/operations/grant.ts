@@ -47,7 +47,7 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
     if (leases.get(wanted) !== undefined) return refusal.leaseExists(wanted);
     const problem = checkObjectQuota(state);
     if (problem !== null) return problem;
-    const lease = wanted === 0 ? leases.freeId(deriveId(epochs, index)) : wanted;
+    const lease = wanted === 0 ? leases.findUnusedId(deriveId(epochs, index)) : wanted;
     leases.add({ lease, ttl, granted: index });
     return { kind: 'grant', revision: keyspace.revision, lease, ttl };
   },

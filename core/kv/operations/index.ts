@@ -133,10 +133,7 @@ export function guardedDefinition({ kind }: Guarded): GuardedDefinition<Guarded,
 export const needsLeader = ({ kind }: Query): boolean =>
   METHOD_BY_KIND.get(kind)?.route === 'leaderRead';
 
-/**
- * Returns the refusal if the user may not do this, or null. `user` is undefined without a login, and may be
- * `LOGIN_ENDED`.
- */
+/** Returns the refusal, or null if permitted. `user` is undefined without a login, and `LOGIN_ENDED` after its end. */
 export function checkPermission(
   operation: Guarded,
   user: string | undefined,
@@ -159,6 +156,7 @@ export function encodeResponse(operation: WriteOperation, result: WriteResult): 
 export function answerQuery(query: Query, context: QueryContext): Uint8Array | Refused | null {
   const definition = QUERIES_BY_KIND.get(query.kind) ?? unknownKind(query.kind);
   const response = definition.answer(query, context);
+  // Only a refusal has a `kind`.
   if (response === null || 'kind' in response) return response as Refused | null;
   return encode(responseType(query), response);
 }

@@ -1,7 +1,7 @@
 /**
  * The queries about leases: keep-alives, the remaining time, and lists. They need no log entry, because the deadlines
- * are only in the memory of the leader. As in etcd, a missing lease is not an error. `definition.ts` explains the parts
- * of a query.
+ * are only in the memory of the leader. As in etcd, a missing lease is not an error. If `answer` returns null, the node
+ * retries the query a moment later. `definition.ts` explains the other parts of a query.
  */
 import { RENEWED_LEASES_MAX } from '../../api/sizes.js';
 import { mayNotSeeLease, refused } from '../refusal.js';
@@ -14,6 +14,7 @@ import { unitsOf } from '../work.js';
 const LEASES_AT_ONCE = 1_000;
 /** The work for one list of a lease's keys: 4,096 short keys, or 1 MiB. */
 const LEASE_KEYS_UNITS_MAX = 4_096;
+const MISSING_LEASE_TTL = -1;
 
 /** Gives the lease its full time to live again. */
 export const keepAlive: QueryDefinition<
@@ -77,7 +78,7 @@ export const timeToLive: QueryDefinition<
   subject: ({ lease }) => `lease ${lease}`,
   answer({ lease: ID, withKeys }, { header, state, deadlines, isApplying }) {
     const lease = state.leases.get(ID);
-    if (lease === undefined) return { header, ID, TTL: -1 };
+    if (lease === undefined) return { header, ID, TTL: MISSING_LEASE_TTL };
     // While an entry is being applied, some of the keys may be detached already.
     if (deadlines === null || (withKeys && isApplying)) return null;
     const { keys, more } = withKeys ? listKeys(state, ID, '') : { keys: [], more: false };

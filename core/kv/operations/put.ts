@@ -27,7 +27,7 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
     const keys = { key, end: null };
     const problem = rights.write(keys) ?? (prevKv ? rights.read(keys) : null);
     if (problem !== null || lease === 0) return problem;
-    // Otherwise the new key could prevent the owner of the lease from revoking it.
+    // A revoke needs the right to write all keys of the lease. So a key that a stranger attaches could block the owner.
     return rights.writeLease(lease);
   },
   isAudited: () => false,
@@ -50,6 +50,7 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
 
   execute: transact,
   remember: ({ revision }) => ({ revision }),
+  // A retry gets an outline: the result without the previous pair, which the session does not store.
   recall: buildOutline,
   respond: ({ revision, previous }) => ({
     header: { revision },

@@ -53,6 +53,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
 
   execute: transact,
   remember: ({ revision }) => ({ revision }),
+  // A retry gets an outline: the result without its pairs, which the session does not store.
   recall: buildOutline,
   respond({ revision, pairs, more, count }, { keysOnly, sortTarget }) {
     // Since 3.7, etcd reads the leases only together with the values.

@@ -100,10 +100,7 @@ function stepDefinition({ kind }: Operation): AnyWriteDefinition<Operation, Oper
   return STEPS[kind];
 }
 
-/**
- * `operationsMax` limits the longest of the three lists. As in etcd, a nested transaction may use the rest of the
- * limit.
- */
+/** `operationsMax` limits the longest of the three lists. As in etcd, nested transactions get the rest of the limit. */
 function parseTxn(
   request: TxnRequest,
   limits: RequestLimits,
@@ -178,10 +175,7 @@ function respondToStep(result: OperationResult, step: Operation): StepResponse {
   }
 }
 
-/**
- * Collects the count of each delete, and the branch of each transaction. An outer transaction comes before its inner
- * ones.
- */
+/** Collects the details that a retry needs: the count of each delete, and the branch of each transaction, outer first. */
 function collectDetails(result: OperationResult, counts: number[], branches: boolean[]): void {
   if (result.kind === 'delete') counts.push(result.deleted);
   if (result.kind !== 'txn') return;

@@ -3,7 +3,7 @@
  * times, so the size and the work are limited. Pairs above the limits are omitted, and the client or the proxy reads
  * them afterwards with separate ranges (core/api/omitted-pairs.ts).
  */
-import type { Keyspace } from '../data/keyspace.js';
+import { NEWEST, type Keyspace } from '../data/keyspace.js';
 import { omittedRange } from '../sessions/outline.js';
 import { needsSelection, select, selectedPair, applyKeysOnly } from './range-selection.js';
 import { BYTES_OF_NUMBERS, bytesOfPair } from '../data/stored-pair.js';
@@ -11,13 +11,10 @@ import type { KeyRange, Pair, Range, RangeResult } from '../types.js';
 import { unitsOf, type Steps } from '../work.js';
 
 /** The most data that one operation reads, in bytes. */
-const READ_BYTES_MAX = 4 * 1024 * 1024;
-/** After this many units of work, the remaining ranges of a transaction are omitted. */
+export const READ_BYTES_MAX = 4 * 1024 * 1024;
+/** After this many units of work (`work.ts`), the remaining ranges of a transaction are omitted. */
 const READ_UNITS_MAX = 100_000;
-/**
- * The most keys that a read-only transaction visits in one event, and that a range of any transaction visits in the
- * history.
- */
+/** The most keys that a read-only transaction may visit. It also limits each transaction's ranges at old revisions. */
 export const TXN_READ_KEYS_MAX = 10_000;
 
 /** What the reader omits may differ between replicas, so its results must never become part of the state. */
@@ -25,7 +22,7 @@ export class AnswerReader {
   readonly #keyspace: Keyspace;
   #bytesLeft: number;
   #unitsLeft = READ_UNITS_MAX;
-  #hasOmitted = false;
+  #hasOmittedRange = false;
 
   constructor(keyspace: Keyspace, bytesMax = READ_BYTES_MAX) {
     this.#keyspace = keyspace;
@@ -33,17 +30,21 @@ export class AnswerReader {
   }
 
   /** True if the data was larger than the limit, and part of it was left out. */
-  get exceedsLimit(): boolean {
-    return this.#bytesLeft < 0 || this.#hasOmitted;
+  get hasOmittedPairs(): boolean {
+    return this.#bytesLeft < 0 || this.#hasOmittedRange;
   }
 
-  /** Reads a range at the revision `at`, or the newest state if that is 0. The result reports `revision`. */
+  /** Reads a range at the revision `at`, which may be `NEWEST`. `revision` is only for the header of the result. */
   *range(range: Range, at: number, revision: number): Steps<RangeResult> {
     const keyspace = this.#keyspace;
-    const isLimited = at !== 0 && range.end !== null && this.#bytesLeft !== Infinity;
-    if (this.#unitsLeft <= 0 || (isLimited && keyspace.span(range) > TXN_READ_KEYS_MAX)) {
-      this.#unitsLeft = 0;
-      this.#hasOmitted = true;
+    // `#bytesLeft` is Infinity for a range outside a transaction. Such a range is never omitted.
+    const hasKeyLimit = at !== NEWEST && range.end !== null && this.#bytesLeft !== Infinity;
+    if (
+      this.#unitsLeft <= 0 ||
+      (hasKeyLimit && keyspace.countWithDeleted(range) > TXN_READ_KEYS_MAX)
+    ) {
+      this.#unitsLeft = 0; // Omit all later ranges too.
+      this.#hasOmittedRange = true;
       return omittedRange(revision);
     }
     const before = keyspace.counter.total;
@@ -53,16 +54,17 @@ export class AnswerReader {
   }
 
   *#read(range: Range, at: number, revision: number): Steps<RangeResult> {
-    if (needsSelection(range)) return yield* this.#readSorted(range, at, revision);
+    if (needsSelection(range)) return yield* this.#readSelection(range, at, revision);
     const { limit, countOnly, keysOnly } = range;
-    if (countOnly && at === 0) return rangeResult(range, [], this.#keyspace.count(range), revision);
+    if (countOnly && at === NEWEST)
+      return rangeResult(range, [], this.#keyspace.count(range), revision);
     const bytesMax = countOnly ? 0 : Math.max(0, this.#bytesLeft);
     const found = yield* this.#keyspace.pairs(range, { at, limit, bytesMax, keysOnly });
     if (!countOnly) this.#bytesLeft -= found.bytes;
     return rangeResult(range, found.pairs, found.count, revision);
   }
 
-  *#readSorted(range: Range, at: number, revision: number): Steps<RangeResult> {
+  *#readSelection(range: Range, at: number, revision: number): Steps<RangeResult> {
     const { counter } = this.#keyspace;
     // An answer with this number of pairs is too large, even if they are empty.
     const tooMany = Math.floor(Math.max(0, this.#bytesLeft) / BYTES_OF_NUMBERS) + 1;
@@ -75,7 +77,7 @@ export class AnswerReader {
       const pair = applyKeysOnly(selectedPair(this.#keyspace, item, at), range);
       counter.total += unitsOf(bytesOfPair(pair));
       this.#bytesLeft -= bytesOfPair(pair);
-      if (this.exceedsLimit) return { kind: 'range', revision, pairs: [], more: true, count };
+      if (this.hasOmittedPairs) return { kind: 'range', revision, pairs: [], more: true, count };
       pairs.push(pair);
     }
     return { kind: 'range', revision, pairs, more, count };
@@ -84,7 +86,7 @@ export class AnswerReader {
   /** Reads the pairs that a deletion of this range is about to remove. */
   *previousPairs(range: KeyRange): Steps<readonly Pair[]> {
     const bytesMax = Math.max(0, this.#bytesLeft);
-    const query = { at: 0, limit: 0, bytesMax, keysOnly: false };
+    const query = { at: NEWEST, limit: 0, bytesMax, keysOnly: false };
     const { pairs, bytes } = yield* this.#keyspace.pairs(range, query);
     this.#bytesLeft -= bytes;
     return pairs;
@@ -94,7 +96,7 @@ export class AnswerReader {
   previousPair(pair: Pair | undefined): Pair | null {
     if (pair === undefined) return null;
     this.#bytesLeft -= bytesOfPair(pair);
-    return this.exceedsLimit ? null : pair;
+    return this.hasOmittedPairs ? null : pair;
   }
 }
 

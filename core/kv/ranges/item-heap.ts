@@ -6,10 +6,7 @@
 import type { Handle } from '../data/slabs.js';
 import type { Steps, WorkCounter } from '../work.js';
 
-/**
- * Returns whether the first item comes before the second. A rank is a numeric sort key, which decides most comparisons
- * without reading the items.
- */
+/** Returns whether `a` sorts before `b`. A rank is a numeric sort key. It decides most comparisons without a lookup. */
 export type IsBefore = (a: Handle, rankA: number, b: Handle, rankB: number) => boolean;
 
 export class ItemHeap {
@@ -45,7 +42,7 @@ export class ItemHeap {
     return this.#items;
   }
 
-  /** Most items belong near the leaves. So it saves half of the comparisons to go down first, and then up. */
+  /** Moves the hole at the root down to a leaf, and sifts the item up. This takes half the comparisons of a sift-down. */
   #replaceRoot(size: number, item: Handle, rank: number): void {
     let hole = 0;
     for (let left = 1; left < size; left = 2 * hole + 1) {

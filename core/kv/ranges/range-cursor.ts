@@ -3,7 +3,7 @@
  * node sends each slice as one part of the response. The versions of that revision stay in memory until the cursor is
  * closed. It closes itself at the end of the range.
  */
-import type { Keyspace } from '../data/keyspace.js';
+import { NEWEST, type Keyspace } from '../data/keyspace.js';
 import {
   needsSelection,
   select,
@@ -16,13 +16,10 @@ import type { ByteString, Pair, Range, RangeProgress, RangeResult } from '../typ
 import type { Steps } from '../work.js';
 import { exclusiveEnd } from '../data/key-range.js';
 
-/**
- * The limits for one slice: the keys that it visits, and the approximate bytes of its pairs. This takes about 2 ms,
- * including the encoding.
- */
+/** The limits for one slice of about 2 ms: the keys that it visits, and the approximate bytes of its pairs. */
 const KEYS_AT_ONCE = 1_000;
 const BYTES_AT_ONCE = 256 * 1024;
-/** While a slice only selects, it encodes nothing. So it visits this many times as many keys. */
+/** A slice that only filters and sorts (`SelectingScan`) encodes nothing. So it visits this many times as many keys. */
 export const SELECTING_FACTOR = 10;
 /** The most pairs that one pass through a range selects. They take 16 bytes each, so 2 MiB in all. */
 const SELECTED_AT_ONCE = 128 * 1024;
@@ -55,7 +52,7 @@ export class RangeCursor {
   #isOpen = true;
 
   /**
-   * Begins at the start of the range, or after its `progress`. `asOf` is the revision to read, or 0 for the newest.
+   * Begins at the start of the range, or after its `progress`. `asOf` is the revision to read, or `NEWEST`.
    * `isApplying` says that the next revision is partly applied.
    */
   constructor(
@@ -66,7 +63,7 @@ export class RangeCursor {
     onClose: (cursor: RangeCursor) => void,
   ) {
     const { progress } = range;
-    const at = asOf === 0 ? keyspace.revision : asOf;
+    const at = asOf === NEWEST ? keyspace.revision : asOf;
     this.oldestRevision = at;
     this.#revision = progress?.revision ?? keyspace.revision;
     this.#parts = progress?.messages ?? 0;
@@ -95,9 +92,8 @@ export class RangeCursor {
   }
 
   /**
-   * Returns the next part, which may have no pairs. When `isOpen` becomes false, it was the last one. Only the last
-   * part has a valid `count`. No other has `more`, because in joined protobuf messages a later false does not replace a
-   * true.
+   * Returns the next part, which may have no pairs. After the last part, `isOpen` is false. Only the last part has a
+   * valid `count`, or sets `more`: the parts are joined as protobuf messages, where a later false can't replace a true.
    */
   next(keysAtOnce = KEYS_AT_ONCE, selectedAtOnce = SELECTED_AT_ONCE): RangeResult {
     const { pairs, more, count, isLast } = this.#scan.next(keysAtOnce, selectedAtOnce);
@@ -106,7 +102,6 @@ export class RangeCursor {
     return { kind: 'range', revision: this.#revision, pairs, more, count };
   }
 
-  /** Ends the read early. */
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
@@ -154,6 +149,7 @@ class KeyOrderScan implements Scan {
       if (pair === undefined) continue;
       this.#counted++;
       if (range.countOnly || (range.limit !== 0 && this.#sent >= range.limit)) {
+        // No more pairs are wanted. The scan continues only if it must still count the keys.
         if (this.#count !== null) break;
         continue;
       }
@@ -191,7 +187,7 @@ class SelectingScan implements Scan {
     this.#last = sent === 0 ? undefined : keyspace.getAsOf(nextKey, at);
   }
 
-  /** It names the last pair only by its key, because a value may be too large for a position. */
+  /** Here `nextKey` is the key of the last pair that was sent. A node that resumes looks up its value by that key. */
   get position(): ScanPosition {
     const nextKey = this.#last?.key ?? this.#range.key;
     return { nextKey, sent: this.#sent, counted: this.#sent, count: null };
@@ -204,19 +200,19 @@ class SelectingScan implements Scan {
     const pairs = this.#take(selection, keysAtOnce);
     const isUsedUp = this.#taken === items.length;
     if (isUsedUp) this.#selection = null;
-    const isLast = isUsedUp && (!more || this.#wanted === 0);
+    const isLast = isUsedUp && (!more || this.#pairsLeft === 0);
     return { pairs, more: isLast && more, count, isLast };
   }
 
   /** How many more pairs the limit allows. */
-  get #wanted(): number {
+  get #pairsLeft(): number {
     const { limit } = this.#range;
     return limit === 0 ? Infinity : Math.max(0, limit - this.#sent);
   }
 
   /** Does one slice of a pass. Returns null if the pass is not finished. */
   #continuePass(keysAtOnce: number, selectedAtOnce: number): Selection | null {
-    const size = Math.min(this.#wanted, selectedAtOnce);
+    const size = Math.min(this.#pairsLeft, selectedAtOnce);
     this.#pass ??= select(this.#keyspace, this.#range, { at: this.#at, after: this.#last, size });
     this.#keyspace.counter.beginSlice(keysAtOnce * SELECTING_FACTOR);
     const step = this.#pass.next();

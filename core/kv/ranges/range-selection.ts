@@ -5,14 +5,14 @@
  */
 import { copies } from '../../protobuf/index.js';
 import { ItemHeap, type IsBefore } from './item-heap.js';
-import { visibleVersion, type Keyspace } from '../data/keyspace.js';
+import { NEWEST, visibleVersion, type Keyspace } from '../data/keyspace.js';
 import type { Handle } from '../data/slabs.js';
 import { plainPair, type StoredPair } from '../data/stored-pair.js';
 import { TARGET_FIELDS, type Pair, type Range } from '../types.js';
 import type { Steps, WorkCounter } from '../work.js';
 import { exclusiveEnd } from '../data/key-range.js';
 
-/** The work of comparisons. Powers of two, so that fractions of units add up exactly. */
+/** How much is compared in one unit of work (`work.ts`). These are powers of two, so that fractions add up exactly. */
 const NUMBERS_COMPARED_PER_UNIT = 16;
 const PAIRS_COMPARED_PER_UNIT = 4;
 const BYTES_COMPARED_PER_UNIT = 2048;
@@ -46,12 +46,10 @@ export function countCandidates(range: Range): number {
   return range.sortOrder === undefined && !hasFilters(range) ? range.limit + 1 : Infinity;
 }
 
-/**
- * Returns the work that it takes to compare each value once, if the range is sorted by value. It visits each candidate.
- */
+/** Estimates the units of work for comparing each value once. Returns 0 unless the range is sorted by value. */
 export function estimateValueSortWork(keyspace: Keyspace, range: Range, at: number): number {
   if (range.sortTarget !== 'value') return 0;
-  const walk = keyspace.items(range.key, exclusiveEnd(range), at === 0);
+  const walk = keyspace.items(range.key, exclusiveEnd(range), at === NEWEST);
   let bytes = 0;
   let left = countCandidates(range);
   for (let item = walk.next(); item !== null && left > 0; item = walk.next()) {
@@ -64,7 +62,7 @@ export function estimateValueSortWork(keyspace: Keyspace, range: Range, at: numb
 }
 
 export interface SelectionQuery {
-  /** The revision to read, or 0 for the newest. */
+  /** The revision to read, or `NEWEST`. */
   readonly at: number;
   /** If this is set, only the pairs that sort after it are selected. */
   readonly after: StoredPair | undefined;
@@ -82,8 +80,8 @@ export interface Selection {
 }
 
 /**
- * Finds the next items of the answer, in one pass through the range. If `at` is not 0, the keyspace may change while
- * it pauses, as long as the versions at that revision stay.
+ * Finds the next items of the response, in one pass through the range. An item is a key with all its versions. Unless
+ * `at` is `NEWEST`, the keyspace may change during a pause, as long as the versions at that revision stay.
  */
 export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery): Steps<Selection> {
   const { at, after, size } = query;
@@ -92,7 +90,7 @@ export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery)
   const candidates = countCandidates(range);
   let count = 0;
   let matches = 0;
-  let walk = keyspace.items(range.key, exclusiveEnd(range), at === 0);
+  let walk = keyspace.items(range.key, exclusiveEnd(range), at === NEWEST);
   for (let item = walk.next(); item !== null; item = walk.next()) {
     const pair = visibleVersion(item, at);
     if (pair !== undefined && count++ < candidates && passesFilters(pair, range)) {
@@ -101,22 +99,19 @@ export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery)
         heap.add(item.id, computeRank(range, pair, count));
       }
     }
-    // For the newest state, the tree knows the count.
-    if (at === 0 && count >= candidates) break;
+    // The remaining keys would only be counted, and the index already has the count for the newest state.
+    if (at === NEWEST && count >= candidates) break;
     if (counter.left > 0) continue;
-    // The item may be gone after the pause.
+    // A write during the pause invalidates the iterator, so a new one starts after this key.
     const next = `${item.key}\0`;
     yield;
-    walk = keyspace.items(next, exclusiveEnd(range), at === 0);
+    walk = keyspace.items(next, exclusiveEnd(range), at === NEWEST);
   }
   const items = yield* heap.sorted();
-  return { items, more: matches > size, count: at === 0 ? keyspace.count(range) : count };
+  return { items, more: matches > size, count: at === NEWEST ? keyspace.count(range) : count };
 }
 
-/**
- * Returns the numeric sort key of a pair. `count` is its position in the order of the keys. In a sort by value, all
- * ranks are equal.
- */
+/** Returns the numeric sort key of a pair. `count` is its position in key order. Values have no such key: all get 0. */
 function computeRank({ sortTarget }: Range, pair: Pair, count: number): number {
   if (sortTarget === undefined) return count;
   return sortTarget === 'value' ? 0 : pair[TARGET_FIELDS[sortTarget]];

@@ -5,12 +5,12 @@
  */
 import { checkAlarms } from '../alarms.js';
 import { memoryOfDetails, packAnswer, unpackAnswer, type Answer } from './stored-answer.js';
-import type { Write } from '../commands/command.js';
+import { NO_SESSION, type Write } from '../commands/command.js';
 import { checkPermission, writeDefinition, type WriteResult } from '../operations/index.js';
 import { executeSinglePut } from '../operations/put.js';
 import * as refusal from '../refusal.js';
 import { PROXY_OWNER, type Session } from './session-table.js';
-import { measureSpace, type State } from '../state.js';
+import { getMemoryUsage, type State } from '../state.js';
 import type { Put, Refused } from '../types.js';
 import type { Steps } from '../work.js';
 
@@ -24,19 +24,21 @@ export function* applyWrite(state: State, write: Write, index: number): Steps<Ou
   if (refused !== null) return answerForbiddenWrite(state, write, refused);
   const definition = writeDefinition(operation);
   const entry = { session: id, index, user };
-  const alarm = checkAlarms(state.alarms, operation);
-  if (id === 0) return alarm ?? (yield* definition.execute(operation, state, entry));
+  const alarmRefusal = checkAlarms(state.alarms, operation);
+  if (id === NO_SESSION)
+    return alarmRefusal ?? (yield* definition.execute(operation, state, entry));
   const session = sessions.get(id);
   if (session === undefined) return refusal.sessionEnded();
   const lowest = Math.max(session.lowestAwaited, lowestAwaited);
   const details = definition.detailsMax?.(operation) ?? 0;
-  const obstacle = checkSequence(state, session, sequence, lowest, details);
+  const sequenceCheck = checkSequence(state, session, sequence, lowest, details);
   let outcome: Outcome;
   let answer: Answer | null = null;
-  if (obstacle === null) {
-    outcome = alarm ?? (yield* definition.execute(operation, state, entry));
+  if (sequenceCheck === null) {
+    outcome = alarmRefusal ?? (yield* definition.execute(operation, state, entry));
     answer = outcome.kind === 'refused' ? outcome.code : packAnswer(definition.remember(outcome));
-  } else outcome = obstacle === 'answered' ? answerDuplicate(state, write) : obstacle;
+  } else outcome = sequenceCheck === 'answered' ? answerDuplicate(state, write) : sequenceCheck;
+  // An open snapshot must copy the session before it changes. That snapshot may have begun while `execute` paused.
   sessions.getForUpdate(id);
   sessions.recordActivity(session, index, lowestAwaited);
   if (answer !== null) sessions.remember(session, sequence, { sum, answer });
@@ -49,13 +51,14 @@ export function applyPut(state: State, write: Write, put: Put, index: number): O
   const { sequence, sum = 0 } = write;
   const refused = checkPermission(put, write.user, state);
   if (refused !== null) return answerForbiddenWrite(state, write, refused);
-  if (write.session === 0) return checkAlarms(state.alarms, put) ?? executeSinglePut(put, state);
+  if (write.session === NO_SESSION)
+    return checkAlarms(state.alarms, put) ?? executeSinglePut(put, state);
   const session = sessions.getForUpdate(write.session);
   if (session === undefined) return refusal.sessionEnded();
   sessions.recordActivity(session, index, write.lowestAwaited);
-  const obstacle = checkSequence(state, session, sequence, session.lowestAwaited, 0);
-  if (obstacle === 'answered') return answerDuplicate(state, write);
-  if (obstacle !== null) return obstacle;
+  const sequenceCheck = checkSequence(state, session, sequence, session.lowestAwaited, 0);
+  if (sequenceCheck === 'answered') return answerDuplicate(state, write);
+  if (sequenceCheck !== null) return sequenceCheck;
   const outcome = checkAlarms(state.alarms, put) ?? executeSinglePut(put, state);
   const answer = outcome.kind === 'refused' ? outcome.code : outcome.revision;
   sessions.remember(session, sequence, { sum, answer });
@@ -67,22 +70,23 @@ export function applyPut(state: State, write: Write, put: Put, index: number): O
  * refusal could be wrong. Nothing changes, so that a caller without rights can't disturb a session.
  */
 export function answerForbiddenWrite(state: State, write: Write, refused: Refused): Outcome {
-  if (write.session === 0) return refused;
+  if (write.session === NO_SESSION) return refused;
   const session = state.sessions.get(write.session);
   if (session === undefined) return refusal.sessionEnded();
   const { owner, lowestAwaited } = session;
   const unknownOutcome = refusal.answerWithheld(write.sequence);
   if (write.sequence < lowestAwaited) return unknownOutcome;
-  const first = answerDuplicate(state, write);
-  if (first.kind === 'refused') return refused;
-  // A user chooses its numbers, and can give a forbidden request the checksum of a permitted one. A proxy never uses a number
-  // twice, and a session without an owner is from the time when everything was permitted.
-  return owner === undefined || owner === PROXY_OWNER ? first : unknownOutcome;
+  const earlierOutcome = answerDuplicate(state, write);
+  // No earlier attempt of this write has succeeded, so the refusal is correct.
+  if (earlierOutcome.kind === 'refused') return refused;
+  // A user could forge the sequence number and checksum of a permitted write, so it does not get the stored answer.
+  // A proxy never reuses a sequence number, and a session without an owner was opened while authentication was off.
+  return owner === undefined || owner === PROXY_OWNER ? earlierOutcome : unknownOutcome;
 }
 
 /**
- * Returns null if the write may be executed, 'answered' for a duplicate, or a refusal. The session keeps no answers
- * below `lowest`. `details` is the number of counts and branches that the new answer may have.
+ * Returns null if the write may be executed, 'answered' for a duplicate, or a refusal. The client has acknowledged all
+ * answers below `lowest`. `details` gives the size of the new answer: its number of delete counts and branches.
  */
 function checkSequence(
   state: State,
@@ -98,7 +102,7 @@ function checkSequence(
   if (rules.recognisesDuplicates(session.answers, sequence)) return 'answered';
   const bytes = memoryOfDetails(details);
   if (sessions.isFarFromLimits(session, bytes)) return null;
-  if (sessions.hasRoom(session, lowest, bytes, measureSpace(state))) return null;
+  if (sessions.hasRoom(session, lowest, bytes, getMemoryUsage(state))) return null;
   return refusal.sessionFull(session.answers.size);
 }
 
@@ -107,13 +111,14 @@ export function findStoredAnswer(
   { sessions }: State,
   { session, sequence, sum = 0 }: Write,
 ): Answer | undefined {
-  const stored = session === 0 ? undefined : sessions.get(session)?.answers.get(sequence);
+  const stored = session === NO_SESSION ? undefined : sessions.get(session)?.answers.get(sequence);
   return stored?.sum === sum ? stored.answer : undefined;
 }
 
 function answerDuplicate(state: State, write: Write): Outcome {
   const { sequence, operation } = write;
   const answer = findStoredAnswer(state, write);
+  // A stored string is the code of a refusal.
   if (typeof answer === 'string') return refusal.refusedBefore(answer);
   const result =
     answer === undefined

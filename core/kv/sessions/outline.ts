@@ -9,15 +9,15 @@ import type { Operation, OperationResult, RangeResult } from '../types.js';
 export type ResultOf<Given extends Operation> = Extract<OperationResult, Pick<Given, 'kind'>>;
 
 /**
- * Builds the outline from the summary of a result, without reading the state. Returns null if the summary does not fit
- * the operation.
+ * Builds the outline from a summary, without reading the state. It has the flag `readGone` if the full result may have
+ * pairs. Returns null if the summary has another number of deletes or transactions than the operation.
  */
 export function buildOutline<Given extends Operation>(
   operation: Given,
   { revision, counts = [], branches = [] }: ResultSummary,
 ): ResultOf<Given> | null {
   const progress = { deletes: 0, txns: 0, hasChanged: false, omitsPairs: false };
-  // Steps before the first change report the revision before it.
+  // As in etcd, the steps before the first change report the previous revision. They are corrected at the end.
   const beforeFirstChange: { revision: number }[] = [];
   const buildStep = (step: Operation): OperationResult => {
     switch (step.kind) {

@@ -7,7 +7,7 @@ import { upperBound } from '../../collections/binary-search.js';
 import { memoryOfAnswer, type StoredAnswer } from './stored-answer.js';
 import type { SessionView } from '../types.js';
 
-/** The maximum number of unconfirmed answers per session, so that one blocked request cannot fill the memory. */
+/** The maximum number of unacknowledged answers per session, so that one blocked request cannot fill the memory. */
 export const OUTSTANDING_MAX = 4096;
 const MIB = 1024 * 1024;
 /** How much memory the answers of one session may take. This also limits its line in a snapshot. */
@@ -15,8 +15,8 @@ const SESSION_BYTES_MAX = 4 * MIB;
 /** What a session may always keep, also at the quota: enough for a transaction of 128 deletes, which frees space. */
 const SESSION_BYTES_MIN = 2 * 1024;
 
-/** The budget of all sessions is this share of the quota, within these limits in bytes. */
-const BUDGET_SHARE = 1 / 16;
+/** The memory budget of all sessions is this fraction of the store's quota, within these limits in bytes. */
+const BUDGET_FRACTION = 1 / 16;
 const BUDGET_MIN = MIB;
 const BUDGET_MAX = 32 * MIB;
 
@@ -24,17 +24,16 @@ const BUDGET_MAX = 32 * MIB;
 export const PROXY_OWNER = 'proxy';
 
 /**
- * Until the sessions take this much memory together, each one may use its maximum. Above it, each one gets an equal
- * share. A session keeps what it got while there were fewer, so n sessions can reach about ln(n) times the budget. The
- * sessions of proxies share a second budget, so that a client with many sessions can't take the room of all clients of
- * etcd's API.
+ * While all sessions together stay below this budget, each may use `SESSION_BYTES_MAX`. Above it, each of n sessions
+ * may grow to 1/n of the budget. Stored answers are never evicted, so the total can reach about ln(n) budgets. Proxy
+ * sessions divide a second budget among themselves, so that a client with many sessions can't block the proxies.
  */
 function computeBudget(quota: number): number {
-  return Math.max(BUDGET_MIN, Math.min(BUDGET_MAX, quota * BUDGET_SHARE));
+  return Math.max(BUDGET_MIN, Math.min(BUDGET_MAX, quota * BUDGET_FRACTION));
 }
 
 /** How much memory the whole state takes, and how much it may take, in bytes. */
-export interface Space {
+export interface MemoryUsage {
   readonly memory: number;
   readonly quota: number;
 }
@@ -78,10 +77,7 @@ export class SessionTable {
   readonly #sessions = new Map<number, Session>();
   /** Maps the id of a session to its `opened`, if the two differ. */
   readonly #openedAt = new Map<number, number>();
-  /**
-   * The `opened` of each session in ascending order, including some ended ones. Views read this array, so it is only
-   * appended to or replaced.
-   */
+  /** The `opened` of each session, ascending, with some ended ones. Views share it: only append to it or replace it. */
   #order: number[] = [];
   readonly #views = new Set<SessionsView>();
   /** How much memory the stored answers of all sessions take, in bytes. */
@@ -99,7 +95,7 @@ export class SessionTable {
   getForUpdate(id: number): Session | undefined {
     const session = this.get(id);
     if (this.#views.size === 0 || session === undefined) return session;
-    for (const view of this.#views) view.keep(session);
+    for (const view of this.#views) view.copyIfUnread(session);
     return session;
   }
 
@@ -139,7 +135,6 @@ export class SessionTable {
     this.#order = this.#order.filter((each) => this.#sessions.has(each));
   }
 
-  /** Returns the number of open sessions with this owner. */
   countOf(owner: string): number {
     return this.#countByOwner.get(owner) ?? 0;
   }
@@ -149,7 +144,7 @@ export class SessionTable {
     const count = this.countOf(owner) + change;
     if (count > 0) this.#countByOwner.set(owner, count);
     else this.#countByOwner.delete(owner);
-    this.#ownerBytes += change * 2 * owner.length;
+    this.#ownerBytes += change * 2 * owner.length; // A character takes up to two bytes.
   }
 
   /** Stores the answer to a write. The session must come from `getForUpdate`. */
@@ -169,6 +164,7 @@ export class SessionTable {
     session.lastActivity = index;
     if (lowest <= from) return;
     session.lowestAwaited = lowest;
+    // Take the shorter loop, because a client may skip any number of sequence numbers.
     if (lowest - from <= answers.size) {
       for (let sequence = from; sequence < lowest; sequence++) this.#forget(session, sequence);
       return;
@@ -185,37 +181,36 @@ export class SessionTable {
     this.#answerBytes -= bytes;
   }
 
-  /**
-   * Returns true if `hasRoom` is true at any quota. This is the usual case, and needs no look at the rest of the state.
-   */
+  /** A fast path for the usual case: if this returns true, `hasRoom` is true at any quota. */
   isFarFromLimits({ answers }: Session, bytes: number): boolean {
     return answers.size < OUTSTANDING_MAX && this.memory + bytes <= BUDGET_MIN;
   }
 
   /** Returns whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
-  hasRoom(session: Session, lowest: number, bytes: number, space: Space): boolean {
+  hasRoom(session: Session, lowest: number, bytes: number, usage: MemoryUsage): boolean {
     // A proxy's session always has room for a small answer below the quota. Otherwise one user could block all users of
     // that proxy. `OUTSTANDING_MAX` limits these answers to 8 MiB.
     const isGuaranteed =
-      session.owner === PROXY_OWNER && bytes <= SESSION_BYTES_MIN && space.memory < space.quota;
-    const room = isGuaranteed ? Infinity : this.#allowance(session, bytes, space) - bytes;
+      session.owner === PROXY_OWNER && bytes <= SESSION_BYTES_MIN && usage.memory < usage.quota;
+    const room = isGuaranteed ? Infinity : this.#allowance(session, bytes, usage) - bytes;
     if (session.answers.size < OUTSTANDING_MAX && session.bytes <= room) return true;
+    // The session is full, unless this write acknowledges enough answers.
     if (lowest <= session.lowestAwaited) return false;
     const outstanding = measureOutstanding(session, lowest);
     return outstanding.count < OUTSTANDING_MAX && outstanding.bytes <= room;
   }
 
   /** Returns how much memory the answers of a session may take, if it adds one of `bytes`. */
-  #allowance({ owner }: Session, bytes: number, { memory, quota }: Space): number {
+  #allowance({ owner }: Session, bytes: number, { memory, quota }: MemoryUsage): number {
     const budget = computeBudget(quota);
     if (this.memory + bytes <= budget) return SESSION_BYTES_MAX;
-    const sharers = owner === PROXY_OWNER ? this.countOf(owner) : this.#sessions.size;
-    const share = memory < quota ? budget / sharers : 0;
+    const sessionCount = owner === PROXY_OWNER ? this.countOf(owner) : this.#sessions.size;
+    const share = memory < quota ? budget / sessionCount : 0;
     return Math.max(SESSION_BYTES_MIN, Math.min(SESSION_BYTES_MAX, share));
   }
 
   /** A client needs a session to free space. So at the quota, sessions are still opened until their budget is used. */
-  mayOpen({ memory, quota }: Space): boolean {
+  mayOpen({ memory, quota }: MemoryUsage): boolean {
     return memory < quota || this.memory < computeBudget(quota);
   }
 
@@ -239,10 +234,7 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /**
-   * Returns a view of the present sessions, which can be read in slices while they change. Close it when you stop
-   * early.
-   */
+  /** Captures the present sessions for a snapshot. Close the view when you stop early. */
   view(): SessionsView {
     const view: SessionsView = new SessionsView(this.#sessions, this.#order, () =>
       this.#views.delete(view),
@@ -293,7 +285,7 @@ export class SessionsView {
   }
 
   /** Copies a session that is about to change, if the view has not read it yet. */
-  keep(session: Session): void {
+  copyIfUnread(session: Session): void {
     const { opened } = session;
     const isUnread = this.#at < this.#length && opened >= (this.#order[this.#at] as number);
     const isNewer = opened > (this.#order[this.#length - 1] as number);
@@ -301,7 +293,6 @@ export class SessionsView {
     this.#copies.set(opened, { ...session, answers: new Map(session.answers) });
   }
 
-  /** Ends the view. No more sessions are read. */
   close(): void {
     this.#at = this.#length;
     this.#copies.clear();

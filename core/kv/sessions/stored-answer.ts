@@ -17,22 +17,19 @@ export interface ResultSummary {
   readonly branches?: readonly boolean[];
 }
 
-/**
- * The code of a refusal, or the summary of a result. A summary with only a revision is a number, which needs no object.
- */
+/** The code of a refusal, or the summary of a result. A number is a summary with only a revision, to save memory. */
 export type Answer = RefusalCode | number | ResultSummary;
 
-/** An answer belongs to one request. */
 export interface StoredAnswer {
-  /** The checksum of that request. */
+  /** The checksum of the request. A retry gets the answer only if its checksum is the same. */
   readonly sum: number;
   readonly answer: Answer;
 }
 
 /** Converts a result to its smallest form. */
-export function packAnswer(remembered: ResultSummary): Answer {
-  const { revision, value, counts, branches } = remembered;
-  return (value ?? counts ?? branches) === undefined ? revision : remembered;
+export function packAnswer(summary: ResultSummary): Answer {
+  const { revision, value, counts, branches } = summary;
+  return (value ?? counts ?? branches) === undefined ? revision : summary;
 }
 
 /** Reverses `packAnswer`, and fills in the missing fields. */
@@ -42,10 +39,7 @@ export function unpackAnswer(answer: number | ResultSummary): Required<ResultSum
   return { revision, value, counts, branches };
 }
 
-/**
- * The approximate memory of an answer, of its lists of details, and of one detail, in bytes. A detail is a count or a
- * branch.
- */
+/** The approximate bytes of an answer, of its two lists, and of a detail: one element of `counts` or `branches`. */
 const MEMORY_OF_ANSWER = 100;
 const MEMORY_OF_DETAILS = 150;
 const MEMORY_OF_DETAIL = 8;

@@ -33,6 +33,9 @@ export type AuthLine =
   | { readonly kind: 'role'; readonly name: string; readonly permissions: readonly Permission[] }
   | { readonly kind: 'login'; readonly login: Login };
 
+/** The revision of users and roles that were never changed. */
+const INITIAL_REVISION = 1;
+
 /** A user with more roles, or a role with more permissions, has several lines. So no line grows without a bound. */
 const ITEMS_PER_LINE = 16;
 
@@ -60,7 +63,7 @@ function* splitIntoLines<Each extends RoleOrPermission>(
 /** Yields all lines of the section. There are none if users and roles were never changed. */
 export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
   const { enabled, revision, users, roles } = tables;
-  if (revision === 1) return;
+  if (revision === INITIAL_REVISION) return;
   yield `{"auth":{"enabled":${enabled},"revision":${revision}}}`;
   for (const [name, user] of users) {
     const since = user.passwordRevision === 0 ? '' : `,"since":${user.passwordRevision}`;
@@ -82,7 +85,7 @@ export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
 /** Counts the lines that `authLines` yields, for the first line of the snapshot. */
 export function authLineCount({ tables, logins }: AuthContents): number {
   const { revision, users, roles } = tables;
-  if (revision === 1) return 0;
+  if (revision === INITIAL_REVISION) return 0;
   let lines = 1 + logins.length;
   for (const user of users.values()) lines += countLines(user.roles);
   for (const permissions of roles.values()) lines += countLines(permissions);
@@ -121,7 +124,7 @@ export function decodeAuthLine(json: JsonObject): AuthLine | null {
 /** Rebuilds `Auth` from the parsed lines. */
 export class AuthReader {
   lines = 0;
-  #settings = { enabled: false, revision: 1 };
+  #settings = { enabled: false, revision: INITIAL_REVISION };
   readonly #users = new Map<string, User & { readonly roles: string[] }>();
   readonly #roles = new Map<string, Permission[]>();
   readonly #logins: Login[] = [];

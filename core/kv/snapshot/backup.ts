@@ -31,9 +31,7 @@ export interface BackupTables {
 
 const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
 
-/**
- * Returns the head of a backup. A backup of a running cluster passes no `tables`, because it reads them after the keys.
- */
+/** Returns the head of a backup. A running cluster is read after this, so `keys` is null and `tables` is omitted. */
 export function backupHead(revision: number, keys: number | null, tables = NO_TABLES): string {
   return encodeHead(createHead(revision, keys, tables));
 }
@@ -102,28 +100,28 @@ export interface RestoredHead extends BackupTables {
  * Checks the lines of a backup or of a snapshot, without storing them, and computes the head of the new state.
  *
  * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out.
- * Its users and roles are kept. Its leases are kept, and get a full term. A key whose lease is missing is left out: the
- * lease ended, and the key was deleted with it, while the backup was taken.
+ * Its users and roles are kept. Its leases are kept, with their full time to live. A key whose lease is missing is left
+ * out: the lease ended, and the key was deleted with it, while the backup was taken.
  */
 export class BackupCheck {
-  #lines = 0;
+  #lineCount = 0;
+  /** The problem of the first invalid line, or null. Later lines are ignored, and `restored` throws. */
   #fault: string | null = null;
   #head: StateHead | null = null;
-  #keys = 0;
+  #keyCount = 0;
   #memoryOfKeys = 0;
   #pairBytesMax = 0;
   readonly #leases = new Map<LeaseId, number>();
   readonly #auth = new AuthReader();
-  /** How many keys each lease has. */
   readonly #keyCountByLease = new Map<LeaseId, number>();
   #lastKey: ByteString = '';
   #isPastKeys = false;
 
   add(line: string): void {
     if (this.#fault !== null) return;
-    this.#lines += 1;
+    this.#lineCount += 1;
     try {
-      this.#checkLine(line);
+      this.#readLine(line);
     } catch (error) {
       if (!(error instanceof Malformed)) throw error;
       this.#fault = error.message;
@@ -132,23 +130,24 @@ export class BackupCheck {
 
   /** Returns the head of the new state. Call it after the last line. Throws SnapshotMalformed. */
   restored(): RestoredHead {
-    if (this.#fault !== null) throw new SnapshotMalformed(this.#lines, this.#fault);
+    if (this.#fault !== null) throw new SnapshotMalformed(this.#lineCount, this.#fault);
     const head = this.#head;
     if (head === null) throw new SnapshotMalformed(1, 'is missing: the head comes first');
-    if (head.keys !== null && this.#keys !== head.keys) {
-      const problem = `is missing: the first line announces ${head.keys} keys, not ${this.#keys}`;
-      throw new SnapshotMalformed(this.#lines + 1, problem);
+    if (head.keys !== null && this.#keyCount !== head.keys) {
+      const problem = `is missing: the first line announces ${head.keys} keys, not ${this.#keyCount}`;
+      throw new SnapshotMalformed(this.#lineCount + 1, problem);
     }
     const { revision } = head;
     if (revision > RESTORED_REVISION_MAX) {
       const problem = `has revision ${revision}; a cluster can't continue from one above ${RESTORED_REVISION_MAX}`;
       throw new SnapshotMalformed(1, problem);
     }
+    // The head of a running cluster's backup has 0 leases, because it was written before the leases were read.
     if (head.leases !== 0 && head.leases !== this.#leases.size) {
       const problem = `is missing: the first line announces ${head.leases} leases, not ${this.#leases.size}`;
-      throw new SnapshotMalformed(this.#lines + 1, problem);
+      throw new SnapshotMalformed(this.#lineCount + 1, problem);
     }
-    let keys = this.#keys;
+    let keys = this.#keyCount;
     for (const [lease, count] of this.#keyCountByLease) if (!this.#leases.has(lease)) keys -= count;
     const tables = { leases: this.#leases, auth: this.#auth.auth };
     const line = restoredHead(revision, keys, tables);
@@ -164,7 +163,7 @@ export class BackupCheck {
     };
   }
 
-  #checkLine(text: string): void {
+  #readLine(text: string): void {
     const line = parseStateLine(text);
     if (line.kind === 'head') {
       if (this.#head !== null) throw new Malformed('is a second head');
@@ -183,7 +182,7 @@ export class BackupCheck {
     if (this.#isPastKeys || key <= this.#lastKey) throw new Malformed('is out of order');
     if (modRevision > this.#head.revision) throw new Malformed('is newer than the state');
     this.#lastKey = key;
-    this.#keys += 1;
+    this.#keyCount += 1;
     const bytes = key.length + value.length;
     this.#pairBytesMax = Math.max(this.#pairBytesMax, bytes);
     this.#memoryOfKeys += MEMORY_OF_KEY + bytes + (lease === 0 ? 0 : MEMORY_OF_ATTACHMENT);

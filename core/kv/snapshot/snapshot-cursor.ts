@@ -1,9 +1,8 @@
 /**
- * Produces the lines of a snapshot (`state-lines.ts`) in slices, while writes continue. The storage writes them to a
- * file.
+ * Produces the lines of a snapshot file (`state-lines.ts`) in short slices, while writes continue.
  *
- * All lines show the state at the marker: the log entry at which the snapshot began. Keys are read at the revision of
- * the marker, and sessions and leases through views. The small tables are copied.
+ * All lines show the state at the creation of the cursor. Keys are read at the revision of that moment. Sessions and
+ * leases are read through views that hide later changes. The small tables are copied.
  */
 import { authLineCount, authLines } from './auth-lines.js';
 import { isTombstone, type Item } from '../data/item.js';
@@ -46,6 +45,7 @@ function add(slice: Slice, line: string): void {
   slice.chars += line.length;
 }
 
+/** The sections in order: the first line, the current keys, their old versions, and the lines of `tableLines`. */
 type Section = 'head' | 'keys' | 'old' | 'tables' | 'end';
 
 function* tableLines(
@@ -69,11 +69,11 @@ export class SnapshotCursor {
   readonly #tables: Iterator<string>;
   readonly #onClose: (cursor: SnapshotCursor) => void;
   #section: Section = 'head';
-  /** The next slice of a section with keys begins at this key, with its versions after the revision `#after`. */
-  #from: ByteString = '';
-  #after = 0;
+  /** The next slice of a section with keys begins at this key, with its versions after the revision `#resumeRevision`. */
+  #resumeKey: ByteString = '';
+  #resumeRevision = 0;
   /** How many lines the earlier slices had. */
-  #lines = 0;
+  #lineCount = 0;
 
   constructor(state: State, onClose: (cursor: SnapshotCursor) => void) {
     const { keyspace, sessions, leases, members } = state;
@@ -109,7 +109,7 @@ export class SnapshotCursor {
     while (slice.lines.length === 0 && this.#section !== 'end') {
       if (!this.#fill(slice)) break;
     }
-    this.#lines += slice.lines.length;
+    this.#lineCount += slice.lines.length;
     this.#keyspace.counter.total += unitsOf(slice.chars);
     if (this.#section === 'end' && slice.lines.length === 0) {
       this.close();
@@ -118,7 +118,6 @@ export class SnapshotCursor {
     return slice.lines;
   }
 
-  /** Ends the read early. */
   close(): void {
     this.#section = 'end';
     this.#sessions.close();
@@ -132,9 +131,9 @@ export class SnapshotCursor {
         this.#addChecked(slice, encodeHead(this.#head));
         return this.#enter('keys');
       case 'keys':
-        return this.#walk(slice) && this.#enter('old');
+        return this.#addKeyLines(slice) && this.#enter('old');
       case 'old':
-        return this.#walk(slice) && this.#enter('tables');
+        return this.#addKeyLines(slice) && this.#enter('tables');
       case 'tables':
         return this.#addTables(slice) && this.#enter('end');
       case 'end':
@@ -144,8 +143,8 @@ export class SnapshotCursor {
 
   #enter(section: Section): true {
     this.#section = section;
-    this.#from = '';
-    this.#after = 0;
+    this.#resumeKey = '';
+    this.#resumeRevision = 0;
     return true;
   }
 
@@ -158,29 +157,26 @@ export class SnapshotCursor {
     return false;
   }
 
-  /**
-   * Adds a line, and verifies that it can be parsed. Lines of keys skip this, because they are many, and their commands
-   * were verified.
-   */
+  /** Adds a line, and verifies that it can be parsed. The many lines of keys skip this: their commands were verified. */
   #addChecked(slice: Slice, line: string): void {
     add(slice, line);
     try {
       parseStateLine(line);
     } catch (error) {
       if (!(error instanceof Malformed)) throw error;
-      throw new SnapshotMalformed(this.#lines + slice.lines.length, error.message);
+      throw new SnapshotMalformed(this.#lineCount + slice.lines.length, error.message);
     }
   }
 
   /** Continues to walk through the keys. Returns true after the last key. */
-  #walk(slice: Slice): boolean {
-    const items = this.#keyspace.items(this.#from, null);
+  #addKeyLines(slice: Slice): boolean {
+    const items = this.#keyspace.items(this.#resumeKey, null);
     let visited = 0;
     for (let item = items.next(); item !== null; item = items.next()) {
       const { key } = item;
-      if (key !== this.#from) {
-        this.#from = key;
-        this.#after = 0;
+      if (key !== this.#resumeKey) {
+        this.#resumeKey = key;
+        this.#resumeRevision = 0;
       }
       if (isFull(slice) || visited++ === slice.linesMax * VISITED_KEYS_PER_LINE) return false;
       if (this.#section === 'keys') {
@@ -191,26 +187,24 @@ export class SnapshotCursor {
     return true;
   }
 
-  /**
-   * Adds the versions that are visible between the compacted revision and the marker, except the current one. Returns
-   * true if all of them are added.
-   */
+  /** Adds the key's old versions, from the compacted revision to the snapshot's. Returns false if not all of them fit. */
   #addOldVersions(item: Item, slice: Slice): boolean {
     const last = item.findVersion(this.#head.revision);
     for (let position = this.#firstOldPosition(item); position <= last; position++) {
       const version: Pair = item.versionAt(position);
+      // The section `keys` already has the current version.
       if (position === last && !isTombstone(version)) break;
       if (isFull(slice)) return false;
       add(slice, encodeOldVersion(version, this.#subRevision(item, version)));
-      this.#after = version.modRevision;
+      this.#resumeRevision = version.modRevision;
     }
     return true;
   }
 
   #firstOldPosition(item: Item): number {
-    if (this.#after > 0) return item.findVersion(this.#after) + 1;
+    if (this.#resumeRevision > 0) return item.findVersion(this.#resumeRevision) + 1;
     const base = item.findVersion(this.#head.compacted);
-    if (base < 0) return 0;
+    if (base < 0) return 0; // The key was created after the compaction.
     // A watch that begins at the compacted revision gets its deletions.
     const version = item.versionAt(base);
     return isTombstone(version) && version.modRevision < this.#head.compacted ? base + 1 : base;

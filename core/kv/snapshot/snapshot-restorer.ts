@@ -39,7 +39,7 @@ export class SnapshotRestorer {
   readonly work: WorkCounter;
   readonly #sliceUnits: number;
   #builder = new StateBuilder();
-  #lines = 0;
+  #lineCount = 0;
   /** The problem of the last line that was read, or null. All lines after it are ignored. */
   #fault: string | null = null;
   #steps: Steps<StateContents> | null = null;
@@ -54,12 +54,12 @@ export class SnapshotRestorer {
   /** Removes all lines and starts again. */
   begin(): void {
     this.#builder = new StateBuilder();
-    this.#lines = 0;
+    this.#lineCount = 0;
     this.#fault = this.#steps = this.#restored = null;
   }
 
   get isEmpty(): boolean {
-    return this.#lines === 0;
+    return this.#lineCount === 0;
   }
 
   /** The format level of the snapshot, or the initial level if its first line was not read. */
@@ -69,12 +69,12 @@ export class SnapshotRestorer {
 
   /** The first problem that was found in the lines, or null. */
   get fault(): string | null {
-    return this.#fault === null ? null : `line ${this.#lines} of its state ${this.#fault}`;
+    return this.#fault === null ? null : `line ${this.#lineCount} of its state ${this.#fault}`;
   }
 
   add(line: string): void {
     if (this.#fault !== null) return;
-    this.#lines += 1;
+    this.#lineCount += 1;
     this.work.total += 1 + unitsOf(line.length);
     try {
       this.#builder.add(line);
@@ -94,7 +94,7 @@ export class SnapshotRestorer {
       return step.done === true;
     } catch (error) {
       this.#fault = describeMalformed(error);
-      this.#lines += 1;
+      this.#lineCount += 1; // Something is missing, so the error names the line after the last one.
       return true;
     }
   }
@@ -103,7 +103,7 @@ export class SnapshotRestorer {
   end(): StateContents {
     while (!this.finish());
     const restored = this.#restored;
-    if (restored === null) throw new SnapshotMalformed(this.#lines, this.#fault ?? '');
+    if (restored === null) throw new SnapshotMalformed(this.#lineCount, this.#fault ?? '');
     this.begin();
     return restored;
   }
@@ -114,7 +114,7 @@ class StateBuilder {
   /** The first line, which has the revision and the size of each section. */
   head: StateHead | null = null;
   private lastKey: ByteString = '';
-  private lastOld: Pair | null = null;
+  private lastOldVersion: Pair | null = null;
   private lastSession = 0;
   private lastLease = BEFORE_ALL_LEASES;
   private lastMember = 0;
@@ -142,7 +142,7 @@ class StateBuilder {
         this.#addKey(line.pair, line.sub, head);
         return;
       case 'old':
-        this.#addOld(line.version, checkSubRevision(line.sub), head);
+        this.#addOldVersion(line.version, checkSubRevision(line.sub), head);
         return;
       case 'session': {
         const { sessions, lastSession } = this;
@@ -179,7 +179,7 @@ class StateBuilder {
   /** Checks the counts, and builds the indexes in slices. */
   *build(work: WorkCounter): Steps<StateContents> {
     const head = this.#requireHead();
-    this.#checkLastOld();
+    this.#checkLastOldVersion();
     const { items, live, deleted, leases, sessions, members, auth, bytes } = this;
     expectCount('keys', live.size, head.keys);
     expectCount('sessions', sessions.size, head.sessions);
@@ -216,7 +216,7 @@ class StateBuilder {
     if (this.live.size > 0 && this.lastKey >= pair.key) throw new Malformed('is out of order');
     if (pair.key === '') throw new Malformed('has an empty key');
     if (pair.modRevision > head.revision) throw new Malformed('is newer than the state');
-    if (this.lastOld !== null) throw new Malformed('is a key after older versions');
+    if (this.lastOldVersion !== null) throw new Malformed('is a key after older versions');
     const { id } = this.items.add(pair, checkSubRevision(sub));
     if (pair.lease !== 0) this.leases.move(pair.key, id, 0, pair.lease);
     this.live.append(pair.key, id);
@@ -224,8 +224,8 @@ class StateBuilder {
     this.lastKey = pair.key;
   }
 
-  #addOld(version: Pair, sub: number, head: StateHead): void {
-    const last = this.lastOld;
+  #addOldVersion(version: Pair, sub: number, head: StateHead): void {
+    const last = this.lastOldVersion;
     const isSameKey = last?.key === version.key;
     if (version.key === '') throw new Malformed('has an empty key');
     if (version.modRevision > head.revision) throw new Malformed('is newer than the state');
@@ -233,12 +233,13 @@ class StateBuilder {
     if (isSameKey && last.modRevision >= version.modRevision) {
       throw new Malformed('is out of order');
     }
+    // A tombstone marks a deletion. It must follow a put, unless a compaction at its revision has removed that put.
     const mayDelete = isSameKey ? !isTombstone(last) : version.modRevision === head.compacted;
     if (isTombstone(version) && !mayDelete) {
       throw new Malformed('deletes a key that was not there');
     }
-    if (!isSameKey) this.#checkLastOld();
-    this.lastOld = version;
+    if (!isSameKey) this.#checkLastOldVersion();
+    this.lastOldVersion = version;
     const id = this.live.get(version.key);
     const live = id === undefined ? id : this.items.get(id);
     if (live === undefined) this.#addToDeletedKey(version, sub);
@@ -255,8 +256,8 @@ class StateBuilder {
   }
 
   /** Checks a key after its last older version. The key must exist now, or end with a deletion. */
-  #checkLastOld(): void {
-    const last = this.lastOld;
+  #checkLastOldVersion(): void {
+    const last = this.lastOldVersion;
     if (last === null || isTombstone(last) || this.live.get(last.key) !== undefined) return;
     throw new Malformed('follows a version of a key that neither exists nor was deleted');
   }

@@ -186,9 +186,7 @@ const parsePair = createPairParser(
   `,"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}(?:,"lease":${COUNT})?(?:,"sub":${COUNT})?}`,
 );
 
-/**
- * This is a fast path for a pair with an ASCII key, and a lease id from 0 to 2^53 - 1. Returns null for any other line.
- */
+/** A fast path for a pair with an ASCII key, and a lease id from 0 to 2^53 - 1. Returns null for any other line. */
 function parsePlainKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | null {
   const found = parsePair(text);
   if (found === null) return null;
@@ -198,6 +196,7 @@ function parsePlainKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | 
   const version = parseCount(after[3]);
   const lease = parseCount(after[4]);
   const sub = parseCount(after[5]);
+  // `parseCount` returns -1 for a number above 2^53 - 1. The general parser handles that case.
   if (createRevision < 0 || modRevision < 0 || version < 0 || lease < 0 || sub < 0) return null;
   const pair = { key, value, createRevision, modRevision, version, lease };
   return { kind: 'key', pair, sub };
@@ -266,6 +265,7 @@ function decodeAnswer([first, counts, branches]: readonly unknown[]): Answer {
   const revision = asCount(first, 'revision');
   if (counts === undefined) return revision;
   if (!Array.isArray(counts) && branches === undefined) {
+    // A single number in place of the two lists is the `value`, such as the id of a granted lease.
     return { revision, value: asInt64(counts, 'value') };
   }
   if (!Array.isArray(counts) || !Array.isArray(branches)) {

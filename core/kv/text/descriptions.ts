@@ -40,10 +40,7 @@ export function describeKeys({ key, end }: KeyRange): string {
     : `the keys from ${readableKey(key)} to before ${readableKey(end)}`;
 }
 
-/**
- * Describes a range for the audit log. Any caller can cause refusals, so their keys are truncated to keep the log
- * small.
- */
+/** Describes a range for the audit log. Anyone can cause refusals, so their keys are truncated to keep the log small. */
 export function describeForAudit({ key, end }: KeyRange, refused: Refused | null): string {
   const quote = refused === null ? quoteFullKey : quoteKey;
   if (end === null) return quote(key);

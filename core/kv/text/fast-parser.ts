@@ -34,6 +34,7 @@ export function createPairParser(
   return (text) => {
     const found = head.exec(text);
     if (found === null) return null;
+    // Group 1 is the key. Group 2 is a text value. Without group 2, a base64 value begins at `start`.
     const start = found[0].length;
     // A regular expression would take three times as long to find the end of base64 as its decoding takes.
     const end = found[2] === undefined ? text.indexOf('"', start) : start - 1;

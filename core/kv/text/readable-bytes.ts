@@ -61,12 +61,12 @@ export class ReadableBytes {
 
   /** An `=` after a space is escaped, so that the first ` = ` of a line always ends the key. */
   addKey(key: Uint8Array): void {
-    if (key.includes(SPACE) || !this.#addByTable(key)) this.#addEscaped(key, true);
+    if (key.includes(SPACE) || !this.#tryAddByTable(key)) this.#addEscaped(key, true);
   }
 
   addValue(value: Uint8Array): void {
     const hasOuterSpace = value[0] === SPACE || value[value.length - 1] === SPACE;
-    if (hasOuterSpace || !this.#addByTable(value)) this.#addEscaped(value, false);
+    if (hasOuterSpace || !this.#tryAddByTable(value)) this.#addEscaped(value, false);
   }
 
   /** Returns what was added, and begins again. The result is valid until the next addition. */
@@ -80,7 +80,7 @@ export class ReadableBytes {
    * This is a fast path for ASCII and for binary data, without a branch for each byte. Returns false, and adds nothing,
    * for other text.
    */
-  #addByTable(source: Uint8Array): boolean {
+  #tryAddByTable(source: Uint8Array): boolean {
     this.#reserve(source.length * ESCAPE_BYTES);
     const [words, escaped, lengths] = [this.#words, ESCAPED, ESCAPED_LENGTHS];
     let length = this.#length;
@@ -88,6 +88,7 @@ export class ReadableBytes {
     for (let at = 0, end = source.length; at < end; at++) {
       const byte = source[at] as number;
       allBits |= byte;
+      // This always copies four bytes. The next copy overwrites the unused ones.
       words.setInt32(length, escaped.getInt32(byte * ESCAPE_BYTES, true), true);
       length += lengths[byte] as number;
     }
@@ -101,6 +102,7 @@ export class ReadableBytes {
     const bytes = this.#bytes;
     const last = source.length - 1;
     let length = this.#length;
+    // Whether the source is valid UTF-8. It is null until the first byte beyond ASCII.
     let isText: boolean | null = null;
     /** The bytes before this position belong to a character that is escaped. */
     let hiddenEnd = 0;
@@ -134,10 +136,7 @@ export class ReadableBytes {
   }
 }
 
-/**
- * Returns whether the bytes from `from` on are valid UTF-8 (Unicode standard, table 3-7). Unlike a decoder, it copies
- * nothing.
- */
+/** Returns whether the bytes from `from` on are valid UTF-8 (Unicode standard, table 3-7). It copies nothing. */
 function isUtf8(bytes: Uint8Array, from: number): boolean {
   for (let at = from; at < bytes.length; at++) {
     const first = bytes[at] as number;

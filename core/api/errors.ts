@@ -100,7 +100,7 @@ export const ERRORS = {
   'session-expired': refused('failedPrecondition'),
   'session-full': refused('resourceExhausted', 'too many requests'),
   'answer-forgotten': refused('unknown'),
-  /** The user lacks the right for a write whose number was used before. */
+  /** The user lacks the right for a write whose sequence number was used before. */
   'answer-withheld': refused('unknown'),
 
   // Keys and leases.

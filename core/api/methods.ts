@@ -156,6 +156,7 @@ interface Step {
 function routeTxn(txn: Branches): Route {
   let route: Route | null = null;
   const pending = [txn];
+  // The loop also visits the nested transactions that it appends.
   for (const { success = [], failure = [] } of pending) {
     for (const { requestRange, requestTxn } of [...success, ...failure]) {
       if (requestTxn !== undefined) pending.push(requestTxn);

@@ -42,7 +42,7 @@ interface Step {
   readonly response: Response;
 }
 
-/** Keys as byte strings, with etcd's meaning of `rangeEnd`. */
+/** A range of keys. As in etcd, an empty `rangeEnd` means only `key`, and `\0` means all keys from `key` on. */
 interface Keys {
   readonly key: string;
   readonly rangeEnd: string;
@@ -71,21 +71,21 @@ function removePairs({
 }
 
 /**
- * Returns the complete encoded response. `outline` is the response without pairs. Returns null if it also lacks the
- * results of the transaction's operations. With `serializable`, any node that has the revision may answer the reads.
- * Throws a `MalformedMessage`.
+ * Adds the omitted pairs to `partialResponse`, and encodes it. Returns null if the results of a transaction's
+ * operations are missing too. With `serializable`, any node that has the revision may answer. Throws a
+ * `MalformedMessage`.
  */
 export function* withPairs(
   name: PairsMethod,
   request: Uint8Array,
-  outline: Uint8Array,
+  partialResponse: Uint8Array,
   serializable: boolean,
 ): Reads<Uint8Array | null> {
   const method = METHODS[name];
   const [requestField, responseField] = OPERATIONS[name];
   const message = decodeViews<{ header?: { revision: number } | undefined }>(
     method.response,
-    outline,
+    partialResponse,
   );
   const steps = flattenSteps({
     request: { [requestField]: decode<unknown>(method.request, request) },
@@ -175,7 +175,7 @@ class History {
       .filter((each): each is Keys => each !== null && overlap(each, keys))
       .sort((left, right) => (left.key < right.key ? 1 : -1));
     if (earlier.length === 0) return kvs;
-    // The pairs are in order too. So a change that ends before one pair is not compared with the following ones.
+    // The pairs ascend, and `earlier` has its lowest key last. So a change that ends before a pair can be dropped.
     return kvs.filter((pair) => {
       const key = copies.read(pair.key, 0, pair.key.length);
       for (
@@ -228,6 +228,8 @@ function selectPairs(pairs: readonly Pair[], range: RangeRequest): RangeResult {
   const limit = range.limit > 0 ? range.limit : Infinity;
   const hasFilters =
     minModRevision || range.maxModRevision || minCreateRevision || range.maxCreateRevision;
+  // Like etcd: without a sort order or a filter, only the first `limit` + 1 pairs are sorted. A maximum of 0 is no
+  // filter.
   const candidates =
     sortOrder === SortOrder.NONE && !hasFilters ? pairs.slice(0, limit + 1) : pairs;
   const found = candidates.filter(

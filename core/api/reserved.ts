@@ -10,10 +10,8 @@ export const RECORDS_PREFIX = '\xff\xff\xff\xffrelevo/';
 
 /** The leases of proxies have ids from this on, so that they can be left out of lists. etcd itself chooses larger ids. */
 export const FIRST_LEASE = 0xe1e70 * 2 ** 32;
-/** The number of reserved lease ids. */
-export const LEASES = 2 ** 32;
+export const RESERVED_LEASE_COUNT = 2 ** 32;
 
-/** Whether the lease belongs to a proxy. */
 export function isReservedLease(id: Int64): boolean {
-  return id >= FIRST_LEASE && id < FIRST_LEASE + LEASES;
+  return id >= FIRST_LEASE && id < FIRST_LEASE + RESERVED_LEASE_COUNT;
 }

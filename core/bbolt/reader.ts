@@ -39,11 +39,12 @@ export interface StoredEntry {
   readonly isBucket: boolean;
 }
 
+const META_PAGES = 2;
 const PAGE_BYTES_MIN = 512;
 const PAGE_BYTES_MAX = 1024 * 1024;
 /** Each branch has at least two children, so no real tree is that deep. */
 const DEPTH_MAX = 64;
-/** bbolt allows no longer key. */
+/** The limit of bbolt itself. */
 const KEY_BYTES_MAX = 32_768;
 /** It bounds the memory for one entry. */
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
@@ -87,6 +88,7 @@ export class DatabaseReader {
 
   *#bucketEntries({ key, value, offset }: StoredEntry): Generator<StoredEntry, void> {
     const root = readUint64(viewOf(value), 0);
+    // Root page 0 means an inline bucket: its only leaf is in the value, after the bucket's header.
     const inline = offset + key.length + BUCKET_BYTES;
     const node =
       root === 0 ? new Node(this.#file, inline, value.length - BUCKET_BYTES) : this.#node(root);
@@ -98,14 +100,15 @@ export class DatabaseReader {
       yield* node.entries();
       return;
     }
-    if (node.type !== PageType.branch) throw node.damaged('is neither a branch nor a leaf');
-    if (depth === DEPTH_MAX) throw node.damaged(`is below ${DEPTH_MAX} other branches`);
+    if (node.type !== PageType.branch) throw node.damageError('is neither a branch nor a leaf');
+    if (depth === DEPTH_MAX) throw node.damageError(`is below ${DEPTH_MAX} other branches`);
     for (const child of node.children()) yield* this.#entries(this.#node(child), depth + 1);
   }
 
   #node(id: number): Node {
     const { pages, pageBytes } = this.#meta;
-    if (id < 2 || id >= pages) throw new DatabaseDamaged(`it has no page ${id} for a tree`);
+    if (id < META_PAGES || id >= pages)
+      throw new DatabaseDamaged(`it has no page ${id} for a tree`);
     const header = viewOf(this.#file.read(id * pageBytes, HEADER_BYTES));
     if (readUint64(header, Header.id) !== id)
       throw new DatabaseDamaged(`page ${id} has another id`);
@@ -146,7 +149,7 @@ class Node {
 
   *children(): Generator<number, void> {
     const elements = this.#elements;
-    if (elements.byteLength === 0) throw this.damaged('has no children');
+    if (elements.byteLength === 0) throw this.damageError('has no children');
     for (let at = 0; at < elements.byteLength; at += ELEMENT_BYTES) {
       yield readUint64(elements, at + Branch.child);
     }
@@ -159,9 +162,9 @@ class Node {
       const start = HEADER_BYTES + at + elements.getUint32(at + Leaf.keyDistance, true);
       const keyBytes = elements.getUint32(at + Leaf.keyBytes, true);
       const valueBytes = elements.getUint32(at + Leaf.valueBytes, true);
-      if (start < end) throw this.damaged('has entries that overlap');
+      if (start < end) throw this.damageError('has entries that overlap');
       if (keyBytes === 0 || keyBytes > KEY_BYTES_MAX || valueBytes > VALUE_BYTES_MAX) {
-        throw this.damaged(`has a key of ${keyBytes} bytes with a value of ${valueBytes}`);
+        throw this.damageError(`has a key of ${keyBytes} bytes with a value of ${valueBytes}`);
       }
       end = start + keyBytes + valueBytes;
       const bytes = this.#bytes(start, end - start);
@@ -174,13 +177,13 @@ class Node {
     }
   }
 
-  damaged(problem: string): DatabaseDamaged {
+  damageError(problem: string): DatabaseDamaged {
     return new DatabaseDamaged(`the page at byte ${this.#offset} ${problem}`);
   }
 
   #bytes(start: number, length: number): Uint8Array {
     const end = start + length;
-    if (end > this.#size) throw this.damaged('is too short for its entries');
+    if (end > this.#size) throw this.damageError('is too short for its entries');
     if (end <= this.#beginning.length) return this.#beginning.subarray(start, end);
     return this.#file.read(this.#offset + start, length);
   }
@@ -193,10 +196,7 @@ interface MetaPage {
   readonly transaction: bigint;
 }
 
-/**
- * Reads and verifies a meta page. If it is damaged, bbolt uses the other one. This reader throws, because that would
- * silently lose the last writes.
- */
+/** Throws if the meta page is damaged. bbolt would use the other one, which may silently lose the last writes. */
 function readMeta(file: FileBytes, offset: number): MetaPage {
   if (offset + Meta.end > file.size) throw new DatabaseDamaged('it ends within its first pages');
   const page = file.read(offset, Meta.end);

@@ -57,6 +57,7 @@ export class IdMap<Value> {
     // Entries after the gap that belong before it move into it. Otherwise `get` would no longer find them.
     for (let at = (gap + 1) & mask; ids[at] !== FREE; at = (at + 1) & mask) {
       const other = ids[at] ?? FREE;
+      // An entry stays if its search begins after the gap. The mask makes the distances wrap around.
       if (((at - this.#hash(other)) & mask) < ((at - gap) & mask)) continue;
       ids[gap] = other;
       values[gap] = values[at];
@@ -105,10 +106,7 @@ export class IdMap<Value> {
     return at;
   }
 
-  /**
-   * Returns the slot where the search for an id begins. It uses the upper bits of the product, because they are mixed
-   * best.
-   */
+  /** Returns the slot where the search for an id begins: the upper bits of the product, which are mixed best. */
   #hash(id: number): number {
     return Math.imul(id, SPREAD) >>> (32 - this.#bits);
   }

@@ -8,7 +8,7 @@ const DROPPED = { text: 'a firewall drops it', isMistake: true };
 function linesOf(causeAt: (second: number) => typeof DOWN, seconds: number): string[] {
   const outage = new Outage(0);
   return Array.from({ length: seconds }, (_, second) => {
-    const level = outage.found(causeAt(second), second * 1_000);
+    const level = outage.recordProbe(causeAt(second), second * 1_000);
     return level === null ? [] : [`${second} ${level}`];
   }).flat();
 }
@@ -29,21 +29,21 @@ test('causes that take turns are logged once each', () => {
 test('failures from before the port opened are no cause', () => {
   const outage = new Outage(0);
   const failure = (count: number) => ({ message: 'no TLS', isRejection: false, count });
-  outage.found(DOWN, 0);
-  expect([7, 7, 8].map((count) => outage.portIsOpen(failure(count), 1))).toEqual([
+  outage.recordProbe(DOWN, 0);
+  expect([7, 7, 8].map((count) => outage.recordOpenPort(failure(count), 1))).toEqual([
     null,
     null,
     null,
   ]);
   expect([outage.cause, outage.hasWarned]).toEqual([null, false]);
-  expect(outage.portIsOpen(failure(9), 2)).toBe('warn');
+  expect(outage.recordOpenPort(failure(9), 2)).toBe('warn');
   expect(outage.cause?.text).toBe('no TLS');
 });
 
 test('a rejection is the cause at once; the dialler has logged it, so it is only repeated', () => {
   const outage = new Outage(0);
   const rejection = { message: 'another cluster', isRejection: true, count: 1 };
-  expect(outage.portIsOpen(rejection, 0)).toBeNull();
+  expect(outage.recordOpenPort(rejection, 0)).toBeNull();
   expect([outage.cause?.text, outage.hasWarned]).toEqual(['another cluster', true]);
-  expect(outage.portIsOpen(rejection, 600_000)).toBe('warn');
+  expect(outage.recordOpenPort(rejection, 600_000)).toBe('warn');
 });

@@ -43,7 +43,7 @@ export class Outage {
   }
 
   /** Records a cause that a probe of the port has found. Returns the level at which to log it, or null if no line is due. */
-  found(cause: Cause, now: number): 'info' | 'warn' | null {
+  recordProbe(cause: Cause, now: number): 'info' | 'warn' | null {
     this.#failuresAtOpening = null;
     return this.#recordCause(cause, now);
   }
@@ -52,13 +52,14 @@ export class Outage {
    * Records that the port is open, so the cause is the error of the last attempt to connect. The port may have opened
    * during that attempt, so only the second failure from now on counts. Returns the level at which to log, or null.
    */
-  portIsOpen(failure: DialFailure | null, now: number): 'info' | 'warn' | null {
+  recordOpenPort(failure: DialFailure | null, now: number): 'info' | 'warn' | null {
     const count = failure?.count ?? 0;
     this.#failuresAtOpening = Math.min(this.#failuresAtOpening ?? count, count);
     if (failure === null || (!failure.isRejection && count < this.#failuresAtOpening + 2)) {
       this.#cause = null;
       return null;
     }
+    // A new rejection was already logged when it arrived.
     const isLogged = failure.isRejection && !this.#logged.has(failure.message);
     const level = this.#recordCause({ text: failure.message, isMistake: true }, now);
     return isLogged ? null : level;

@@ -45,10 +45,7 @@ export class RequestLog<Report> {
  */
 export const SECRET_SESSIONS_FROM = 2 ** 52;
 
-/**
- * Formats a request id as `session:sequence`, with only the last digits of a secret session. Returns undefined if the
- * request has no id.
- */
+/** Formats `session:sequence`, with only the last digits of a secret session. 0 means that the request has no id. */
 export function loggedRequestId(session: number, sequence: number): string | undefined {
   if (session === 0 || sequence === 0) return undefined;
   const printable = session < SECRET_SESSIONS_FROM ? session : `...${String(session).slice(-4)}`;

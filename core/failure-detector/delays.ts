@@ -1,7 +1,7 @@
 /**
  * Measures how late the messages of a peer have been recently, and computes the margin from it: how late a message may
- * be before `detector.ts` suspects the peer. Like TCP's retransmission timer (RFC 6298), it adds a term for a moving
- * average to the round trip. Pauses of processes are rare and long, so it also remembers the longest delay.
+ * be before `detector.ts` suspects the peer. Like TCP's retransmission timer (RFC 6298), it adds an amount for the average
+ * delay to the round trip. Pauses of processes are rare and long, so it also remembers the longest delay.
  */
 import type { DetectorRules } from './rules.js';
 
@@ -13,7 +13,7 @@ export interface Delays {
   roundTripMs: number;
   /** The moving average of the delays. */
   meanMs: number;
-  /** The longest recent delay. It fades from `fadesAt` on. */
+  /** The longest recent delay. It decays from the time `fadesAt` on. */
   peakMs: number;
   fadesAt: number;
   /** How long `peakMs` stays after a wrong suspicion, and after each delay that would have repeated it. */
@@ -66,7 +66,8 @@ export function observe(
   const lateMs = delayMs - excusedMs;
   if (now >= delays.settledAt && rules.isDelay(lateMs)) {
     delays.meanMs += MEAN_WEIGHT * (Math.min(delayMs, MEAN_SAMPLE_MS_MAX) - delays.meanMs);
-    if (lateMs > Math.max(MARGIN_MS_MIN, delays.peakMs / 2)) remember(delays, now);
+    // A delay of over half the peak shows that long pauses still happen.
+    if (lateMs > Math.max(MARGIN_MS_MIN, delays.peakMs / 2)) postponeDecay(delays, now);
     delays.peakMs = Math.max(delays.peakMs, lateMs);
   }
   const forPeak = Math.max(MARGIN_MS_MIN, rules.marginForPeak(delays.peakMs));
@@ -88,23 +89,20 @@ export function observeWrongSuspicion(
   observe(delays, lateMs, 0, now, rules);
 }
 
-/**
- * Ignores the delays of the next moments. After an election or an outage, all waiting messages arrive at once, and the
- * delays that this causes do not last.
- */
+/** Ignores delays for a moment. After an election or an outage, all waiting messages arrive at once, and are late. */
 export function ignoreBurst(delays: Delays, now: number): void {
   delays.settledAt = now + BURST_MS;
 }
 
-function remember(delays: Delays, now: number): void {
+function postponeDecay(delays: Delays, now: number): void {
   if (now > delays.longDelayAt + CALM_MS) delays.memoryMs = 0;
   delays.longDelayAt = now;
   delays.fadesAt = now + delays.memoryMs;
 }
 
 /**
- * Returns the next estimate of a round trip. `lastMs` is 0 at first. It falls at once and rises slowly, so that it follows the
- * network, and not the pauses of processes.
+ * Returns the next estimate of a round trip. `lastMs` is 0 if there is none yet. The estimate falls at once and rises
+ * slowly, so that it follows the network, and not the pauses of processes.
  */
 export function nextRoundTrip(lastMs: number, measuredMs: number): number {
   return lastMs === 0 ? measuredMs : Math.min(measuredMs, ROUND_TRIP_GROWTH_MAX * lastMs + 1);

@@ -36,7 +36,7 @@ export interface Detector extends Delays {
   wrongSuspicions: number;
 }
 
-const CHECKS = 4;
+const CHECKS_PER_MARGIN = 4;
 
 export function newDetector(intervalMs: number): Detector {
   return {
@@ -52,10 +52,7 @@ export function newDetector(intervalMs: number): Detector {
   };
 }
 
-/**
- * Records a message of the peer, and starts watching it. For a heartbeat, `nextInMs` is the time until the next one.
- * For other messages it is null.
- */
+/** Records a message and watches the peer. `nextInMs` is the interval in a heartbeat, or null for other messages. */
 export function recordMessage(
   detector: Detector,
   nextInMs: number | null,
@@ -73,10 +70,10 @@ export function recordMessage(
   detector.lateSince = Math.max(now, detector.expectedAt);
   detector.excusedMs = 0;
   detector.isConfirmed = false;
-  detector.checkAt = detector.lateSince + detector.marginMs / CHECKS;
+  detector.checkAt = detector.lateSince + detector.marginMs / CHECKS_PER_MARGIN;
 }
 
-/** Returns true once, when the peer becomes suspected. It is then no longer watched. */
+/** Runs the check if it is due. If the margin is used up, it suspects the peer, stops watching, and returns true. */
 export function check(detector: Detector, now: number, rules: DetectorRules): boolean {
   const { checkAt } = detector;
   if (checkAt === null || now < checkAt) return false;
@@ -85,7 +82,7 @@ export function check(detector: Detector, now: number, rules: DetectorRules): bo
   const since = detector.lateSince + detector.excusedMs;
   const leftMs = since + marginMs - now;
   if (leftMs >= 1) {
-    detector.checkAt = now + Math.min(leftMs, marginMs / CHECKS);
+    detector.checkAt = now + Math.min(leftMs, marginMs / CHECKS_PER_MARGIN);
     return false;
   }
   detector.checkAt = null;
@@ -121,7 +118,7 @@ export function stopWatching(detector: Detector): void {
   detector.checkAt = null;
 }
 
-/** The process of the suspected peer has ended, so the suspicion was right, however soon another process answers there. */
+/** Ends a suspicion without raising the margin. The peer's process has ended, so the suspicion was right. */
 export function forget(detector: Detector): void {
   detector.suspectedSince = null;
 }

@@ -18,10 +18,10 @@ export class MalformedMessage extends Error {
 export const DEPTH_MAX = 400;
 
 /**
- * Decodes a message.
- * Bytes fields become byte strings, which are copies. Throws only `MalformedMessage`. `partsMax` limits the work and the
- * memory, because two bytes can become an object of several hundred. Each field is one part, also if it is unknown or replaces an
- * earlier one, and so is each number of a packed list. A nested message is four parts.
+ * Decodes a message. Bytes fields are copied into strings with one character for each byte. Throws only
+ * `MalformedMessage`. `partsMax` limits the memory, because two bytes of input can become an object of hundreds of
+ * bytes. Each field that is read counts as one part, and so does each number of a packed list. A nested message counts
+ * as four.
  */
 export function decode<Strings>(
   type: MessageType<Strings>,
@@ -123,7 +123,7 @@ export class MessageReader {
 
   tag(): number {
     const first = this.#bytes[this.at] ?? 0;
-    // Nearly all tags have one byte.
+    // Nearly all tags have one byte. A tag below 8 would have the invalid field number 0.
     if (first >= 8 && first < 0x80) {
       this.at++;
       return first;
@@ -194,13 +194,11 @@ export class MessageReader {
     throw new MalformedMessage(`a field that begins at byte ${this.at} is longer than its message`);
   }
 
-  /**
-   * Reads an unsigned varint. The result is a bigint only above 2^53 - 1. The first seven bytes (49 bits) need no
-   * bigint arithmetic.
-   */
+  /** Reads an unsigned varint. The result is a bigint only above 2^53 - 1. */
   varint(): number | bigint {
     const bytes = this.#bytes;
     let value = 0;
+    // The first seven bytes (49 bits) need no bigint arithmetic.
     for (let scale = 1; scale < 2 ** 49; scale *= 0x80) {
       const byte = bytes[this.at++];
       if (byte === undefined) throw new MalformedMessage('it ends within a number');

@@ -6,9 +6,8 @@ import { copies } from './byte-string.js';
 import type { Encodable, Field, Int64, MessageType } from './schema.js';
 
 /**
- * Encodes a message.
- * Fields are in the order of their numbers, and default values are left out. Small results share a buffer with others, so
- * copy one that you keep for long. Throws a RangeError for a number that is not an integer of 64 bits.
+ * Encodes a message, with its fields in the order of their numbers and without default values. Small results share a
+ * buffer, so copy one that you keep for long. Throws a RangeError for a number that is not an integer of 64 bits.
  */
 export function encode<Views>(
   type: MessageType<unknown, Views>,
@@ -49,6 +48,7 @@ class Writer {
     return message;
   }
 
+  /** Omits zero, false and empty values, except in a list, a oneof or as a nested message, where presence matters. */
   message({ fields }: MessageType, message: object): void {
     for (let at = fields.length - 1; at >= 0; at--) {
       const field = fields[at] as Field;
@@ -71,6 +71,7 @@ class Writer {
     if (this.#start < bytes) this.#grow(bytes);
   }
 
+  /** Writes one field. Its tag is 8 times its number, plus the wire type: 0 for a varint, 2 for data with a length. */
   #field(field: Field, value: unknown): void {
     if (typeof value !== 'object' && typeof value !== 'string') {
       this.#head(field.number * 8, typeof value === 'boolean' ? Number(value) : (value as Int64));

@@ -74,6 +74,7 @@ export function startElection(raft: RunningState, hinted: boolean, transfer: boo
   sendToVoters(raft, { type: 'vote-request', term: raft.term, last: raft.log.last, transfer });
 }
 
+/** A node is `muted` if it has no data although the cluster has. `lost` is set if its disk lost acknowledged entries. */
 function mayCampaign(raft: RunningState): boolean {
   return raft.rules.mayCampaign(
     mayBeNeeded(raft),
@@ -187,7 +188,7 @@ function retrySoon(raft: RunningState): void {
   timers.hintDue = nextHintDue(raft);
 }
 
-/** The connection to the leader is lost, or the leader is suspected. It counts as unreachable, and a pre-vote starts at `due`. */
+/** Marks the leader as unreachable after a hint, and schedules a pre-vote for the time `due`. */
 export function scheduleEarlyPreVote(raft: RunningState, due: number): void {
   const { timers } = raft;
   timers.leaderLost = true;

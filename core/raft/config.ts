@@ -71,9 +71,7 @@ export interface RaftStart {
   /** The membership at the snapshot, or the first membership of the cluster if there is no snapshot. */
   readonly membership: Membership;
   readonly snapshot: SnapshotMeta | null;
-  /**
-   * False for a node with an empty log in an existing cluster. It neither votes nor campaigns until it gets entries.
-   */
+  /** False for a node with an empty log in an existing cluster. It may not vote or campaign until it gets entries. */
   readonly mayCampaign: boolean;
 }
 

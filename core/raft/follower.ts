@@ -71,7 +71,7 @@ function refuseOldLeader(raft: RunningState, to: NodeId, request: LeaderRequest)
   }
 }
 
-/** There is a leader in this term: a candidate gives up, the election timer restarts, and any hint is dropped. */
+/** There is a leader in this term: a candidate gives up, the election timer restarts, and no pre-vote stays due. */
 function followLeader(raft: RunningState, leader: NodeId, term: Term): void {
   const { timers } = raft;
   if (raft.role !== 'follower') {
@@ -135,8 +135,8 @@ function matches({ log, rules }: RunningState, index: LogIndex, term: Term): boo
 }
 
 /**
- * Appends the entries that the log does not have yet. The log is truncated only where an entry has another term.
- * Otherwise a delayed or duplicated request would remove entries that this node has already acknowledged (rule 14).
+ * Appends the entries that the log lacks, and truncates it only where an entry has another term. Otherwise a delayed or
+ * duplicated request would remove acknowledged entries (rule 14 in docs/rules.md).
  */
 function appendNewEntries(raft: RunningState, { previous, entries }: AppendRequest): void {
   const { log, rules } = raft;
@@ -159,7 +159,7 @@ function appendNewEntries(raft: RunningState, { previous, entries }: AppendReque
   if (firstNew < entries.length) append(raft, firstNew === 0 ? entries : entries.slice(firstNew));
 }
 
-/** Truncates the log. If a membership entry is removed, the membership before it applies again (rule 37). */
+/** Truncates the log. If that removes a membership, the previous one applies again (rule 37 in docs/rules.md). */
 function truncateFrom(raft: RunningState, from: LogIndex): void {
   const { log, rules, commitIndex } = raft;
   if (from <= commitIndex) {
@@ -190,6 +190,7 @@ function recordLostEntries(raft: RunningState, confirmed: LogPosition, leader: N
       confirmed: confirmed.index,
     });
   }
+  // `votesAs` returns the more up-to-date position. So the record changes only if `confirmed` is the newest.
   const known = rules.votesAs(log.last, lost);
   if (rules.votesAs(known, confirmed) === confirmed) setLost(raft, confirmed);
 }
@@ -219,9 +220,7 @@ export function acknowledgeDurable(raft: RunningState): void {
   if (match > raft.acknowledgedIndex) acknowledge(raft, leader, match);
 }
 
-/**
- * Refuses a request, and names the newest position where the logs may match. So the leader can skip whole terms (5.3).
- */
+/** Refuses a request, and names the newest position that may match, so the leader can skip whole terms (paper, 5.3). */
 function refuse(
   raft: RunningState,
   to: NodeId,

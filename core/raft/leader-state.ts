@@ -166,7 +166,7 @@ export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta, now: 
   progress.sending = { snapshot, offset: 0, sentAt: now, resent: 0 };
 }
 
-/** Records an acknowledgement. Returns false if it contains nothing new (rule 21). */
+/** Records an acknowledgement. Returns false if it contains nothing new (rule 21 in docs/rules.md). */
 export function acknowledge(progress: Progress, match: LogIndex, now: number): boolean {
   if (match === progress.matchIndex) return false;
   progress.matchIndex = match;

@@ -193,7 +193,7 @@ export function onLeaderMessage(
   }
 }
 
-/** A follower cannot have verified more entries than the leader has. */
+/** Reports an acknowledgement beyond the end of the leader's log, and returns false for it. */
 function checkMatchIndex(raft: RunningState, peer: Progress, matchIndex: LogIndex): boolean {
   if (matchIndex <= raft.log.lastIndex) return true;
   explain(

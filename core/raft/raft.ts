@@ -47,6 +47,7 @@ export class Raft {
 
   /** `start` is the result of recovery, or of `dump()`. Throws a RangeError if it or `config` contradicts itself. */
   constructor(config: RaftConfig, start: RaftStart | RaftState) {
+    // Only a dumped state has an outbox.
     this.state = loadState(config, 'outbox' in start ? start : initialState(config, start));
   }
 
@@ -169,9 +170,7 @@ export class Raft {
     return this.state.vote.lost ?? null;
   }
 
-  /**
-   * The nodes that granted a vote or a pre-vote in the current election, including this node. Null without an election.
-   */
+  /** The nodes whose vote or pre-vote this node has counted in the current election. Null without an election. */
   get election(): readonly NodeId[] | null {
     return this.state.election?.granted ?? null;
   }

@@ -36,7 +36,7 @@ export function onLeaderRead(raft: RunningState, read: PendingRead): void {
   startRound(raft, reads);
 }
 
-/** Rule 28: before the first commit of its term, a leader may not know that older entries are committed. */
+/** Before its first commit, a leader may not know that older entries are committed (rule 28 in docs/rules.md). */
 function mayAnswer(raft: RunningState): boolean {
   return raft.rules.mayAnswerReads(raft.log.termAt(raft.commitIndex), raft.term);
 }
@@ -104,6 +104,7 @@ export function answerConfirmedReads(raft: RunningState): void {
  * and none of them had given one.
  */
 function isConfirmed(raft: RunningState, read: PendingRead, confirmed: readonly NodeId[]): boolean {
+  // This is always false in production. A test or a lesson replaces the rule, to show the stale reads that follow.
   if (raft.rules.trustsClock(raft.leadership?.peers ?? [], raft.now)) return true;
   let count = confirmed.length;
   if (isVoter(raft.log.membership, raft.id)) count += 1;
@@ -149,7 +150,7 @@ export function requestReadIndex(raft: RunningState, read: number): void {
   if (readIndexRequests.open.length === 0) sendReadIndexRequest(raft);
 }
 
-/** Every ReadIndex request has its own id, even if it repeats an earlier one (rule 29). */
+/** Every ReadIndex request has its own id, even if it repeats an earlier one (rule 29 in docs/rules.md). */
 function sendReadIndexRequest(raft: RunningState): void {
   const { readIndexRequests, leader, term } = raft;
   if (leader === null) return;

@@ -51,7 +51,7 @@ export function replicate(raft: RunningState, peer: Progress): void {
 
 /**
  * Sends the entries from `nextIndex` on, and returns their last index. If they were compacted, it starts a snapshot
- * transfer and returns null (rule 22).
+ * transfer and returns null (rule 22 in docs/rules.md).
  */
 function sendBatch(raft: RunningState, peer: Progress): LogIndex | null {
   const { log, commitIndex } = raft;
@@ -146,11 +146,10 @@ export function onAcknowledged(
   if (moved) askTransferee(raft, peer);
 }
 
-/**
- * Repairs lost messages: a heartbeat reply shows that a probe, a batch, a chunk, or the reply to one of them was lost.
- */
+/** Handles a heartbeat reply. The follower is reachable, so an overdue probe, batch or chunk is sent again. */
 export function onHeartbeatMatch(raft: RunningState, peer: Progress, matchIndex: LogIndex): void {
   const { heartbeatMs } = raft.config;
+  // The failure detector's margin lengthens the timeouts below, because a reply may only be late.
   const before = raft.now - marginMs(raft);
   if (matchIndex > peer.matchIndex) onAcknowledged(raft, peer, matchIndex, false);
   if (peer.state === 'snapshot') {

@@ -26,7 +26,7 @@ export function isInstalling({ incomingSnapshot }: RunningState): boolean {
  */
 export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: Chunk): void {
   if (isInstalling(raft)) return;
-  if (isKnown(raft, snapshot)) {
+  if (commitIfKnown(raft, snapshot)) {
     raft.incomingSnapshot = null;
     if (raft.log.durableIndex >= snapshot.index) reply(raft, snapshot, snapshot.size, true);
     return;
@@ -43,10 +43,10 @@ export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: 
 }
 
 /**
- * True if this node already has everything in the snapshot: it is committed (rule 35), or the log has an entry of the
- * same index and term. Then the entries up to there are the same, and are committed (paper, figure 13, step 6).
+ * Returns true if this node already has everything in the snapshot: it is committed (rule 35 in docs/rules.md), or the
+ * log has its last entry. In the second case, this also commits the log up to that entry (paper, figure 13, step 6).
  */
-function isKnown(raft: RunningState, { index, term }: SnapshotMeta): boolean {
+function commitIfKnown(raft: RunningState, { index, term }: SnapshotMeta): boolean {
   if (raft.rules.isOldSnapshot(index, raft.commitIndex)) return true;
   if (!raft.rules.holdsSnapshot(raft.log.termAt(index), term)) return false;
   if (raft.verifiedIndex < index) raft.verifiedIndex = index;
@@ -88,7 +88,7 @@ export function onSnapshotStored(raft: RunningState, index: LogIndex, offset: nu
   reply(raft, incomingSnapshot.snapshot, offset, false);
 }
 
-/** The snapshot replaces the whole log, including entries after it that conflict (rule 34). */
+/** The snapshot replaces the whole log, including entries after it that conflict (rule 34 in docs/rules.md). */
 export function onSnapshotInstalled(raft: RunningState, snapshot: SnapshotMeta): void {
   const { index, term } = snapshot;
   if (index <= raft.commitIndex) {

@@ -34,7 +34,7 @@ import {
   isWatching,
   noteRequest,
   ignoreBurst,
-  suspectsLeader,
+  checkLeader,
   watchLeader,
 } from './suspicion.js';
 import { beginTransfer } from './leadership-transfer.js';
@@ -162,11 +162,12 @@ function tick(raft: RunningState): void {
     tickLeader(raft, raft.leadership);
     return;
   }
-  if (suspectsLeader(raft)) {
+  if (checkLeader(raft)) {
     resetElectionTimer(raft);
     // No random pause: unlike broken connections, suspicions do not begin at the same moment on all nodes.
     scheduleEarlyPreVote(raft, raft.now);
   }
+  // A hint is a sign that the leader has failed. It starts a pre-vote before the election timer expires.
   tickHint(raft);
   if (raft.now >= raft.timers.electionDue && !isWatching(raft)) {
     if (raft.detector !== null) raft.detector.timeouts += 1;
@@ -180,9 +181,7 @@ function onVoteDurable(raft: RunningState, vote: Vote): void {
   onVoteRecordDurable(raft);
 }
 
-/**
- * A report about entries that were truncated since then is ignored: the log has another term at its index (rule 23).
- */
+/** Ignores a report about entries that were truncated since their write began (rule 23 in docs/rules.md). */
 function onLogDurable(raft: RunningState, { index, term }: LogPosition): void {
   const { log, rules } = raft;
   if (index > log.lastIndex || !rules.isStillThere(log.termAt(index), term)) return;
@@ -235,7 +234,7 @@ function onMessage(raft: RunningState, from: NodeId, message: Message): void {
   }
 }
 
-/** The leader transfers leadership to this node: no pre-vote, and stickiness does not apply (dissertation, 3.10). */
+/** The leader transfers leadership to this node, which campaigns without a pre-vote (dissertation, 3.10). */
 function onTimeoutNow(raft: RunningState, from: NodeId, term: Term): void {
   if (term < raft.term) return;
   if (term > raft.term) becomeFollower(raft, term, from);
@@ -243,7 +242,7 @@ function onTimeoutNow(raft: RunningState, from: NodeId, term: Term): void {
   startElection(raft, false, true);
 }
 
-/** A reply with a higher term makes this node a follower. A reply with a lower term is too late (rules 8, 21). */
+/** A reply with a higher term makes this node a follower. A lower term is stale (rules 8 and 21 in docs/rules.md). */
 function onReply(raft: RunningState, from: NodeId, message: Message): void {
   const { leadership, term, rules } = raft;
   if (message.term > term) {

@@ -56,8 +56,8 @@ export function confirmSuspicion({ detector, now }: RunningState): void {
   if (detector !== null) detection.confirmSuspicion(detector, now);
 }
 
-/** Returns true once, when the leader becomes suspected. */
-export function suspectsLeader(raft: RunningState): boolean {
+/** Runs the detector's check. Returns true only in the call in which the leader becomes suspected. */
+export function checkLeader(raft: RunningState): boolean {
   const { detector, now, config } = raft;
   if (detector === null || !detection.check(detector, now, config.detectorRules)) return false;
   detector.suspect = raft.leader;
@@ -84,7 +84,7 @@ export function observeOwnPause(raft: RunningState, { heartbeatDue, peers }: Lea
   // A new leader has measured nothing yet, and keeps what it knew as a follower.
   detector.roundTripMs =
     Math.max(0, ...peers.map(({ roundTripMs }) => roundTripMs)) || detector.roundTripMs;
-  // The followers have learnt from such a pause. This node may be one of them next time.
+  // After such a pause, the followers raise their margins. This node does too, because it may follow later.
   if (lateMs > detector.marginMs)
     detection.observeWrongSuspicion(detector, lateMs, now, config.detectorRules);
   else detection.observe(detector, lateMs, 0, now, config.detectorRules);

@@ -15,11 +15,10 @@ import { term as toTerm, type LogPosition, type MessageOf, type NodeId } from '.
 import { describeLogs, formatNode } from './decision-text.js';
 import { phrase, type Phrase } from '../events/phrase.js';
 
-/**
- * If the last message of the leader is not older than this number of heartbeats, the node helps nobody to replace it.
- */
+/** For this many heartbeats after the leader's last message, a node helps nobody to replace the leader. */
 const STICKY_HEARTBEATS = 10;
 
+/** Why a `muted` node does not vote: it has no data, so its disk may have been replaced, with its earlier votes. */
 const WAITS_FOR_DATA = phrase('waits-for-data');
 
 /** Handles RequestVote: enters the candidate's term if that is newer, and then grants or refuses the vote. */
@@ -70,8 +69,8 @@ function checkVote(
 }
 
 /**
- * Grants the vote. `send` holds the reply back until the vote is on disk, so that a restart can't undo it (rule 2). A
- * repeated request gets the same answer, because the first reply may have been lost (rule 4).
+ * Grants the vote. `send` holds the reply back until the vote is on disk, so that a restart can't undo it. A repeated
+ * request gets the same answer, because the first reply may have been lost (rules 2 and 4 in docs/rules.md).
  */
 function grantVote(raft: RunningState, candidate: NodeId, reason: Phrase): void {
   const { term, vote } = raft;
@@ -117,7 +116,7 @@ export function onPreVoteRequest(
   send(raft, from, { type: 'pre-vote-reply', term: raft.term, granted, proposedTerm });
 }
 
-/** Returns the reason for a refusal, or null. A pre-vote never changes the term or the vote (rule 9). */
+/** Returns the reason for a refusal, or null. A pre-vote never changes the term or the vote (rule 9 in docs/rules.md). */
 function checkPreVote(
   raft: RunningState,
   from: NodeId,
@@ -134,6 +133,7 @@ function checkPreVote(
  */
 function yieldToCandidate(raft: RunningState, to: NodeId): void {
   const { timers } = raft;
+  // `hintDue` is the time of this node's own early pre-vote, after a sign that the leader has failed.
   if (timers.hintDue === null) return;
   timers.hintDue = Math.max(timers.hintDue, nextHintDue(raft));
   if (raft.role !== 'pre-candidate' || raft.id < to) return;

@@ -11,10 +11,7 @@ export const STATE_EVERY_MS = 100;
 
 export type { ErrorCode };
 
-/**
- * The enums of session.proto, which describes each value. Pure code can't import the generated ones, because they need
- * a package.
- */
+/** The enums of session.proto, which describes each value. The generated ones need a package, so they are not pure. */
 export const RequestKind = {
   write: 1,
   read: 2,
@@ -75,13 +72,15 @@ export interface Request {
   method: number;
   session: number;
   sequence: number;
+  /** The lowest sequence number of a write whose answer the client still needs. */
   lowestAwaited: number;
   timeoutMs: number;
   minRevision: number;
   payload: Uint8Array;
+  /** Flow control: how many messages may come until a `grant` allows more. 0 opens a call without a limit. */
   credit: number;
   caller?: Caller | undefined;
-  /** Only the codec sets this, in its own copy of a request. */
+  /** The caller is that of the previous request. Only the codec sets this, in its own copy. */
   sameCaller?: boolean | undefined;
   /** The `position` of the last message that the client got, or undefined if it got none. */
   position?: Uint8Array | undefined;
@@ -110,11 +109,13 @@ export interface Reply {
   linearizable: boolean;
   more: boolean;
   leader: number;
+  /** How many messages of the call came before this reply. For a watch it is at most 1. */
   number: number;
+  /** A resume token: with it, any node can continue the call after this message. */
   position: Uint8Array;
-  /** Only the codec sets this, in its own copy of a reply. */
+  /** `payload` and `position` are those of the previous reply. Only the codec sets this, in its own copy. */
   sameData?: boolean | undefined;
-  /** The request was carried out, but pairs that it has read are missing in `payload` (core/api/omitted-pairs.ts). */
+  /** The request succeeded, but `payload` omits the key-value pairs that it read (core/api/omitted-pairs.ts). */
   readGone?: boolean | undefined;
 }
 
@@ -154,7 +155,7 @@ export interface NodeState {
   stateDifference?: string | undefined;
   /** Present while the node cannot connect to some of its peers. The process adds it, not the replica. */
   connectionProblems?: ConnectionProblems | undefined;
-  /** The first epoch of its data, or 0 if it has none yet. */
+  /** Identifies the history of the data, to tell a wiped cluster from the earlier one. It is 0 until it is known. */
   origin?: number | undefined;
   /** How long an election may take. */
   electionTimeoutMs?: number | undefined;
@@ -173,7 +174,7 @@ export interface LeaderTimeout {
   wrongSuspicions: number;
 }
 
-/** Why a process cannot connect to nodes (session.proto). */
+/** Why a process cannot connect to nodes. `isMistake` is true for a misconfiguration. */
 export interface ConnectionProblems {
   problems: { node: number; text: string; isMistake: boolean }[];
 }
@@ -193,7 +194,6 @@ export interface Welcome {
 
 export const NO_BYTES = new Uint8Array(0);
 
-/** Whether a request gets its own reply. */
 export function awaitsReply(kind: RequestKind): boolean {
   return kind !== RequestKind.grant && kind !== RequestKind.cancel;
 }

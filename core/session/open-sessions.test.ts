@@ -27,11 +27,11 @@ class Client extends SessionOwner {
   }
 
   admits(asked: Request, now = 0): boolean {
-    return this.sessionsOfAll.refusal(this, asked, MAX, now) === null;
+    return this.sessionsOfAll.trackRequest(this, asked, MAX, now) === null;
   }
 
   answered(id: number, session: number): void {
-    this.sessionsOfAll.answered(this, opened(id, session));
+    this.sessionsOfAll.trackReply(this, opened(id, session));
   }
 }
 
@@ -41,7 +41,7 @@ test('counts what is open or being opened, and lets none in beyond the limit', (
   client.answered(1, 71);
   expect(client.admits(open(4))).toBe(false);
   // It could not be opened.
-  client.sessionsOfAll.answered(client, emptyReply(2, Outcome.notDone));
+  client.sessionsOfAll.trackReply(client, emptyReply(2, Outcome.notDone));
   expect(client.admits(open(5))).toBe(true);
   expect(client.admits(request(RequestKind.closeSession, 6, 71))).toBe(true);
   expect(client.admits(open(7))).toBe(true);
@@ -72,7 +72,7 @@ test('a client that connects again and again still has what it left open', () =>
   const most = MAX * CONNECTIONS_OF_ADDRESS;
   const admitted = connections(most + 10, '10.0.0.1').filter(Boolean);
   expect(admitted).toHaveLength(most);
-  const refusal = all.refusal(new SessionOwner('10.0.0.1'), open(1), MAX, 0);
+  const refusal = all.trackRequest(new SessionOwner('10.0.0.1'), open(1), MAX, 0);
   expect(refusal).toMatch(
     /clients at 10.0.0.1 have 200 sessions open.*their share of MAX_SESSIONS/,
   );

@@ -5,6 +5,7 @@
  */
 import { RequestKind, type Reply, type Request } from './frames.js';
 
+const NO_SESSION = 0;
 const IDLE_MS_MAX = 300_000;
 /** The time of a session's last use is updated at most this often, because each update reorders the sessions. */
 const TOUCH_INTERVAL_MS = 1_000;
@@ -13,12 +14,8 @@ export const CONNECTIONS_OF_ADDRESS = 100;
 
 /** A connection of a client. */
 export class SessionOwner {
-  /** The number of its sessions. */
   sessions = 0;
-  /**
-   * Maps the id of each request that is opening a session to a negative placeholder, which stands for the session until
-   * its id is known.
-   */
+  /** A session that is being opened has a negative placeholder as its id. This maps request ids to placeholders. */
   readonly opening = new Map<number, number>();
 
   constructor(readonly address: string) {}
@@ -40,10 +37,10 @@ export class OpenSessions {
    * Tracks the session that a request opens, uses or closes. `max` is the limit for one connection. Returns the reason
    * to refuse the request if it would open one session too many, and otherwise null.
    */
-  refusal(owner: SessionOwner, request: Request, max: number, now: number): string | null {
+  trackRequest(owner: SessionOwner, request: Request, max: number, now: number): string | null {
     const { kind, id, session } = request;
     if (kind === RequestKind.openSession) return this.#open(owner, id, max, now);
-    const sessions = session === 0 ? undefined : this.#byAddress.get(owner.address);
+    const sessions = session === NO_SESSION ? undefined : this.#byAddress.get(owner.address);
     const found = sessions?.get(session);
     if (sessions === undefined || found === undefined) return null;
     if (kind === RequestKind.closeSession) remove(sessions, session);
@@ -55,7 +52,7 @@ export class OpenSessions {
   }
 
   /** Replaces the placeholder with the id of the new session, or frees it if the request has failed. */
-  answered({ address, opening }: SessionOwner, { id, session }: Reply): void {
+  trackReply({ address, opening }: SessionOwner, { id, session }: Reply): void {
     const key = opening.get(id);
     if (key === undefined) return;
     opening.delete(id);
@@ -63,7 +60,7 @@ export class OpenSessions {
     const found = sessions?.get(key);
     if (sessions === undefined || found === undefined) return;
     remove(sessions, key);
-    if (session === 0) return;
+    if (session === NO_SESSION) return;
     sessions.set(session, found);
     found.owner.sessions += 1;
   }

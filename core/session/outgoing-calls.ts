@@ -17,7 +17,7 @@ export interface OutgoingCall {
   isServed: boolean;
   /** Credit that is held back until `isServed`. Only `OutgoingCalls` changes it. */
   heldCredit: number;
-  /** The position from which any node can resume the call. It is undefined if the call starts from the beginning. */
+  /** The token with which any node can resume the call. It is undefined if the call starts from the beginning. */
   position: Uint8Array | undefined;
   /** A watch has no end, so it counts as answered with its first message. */
   readonly isWatch: boolean;
@@ -113,9 +113,9 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   }
 
   /**
-   * Allows `credit` more messages of an open call; 0 asks a watch for one. A node ignores a grant while the call waits there,
-   * for example for ReadIndex. So the credit is held back until the first message, which also answers a grant of 0.
-   * Tests plant a bug through `mayGrant`.
+   * Allows `credit` more messages of an open call. A credit of 0 asks a watch for a message. A node ignores a grant
+   * while the call waits there, for example for ReadIndex. So the credit is held back until the first message, which
+   * also answers a grant of 0. Tests plant a bug through `mayGrant`.
    */
   grant(id: number, credit: number, mayGrant = onlyIfServed): void {
     const call = this.open.get(id);

@@ -17,10 +17,7 @@ export interface Attempt {
   readonly password?: string | undefined;
 }
 
-/**
- * The limit on waiting logins. It is half of the requests that a proxy may have at a node, so that other requests still
- * pass.
- */
+/** Half of the requests that a proxy may have at a node, so that waiting logins leave room for other requests. */
 export const WAITING_MAX = 4_096;
 /** The pause after the first wrong password. Each further one doubles it. */
 const PAUSE_MS_MIN = 50;
@@ -67,15 +64,11 @@ export class PasswordQueue<Item extends Attempt> {
     this.#parallel = parallel;
   }
 
-  /** How many attempts wait. */
   get size(): number {
     return this.#size;
   }
 
-  /**
-   * When to call `next` again after it has returned null, in ms. It is Infinity if no attempt waits for the end of a
-   * pause.
-   */
+  /** When to call `next` again after it has returned null, in ms. Infinity if no attempt waits for a pause to end. */
   get resumeAt(): number {
     return this.#resumeAt;
   }
@@ -107,10 +100,11 @@ export class PasswordQueue<Item extends Attempt> {
     this.#resumeAt = Infinity;
     if (this.#running.size >= this.#parallel) return null;
     for (const [address, source] of this.#sources) {
+      // The order of a source's users flips too, for the reason given at `isNewestFirst`.
       const isReversed = this.#findPause(address, now)?.isNewestFirst === true;
       for (const [user, items] of isReversed ? [...source.users].reverse() : source.users) {
         const [oldest] = items;
-        if (oldest === undefined || !this.#mayRun(oldest, now)) continue;
+        if (oldest === undefined || !this.#checkPause(oldest, now)) continue;
         const isNewestFirst = this.#findPause(userKey(oldest), now)?.isNewestFirst === true;
         const item = (isNewestFirst ? items.pop() : items.shift()) ?? oldest;
         if (!isReversed) moveToEnd(source.users, user, items);
@@ -134,7 +128,7 @@ export class PasswordQueue<Item extends Attempt> {
     const last = this.#findPause(userKey(item), now);
     const isRepeat = password !== undefined && password === last?.password;
     const ms = isRepeat ? last.ms : Math.min(PAUSE_MS_MAX, 2 * (last?.ms ?? PAUSE_MS_MIN / 2));
-    // A repeat that was checked beside the guess must not end its pause.
+    // A repeat may have been checked at the same time as the first guess. It must not shorten that guess's pause.
     const until = isRepeat ? Math.max(now, last.until) : now + ms;
     this.#pause(userKey(item), { ms, until, password }, now);
     this.#pause(sourceKey(item), { ms: 0, until: now, password: undefined }, now);
@@ -160,8 +154,8 @@ export class PasswordQueue<Item extends Attempt> {
     return taken;
   }
 
-  /** After a wrong password, the attempts of this address and user run one at a time. */
-  #mayRun(item: Item, now: number): boolean {
+  /** Returns false during a pause, and lowers `#resumeAt` to its end. After the pause, attempts run one at a time. */
+  #checkPause(item: Item, now: number): boolean {
     const key = userKey(item);
     const pause = this.#findPause(key, now);
     if (pause === undefined) return true;

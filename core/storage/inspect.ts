@@ -5,7 +5,7 @@
 import { nodeId, type Membership } from '../raft/index.js';
 import { SnapshotReader, NO_READER } from './snapshot/snapshot-file.js';
 import { crc32, hex, CHECKSUM_DIGITS } from './crc32.js';
-import { readCut, readIdentity, readVote } from './metadata-files.js';
+import { readTruncation, readIdentity, readVote } from './metadata-files.js';
 import type { ChainPosition, Note } from './log/log-state.js';
 import { readNote } from './log/notes-and-headers.js';
 import {
@@ -21,7 +21,7 @@ import {
 import { recover } from './recovery/recovery.js';
 import { RULES } from './rules.js';
 import {
-  readFirstLine,
+  readSegmentHeader,
   LogScanner,
   type BadLine,
   type Scan,
@@ -32,8 +32,8 @@ import { listDirectory, readFile, readParts, type Steps } from './disk/steps.js'
 import type { ExpectedIdentity, Identity, Owner, Recovered, StateReader } from './types.js';
 
 /**
- * What the notes in the log (`log/notes-and-headers.ts`) say about an entry. It is `committed`, or only `confirmed` as
- * synced. A restart after a crash may remove an `unconfirmed` entry.
+ * An entry is `committed`, or only `confirmed` as synced. A restart after a crash may remove an `unconfirmed` entry.
+ * The status comes from the notes: the log lines in which a node records how far it has synced and committed.
  */
 export type EntryStatus = 'committed' | 'confirmed' | 'unconfirmed';
 
@@ -97,10 +97,7 @@ export interface Inspection {
   };
 }
 
-/**
- * Inspects a directory. It yields only `list` and `read` operations. If the directory cannot be used, `verdict` has the
- * message of the refusal.
- */
+/** Inspects a directory. It yields only `list` and `read` operations. */
 export function* inspect(): Steps<Inspection> {
   const identityBytes = yield* readFile(IDENTITY);
   const voteBytes = yield* readFile(VOTE);
@@ -111,11 +108,13 @@ export function* inspect(): Steps<Inspection> {
   }
   const files = yield* readSegmentFiles(yield* listDirectory(LOG));
   const newest = snapshots.find(({ fault }) => fault === null);
-  const cutBytes = yield* readFile(CUT);
-  const cutFrom = cutBytes === null ? null : (readCut(cutBytes)?.from ?? null);
-  const scanner = new LogScanner(snapshotPosition(newest), cutFrom);
+  const truncationBytes = yield* readFile(CUT);
+  const truncationFrom =
+    truncationBytes === null ? null : (readTruncation(truncationBytes)?.from ?? null);
+  const scanner = new LogScanner(snapshotPosition(newest), truncationFrom);
   for (const file of files) scanner.add(file);
   const { scan } = scanner;
+  // A number is the version of another file format.
   const known = identity === null || typeof identity === 'number' ? null : identity;
   return {
     identity: known,
@@ -124,7 +123,7 @@ export function* inspect(): Steps<Inspection> {
       path: segmentPath(first),
       size: bytes.length,
       checksum: hex(crc32(bytes)),
-      owner: readFirstLine(bytes)?.owner ?? null,
+      owner: readSegmentHeader(bytes)?.owner ?? null,
     })),
     base: scan.base.index,
     ...inspectLines(files, scan),
@@ -213,16 +212,16 @@ function classifyEntry(index: number, { committed, confirmed }: Scan): EntryStat
   return index <= confirmed ? 'confirmed' : 'unconfirmed';
 }
 
-/**
- * Runs recovery up to its first write, and reports its result. Recovery checks everything before it changes anything.
- */
+/** Runs recovery up to its first write. Recovery checks everything before that, so the verdict is known by then. */
 function* dryRunRecovery(identity: Identity | null, scan: Scan): Steps<Inspection['verdict']> {
+  // Without a valid identity, recovery ends before it compares these placeholders.
   const expect: ExpectedIdentity = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };
   const steps = recover(expect, RULES, NO_READER);
   let step = steps.next();
   while (step.done !== true) {
     const operation = step.value;
     if (operation.op !== 'read' && operation.op !== 'list') {
+      // This only closes the generator. The value is not used.
       steps.return({ code: 'blank', message: '' });
       const { bad } = scan;
       return bad === null ? INTACT : { code: 'tail-will-be-cut', message: describeTornTail(bad) };

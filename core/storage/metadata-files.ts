@@ -5,7 +5,7 @@
 import { logIndex, nodeId, term, type LogPosition, type Vote } from '../raft/index.js';
 import { seal, unsealFile, asObject, isCount, FORMAT, LINE_FEED } from './sealed-line.js';
 import type { Identity, Owner } from './types.js';
-import { damaged } from './disk/steps.js';
+import { damageError } from './disk/steps.js';
 import { LOG, COMMITTED } from './paths.js';
 
 export const encodeIdentity = (identity: Identity): Uint8Array =>
@@ -79,19 +79,19 @@ export function readVote(file: Uint8Array): OwnedVote | null {
 
 /**
  * log/cut.json exists while entries are being removed from a file. A file system may clear some of the removed bytes
- * before the file becomes shorter. Without this file, recovery would find later notes and report damage.
+ * before the file becomes shorter. Without this file, recovery would report the cleared bytes as damage.
  */
-export interface Cut {
+export interface Truncation {
   readonly owner: Owner;
   /** The first entry that is removed. */
   readonly from: number;
 }
 
-export const encodeCut = ({ owner, from }: Cut): Uint8Array =>
+export const encodeTruncation = ({ owner, from }: Truncation): Uint8Array =>
   seal('cut', { clusterId: owner.clusterId, storeId: owner.storeId, from });
 
 /** Returns null if the file is damaged. */
-export function readCut(file: Uint8Array): Cut | null {
+export function readTruncation(file: Uint8Array): Truncation | null {
   const { clusterId, storeId, from } = asObject(unsealFile('cut', file));
   if (typeof clusterId !== 'string' || typeof storeId !== 'string') return null;
   return isCount(from) && from > 0 ? { owner: { clusterId, storeId }, from } : null;
@@ -112,7 +112,7 @@ export function checkCommitted(file: Uint8Array, owner: Owner, last: number): vo
   const line = file.subarray(0, file.indexOf(LINE_FEED) + 1);
   const { storeId, index } = asObject(unsealFile('committed', line));
   if (storeId !== owner.storeId || !isCount(index) || index <= last) return;
-  throw damaged(
+  throw damageError(
     `${LOG}/ ends at entry ${last}, but ${COMMITTED} shows that it had the entries up to ${index}. Its newest file was ` +
       'shortened, removed, or replaced by an older copy. If no other node has these entries, relevo recover saves the rest',
   );

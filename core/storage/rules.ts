@@ -7,7 +7,7 @@ import type { DiskResult } from './types.js';
 type DiskFailure = DiskResult & { readonly ok: false };
 
 export interface StorageRules {
-  /** Rule 41: an invalid line in place of entry `expected` is damage if a note confirms that this entry was synced. */
+  /** Rule 41: an invalid line in place of entry `expected` is damage if the log records this entry as synced. */
   isDamage(expected: number, confirmed: number): boolean;
   /** Rules 19 and 20: entries are synced before they are reported durable. */
   syncsBeforeReporting(): boolean;

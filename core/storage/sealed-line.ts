@@ -1,6 +1,6 @@
 /**
- * A sealed line is a JSON line that ends with its own checksum: `{"note":{…},"crc":"0a1b2c3d"}`. Headers, notes and the
- * small files of a data directory have this form, so that recovery can verify each line alone.
+ * A sealed line is a JSON line that ends with its own checksum: `{"note":{…},"crc":"0a1b2c3d"}`. All metadata in a data
+ * directory has this form, so that recovery can verify each line alone.
  *
  * The checksum covers the bytes before `,"crc":"`. The rest of the line, its tail, has a fixed width, so it is found
  * without parsing. The lines of entries have the same tail (`log/entry-line.ts`).

@@ -96,10 +96,7 @@ export class Storage {
     this.#requests.submitAll('vote', operations, { for: 'identity', identity });
   }
 
-  /**
-   * Writes entries to the log. One `log-durable` may report several appends. Throws if the entries do not continue the
-   * log.
-   */
+  /** Writes entries. One `log-durable` may report several appends. Throws if the entries do not continue the log. */
   append(entries: readonly Entry[]): void {
     this.#log.append(entries);
   }
@@ -109,9 +106,7 @@ export class Storage {
     this.#log.truncate(from);
   }
 
-  /**
-   * Records the commit index. The next note in the log contains it, so that a restarted node can apply entries at once.
-   */
+  /** Puts the commit index into the next note (a log line with this node's progress), for use after a restart. */
   noteCommit(index: LogIndex): void {
     this.#log.noteCommit(index);
   }
@@ -207,10 +202,7 @@ export class Storage {
     return logIndex(this.#log.reach(last, bytesMax));
   }
 
-  /**
-   * Keeps only the newest `bytesMax` bytes of the log in memory, and the entries after `applied`. Others are read when
-   * they are needed.
-   */
+  /** Evicts lines up to `applied` from memory until `bytesMax` bytes remain. They are read again on demand. */
   evictLog(applied: number, bytesMax: number): void {
     this.#log.evict(applied, bytesMax);
   }
@@ -250,7 +242,7 @@ export class Storage {
   storeSnapshot(meta: SnapshotMeta, offset: number, data: Uint8Array): void {
     const { committed } = this.#log;
     const events = this.#rules.isOlderSnapshot(meta.index, committed)
-      ? this.#receiver.reject(meta, olderThan(committed))
+      ? this.#receiver.reject(meta, describeOldSnapshot(committed))
       : this.#receiver.store(meta, offset, data);
     this.#events.push(...events);
   }
@@ -267,6 +259,7 @@ export class Storage {
       this.#requests.stopped = true;
       return [{ type: 'failed', code: failure.code, message: failure.message }];
     }
+    // A failed result gets here only if a test has replaced the rule `failureOf`.
     const events = this.#handleCompletion(purpose, result.ok ? result : { ok: true }, now);
     return this.#events.length > 0 ? [...this.#events.splice(0), ...events] : events;
   }
@@ -313,7 +306,7 @@ export class Storage {
     const { header, meta } = contents;
     const { committed } = this.#log;
     if (this.#rules.isOlderSnapshot(meta.index, committed)) {
-      return this.#receiver.reject(meta, olderThan(committed));
+      return this.#receiver.reject(meta, describeOldSnapshot(committed));
     }
     this.#log.reset(header.at);
     this.#snapshots.adopt(contents);
@@ -327,5 +320,5 @@ const savedEvents = (snapshot: SnapshotMeta | null): StorageEvent[] =>
 
 const NOTHING = new Uint8Array(0);
 
-const olderThan = (committed: number): string =>
+const describeOldSnapshot = (committed: number): string =>
   `entries up to ${committed} are committed here, and it is not newer`;

@@ -79,9 +79,7 @@ export interface StateReader {
   begin?(): void;
   /** Receives the next line, without its line feed. */
   add(line: string): void;
-  /**
-   * Does a slice of the work that remains after the last line of a received snapshot. Returns true when it is finished.
-   */
+  /** Does a part of the work that remains after the last line of a received snapshot. Returns true when done. */
   finish?(): boolean;
   /** After `finish`, this says why the lines are not a valid state, or is null. An invalid snapshot is rejected. */
   readonly fault?: string | null;
@@ -122,9 +120,7 @@ export interface Recovered {
   readonly entries: readonly Entry[];
   /** The position before the first entry. */
   readonly base: LogPosition;
-  /**
-   * Entries up to here are known to be committed, from the notes in the log. It is at least the index of the snapshot.
-   */
+  /** The log records that entries up to here are committed. It is at least the index of the snapshot. */
   readonly commitIndex: LogIndex;
   readonly snapshot: SnapshotMeta | null;
   readonly snapshotHash: SnapshotHash | null;
@@ -134,9 +130,7 @@ export interface Recovered {
   readonly log: LogState;
 }
 
-/**
- * The identity that the directory must have. `clusterId` may also be the name of the cluster, or empty to accept any.
- */
+/** The identity that the directory must have. `clusterId` may also be a cluster's name, or empty to accept any. */
 export type ExpectedIdentity = Pick<Identity, 'clusterId' | 'nodeId' | 'name'>;
 
 /** The directory has no data yet. `Storage.initialise` creates it. */
@@ -155,7 +149,7 @@ export interface Refusal {
 export type StorageEvent =
   | { readonly type: 'vote-durable'; readonly vote: Vote }
   | { readonly type: 'log-durable'; readonly last: LogPosition }
-  /** This node's own snapshot at a marker is durable, and the snapshots that it replaces are removed. */
+  /** This node's own snapshot is durable, and the snapshots that it replaces are removed. */
   | { readonly type: 'snapshot-saved'; readonly snapshot: SnapshotMeta }
   | { readonly type: 'snapshot-stored'; readonly index: LogIndex; readonly offset: number }
   /** A received snapshot is verified and durable. The log now begins after it, and the `StateReader` has its state. */

@@ -5,7 +5,7 @@ import {
   recoverWithLines,
   type RecoveredWithLines,
 } from '../../simulator/cluster/storage-harness.js';
-import { encodeCut } from '../../core/storage/metadata-files.js';
+import { encodeTruncation } from '../../core/storage/metadata-files.js';
 import { CUT } from '../../core/storage/paths.js';
 import { RecordingDisk } from './recording-disk.js';
 import { Volume } from './volume.js';
@@ -111,7 +111,7 @@ function unconfirmed(): Files {
 
 function beingCut(): Files {
   const files = confirmed().files();
-  return new Map([...files, [CUT, encodeCut({ owner: IDENTITY, from: CUT_FROM })]]);
+  return new Map([...files, [CUT, encodeTruncation({ owner: IDENTITY, from: CUT_FROM })]]);
 }
 
 export const smallDirectories = (): ReadonlyMap<string, Files> =>

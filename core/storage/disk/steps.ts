@@ -19,7 +19,7 @@ export class Refused extends Error {
 export const RESTORE_ADVICE =
   'Nothing was changed. Restore the file from a copy of the same node, or remove the directory and let the node join as a new member with a new id.';
 
-export const damaged = (what: string): Refused =>
+export const damageError = (what: string): Refused =>
   new Refused({ code: 'damaged', message: `${what}. ${RESTORE_ADVICE}` });
 
 /** How much of a file is read at once, in bytes. */

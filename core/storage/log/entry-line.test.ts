@@ -216,6 +216,6 @@ test('an entry that knows its line looks like any other', () => {
   ]);
   const [entry] = decodeLines(NO_CHAIN, bytes);
 
-  expect(StoredEntry.runOf(entry)).not.toBeNull();
+  expect(StoredEntry.pieceOf(entry)).not.toBeNull();
   expect(Object.keys(entry ?? {})).toEqual(['index', 'term', 'body']);
 });

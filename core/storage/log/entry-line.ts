@@ -18,7 +18,7 @@ import {
 } from '../../raft/index.js';
 import { crc32, fromHex, hex, writeHex, CHECKSUM_DIGITS, readHex } from '../crc32.js';
 import { checksumAt, LINE_FEED, TAIL_BYTES, decodeUtf8, TAIL_START } from '../sealed-line.js';
-import { type LineRun, StoredEntry, COMMA } from './stored-entry.js';
+import { type PieceLines, StoredEntry, COMMA } from './stored-entry.js';
 
 /** The bytes are not the lines of consecutive entries. */
 export class LinesMalformed extends Error {
@@ -48,9 +48,7 @@ const TERM = ',"term":';
 const emptyBody: EntryBody = Object.freeze({ kind: 'empty' });
 const snapshotBody: EntryBody = Object.freeze({ kind: 'snapshot' });
 
-/**
- * Returns the JSON fields between the term and the checksum. Throws if a command looks like an entry of another kind.
- */
+/** Returns the JSON fields between the term and the checksum. Throws if the text of a command is reserved. */
 function encodeBody(body: EntryBody): string {
   switch (body.kind) {
     case 'empty':
@@ -71,9 +69,10 @@ function encodeBody(body: EntryBody): string {
 
 /** Returns true if no command may have this text, because it is empty or begins like one of Raft's own entries. */
 function isReserved(text: string): boolean {
-  const second = text.charCodeAt(1);
-  // A fast path: most commands do not begin with e, m or s.
-  if (second !== LETTER_E && second !== LETTER_M && second !== LETTER_S) return text.length === 0;
+  const firstLetter = text.charCodeAt(1);
+  // A fast path: the first letter, which follows the opening quote, is rarely e, m or s.
+  if (firstLetter !== LETTER_E && firstLetter !== LETTER_M && firstLetter !== LETTER_S)
+    return text.length === 0;
   return text.startsWith(EMPTY) || text.startsWith(SNAPSHOT) || text.startsWith(MEMBERSHIP);
 }
 
@@ -131,11 +130,11 @@ export function writeChecksums(
   let chain = previousChain;
   let start = from;
   for (let line = 0; line < count; line++) {
-    const feed = copies.indexOf(bytes, LINE_FEED, start);
-    const tail = feed - TAIL_BYTES;
+    const lineEnd = copies.indexOf(bytes, LINE_FEED, start);
+    const tail = lineEnd - TAIL_BYTES;
     chain = computeChain(chain, bytes, start, tail);
     writeHex(bytes, tail + TAIL_START.length, chain);
-    start = feed + 1;
+    start = lineEnd + 1;
     starts.push(start);
   }
   if (start !== to) throw new Error('a command text contains a line feed, which must be escaped');
@@ -156,7 +155,7 @@ export function computeChain(
 }
 
 /** Encodes entries that follow an entry with the checksum `previousChain`. */
-export function encodeEntries(previousChain: string, entries: readonly Entry[]): LineRun {
+export function encodeEntries(previousChain: string, entries: readonly Entry[]): PieceLines {
   const bytes = encoder.encode(formatLines(entries, 0, entries.length));
   const starts = [0];
   writeChecksums(bytes, 0, bytes.length, entries.length, fromHex(previousChain), starts);
@@ -174,7 +173,7 @@ export function decodeLines(previousChain: string, bytes: Uint8Array): StoredEnt
   if (text === null) throw new LinesMalformed(1, 'the bytes are not UTF-8');
   const entries: StoredEntry[] = [];
   const starts = [0];
-  const run: LineRun = { bytes, starts };
+  const piece: PieceLines = { bytes, starts };
   const cursor: LineCursor = { bytes, text, at: 0, textAt: 0, chain };
   while (cursor.at < bytes.length) {
     const line = readEntry(cursor);
@@ -186,11 +185,11 @@ export function decodeLines(previousChain: string, bytes: Uint8Array): StoredEnt
         `index ${line.index} follows index ${before.index}`,
       );
     }
-    entries.push(new StoredEntry(line.index, line.term, line.body, run, entries.length));
+    entries.push(new StoredEntry(line.index, line.term, line.body, piece, entries.length));
     starts.push(cursor.at);
   }
-  // The copy frees the spare capacity of the array, which matters because most runs are short.
-  run.starts = starts.slice();
+  // The copy frees the spare capacity of the array, which matters because most messages have few lines.
+  piece.starts = starts.slice();
   return entries;
 }
 
@@ -202,7 +201,7 @@ export interface LineCursor {
   at: number;
   /** The start of the next line, as an offset in `text`. */
   textAt: number;
-  /** The checksum of the entry before it. */
+  /** The checksum of the last entry that was read. */
   chain: number;
 }
 
@@ -215,24 +214,24 @@ export function skipLine(cursor: LineCursor): void {
 /** Reads the next entry and verifies its checksum. If the line is invalid, returns the reason and does not move on. */
 export function readEntry(cursor: LineCursor): Entry | string {
   const { bytes, text, at, textAt } = cursor;
-  const textFeed = text.indexOf('\n', textAt);
-  if (textFeed < 0) return 'it does not end with a line feed';
+  const textLineEnd = text.indexOf('\n', textAt);
+  if (textLineEnd < 0) return 'it does not end with a line feed';
   const isAscii = text.length === bytes.length;
-  const feed = isAscii ? textFeed : copies.indexOf(bytes, LINE_FEED, at);
-  const written = checksumAt(bytes, at, feed);
+  const lineEnd = isAscii ? textLineEnd : copies.indexOf(bytes, LINE_FEED, at);
+  const written = checksumAt(bytes, at, lineEnd);
   if (written < 0) return 'it does not end with a checksum';
-  const chain = computeChain(cursor.chain, bytes, at, feed - TAIL_BYTES);
+  const chain = computeChain(cursor.chain, bytes, at, lineEnd - TAIL_BYTES);
   if (chain !== written) return `its checksum is ${hex(written)}, and ${hex(chain)} was expected`;
-  const line = parseEntry(text, textAt, textFeed - TAIL_BYTES);
+  const line = parseEntry(text, textAt, textLineEnd - TAIL_BYTES);
   if (typeof line !== 'string') {
-    cursor.at = feed + 1;
-    cursor.textAt = textFeed + 1;
+    cursor.at = lineEnd + 1;
+    cursor.textAt = textLineEnd + 1;
     cursor.chain = chain;
   }
   return line;
 }
 
-/** Parses `{"index":12,"term":2,<body>` in text [start, end). */
+/** Parses `{"index":12,"term":2,<body>` in text [start, end). A string result says why it is invalid. */
 function parseEntry(text: string, start: number, end: number): Entry | string {
   if (!text.startsWith(PREFIX, start)) return 'it does not begin with {"index":';
   const indexAt = start + PREFIX.length;

@@ -16,8 +16,8 @@ export type LineReader = Pick<Required<Disk>, 'readNow'>;
 const READ_BYTES = 256 * 1024;
 
 /**
- * Reads the lines from the entry `first` on, at most up to `last`, without the notes between them. They must be synced.
- * Throws if the read fails, or if a checksum is wrong.
+ * Reads a piece: one buffer with the lines of consecutive entries, from the index `first` up to at most `last`. The
+ * entries must be synced. Other lines between them are skipped. Throws if the read fails, or if a checksum is wrong.
  */
 export function readPiece(
   disk: LineReader,
@@ -26,13 +26,13 @@ export function readPiece(
   last: number,
   bytesMax = READ_BYTES,
 ): Piece {
-  const { positions } = segment;
+  const { offsets } = segment;
   const from = first - segment.first;
-  const startOf = (line: number): number => positions[line] ?? segment.size;
+  const startOf = (line: number): number => offsets[line] ?? segment.size;
   let end = from + 1;
-  const endMax = Math.min(positions.length, last + 1 - segment.first);
+  const endMax = Math.min(offsets.length, last + 1 - segment.first);
   while (end < endMax && startOf(end + 1) - startOf(from) <= bytesMax) end++;
-  // The line before has the checksum that the first one is based on.
+  // Each checksum also covers the previous one, so the read begins one entry earlier.
   const offset = startOf(Math.max(0, from - 1));
   const path = segmentPath(segment.first);
   const file = disk.readNow(path, offset, startOf(end) - offset);
@@ -42,15 +42,16 @@ export function readPiece(
     from === 0 ? segment.after.chain : readChain(file, copies.indexOf(file, LINE_FEED, 0) + 1);
   for (let line = from, filled = 0; line < end; line++) {
     const start = startOf(line) - offset;
-    const feed = copies.indexOf(file, LINE_FEED, start);
-    chain = feed < 0 ? NaN : computeChain(chain, file, start, feed - TAIL_BYTES);
-    if (chain !== checksumAt(file, start, feed)) {
+    const lineEnd = copies.indexOf(file, LINE_FEED, start);
+    // NaN equals no checksum, so a line without a line feed fails the next check.
+    chain = lineEnd < 0 ? NaN : computeChain(chain, file, start, lineEnd - TAIL_BYTES);
+    if (chain !== checksumAt(file, start, lineEnd)) {
       throw new Error(
         `${path}: the checksum of entry ${segment.first + line} is wrong; the disk is damaged`,
       );
     }
-    bytes.set(file.subarray(start, feed + 1), filled);
-    starts.push((filled += feed + 1 - start));
+    bytes.set(file.subarray(start, lineEnd + 1), filled);
+    starts.push((filled += lineEnd + 1 - start));
   }
   return { first, bytes, starts };
 }
@@ -73,10 +74,7 @@ export class PieceReader {
   }
 }
 
-/**
- * Lines that recovery has read. The log may be larger than the free memory, so committed ones are read again when they
- * are applied.
- */
+/** Lines that recovery has read. They can be evicted, because the log may be larger than the free memory. */
 export class RecoveredPiece implements Piece {
   readonly starts = [0];
   readonly #segment: Segment;

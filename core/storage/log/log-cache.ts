@@ -1,13 +1,15 @@
 /**
  * The newest lines of the log in memory, with the same bytes as in the files. `LogWriter` writes these bytes, and
- * replication sends them, so each entry is encoded only once. The lines are kept in pieces: runs of consecutive lines
- * in one buffer. Older lines are evicted, and are read from the files when they are needed.
+ * replication sends them, so each entry is encoded only once. Older lines are evicted, and are read again on demand.
+ *
+ * A piece is one buffer with consecutive lines. The position of an entry is its index, its term and its chain value:
+ * the checksum of its line, which also covers all earlier entries.
  */
 import { InvariantBroken, type Entry, type EntrySource } from '../../raft/index.js';
 import type { ChainPosition, LogLines, Piece } from './log-state.js';
 import { computeChain, formatLines, writeChecksums, readChain, readTerm } from './entry-line.js';
 import { TAIL_BYTES, encodeUtf8 } from '../sealed-line.js';
-import { StoredEntry, type LineRun, createLazyEntry } from './stored-entry.js';
+import { StoredEntry, type PieceLines, createLazyEntry } from './stored-entry.js';
 import { binarySearch } from '../../collections/binary-search.js';
 import { concatenate } from '../../collections/concatenate.js';
 
@@ -45,7 +47,6 @@ const READ_PIECES_MAX = 48;
 export class LogCache {
   /** The position before the first line in memory. */
   #base: ChainPosition;
-  /** The position of the last line. */
   last: ChainPosition;
   /** The pieces in order, without gaps. */
   #pieces: Piece[];
@@ -74,22 +75,23 @@ export class LogCache {
    */
   append(entries: readonly Entry[]): void {
     for (let at = 0; at < entries.length;) {
-      const run = StoredEntry.runOf(entries[at]);
+      const received = StoredEntry.pieceOf(entries[at]);
       let end = at + 1;
-      if (run === null) {
-        while (end < entries.length && StoredEntry.runOf(entries[end]) === null) end++;
+      // New entries must be encoded. Entries from another node already have their lines.
+      if (received === null) {
+        while (end < entries.length && StoredEntry.pieceOf(entries[end]) === null) end++;
         this.#checkIndexes(entries, at, end);
         this.#encode(entries, at, end);
       } else {
-        const shift = StoredEntry.lineInRun(entries[at]) - at;
+        const shift = StoredEntry.lineInPiece(entries[at]) - at;
         while (
-          StoredEntry.runOf(entries[end]) === run &&
-          StoredEntry.lineInRun(entries[end]) === end + shift
+          StoredEntry.pieceOf(entries[end]) === received &&
+          StoredEntry.lineInPiece(entries[end]) === end + shift
         ) {
           end++;
         }
         this.#checkIndexes(entries, at, end);
-        this.#adopt(run, at + shift, end - at);
+        this.#adopt(received, at + shift, end - at);
       }
       at = end;
     }
@@ -132,20 +134,24 @@ export class LogCache {
   }
 
   /** Adds lines from another node without copying them, after verifying that they continue the chain of this log. */
-  #adopt(run: LineRun, from: number, count: number): void {
-    const start = run.starts[from] ?? 0;
-    const second = run.starts[from + 1] ?? 0;
-    const tail = second - 1 - TAIL_BYTES;
-    const chain = computeChain(this.last.chain, run.bytes, start, tail);
+  #adopt(received: PieceLines, from: number, count: number): void {
+    const start = received.starts[from] ?? 0;
+    const firstLineEnd = received.starts[from + 1] ?? 0;
+    const tail = firstLineEnd - 1 - TAIL_BYTES;
+    const chain = computeChain(this.last.chain, received.bytes, start, tail);
     const first = this.last.index + 1;
-    if (chain !== readChain(run.bytes, second)) {
+    if (chain !== readChain(received.bytes, firstLineEnd)) {
       throw new InvariantBroken(
         `entry ${first} came with the chain value of another log, though entry ${first - 1} has the same term in ` +
           'both: one of the two disks was altered. Compare them with `relevo inspect`',
       );
     }
     // The slice has no spare capacity, so many short pieces need little memory.
-    const piece = { first, bytes: run.bytes, starts: run.starts.slice(from, from + count + 1) };
+    const piece = {
+      first,
+      bytes: received.bytes,
+      starts: received.starts.slice(from, from + count + 1),
+    };
     this.#pieces.push(piece);
     this.#bytes += countBytes(piece);
     this.last = positionIn(piece, count - 1);
@@ -160,7 +166,6 @@ export class LogCache {
     return piece;
   }
 
-  /** Returns the position of the last line of the last piece. */
   #findLastPosition(): ChainPosition {
     const last = this.#pieces.at(-1);
     return last === undefined ? this.#base : positionIn(last, countLines(last) - 1);
@@ -213,14 +218,11 @@ export class LogCache {
     this.#recentlyRead = [];
   }
 
-  /**
-   * Goes back from `last` through the lines in memory while they fit into `bytesMax`. Returns the entry before them,
-   * and the bytes left.
-   */
+  /** Counts back from `last` while the lines fit into `bytesMax`. Returns the index before them, and the unused bytes. */
   reach(last: number, bytesMax: number): [index: number, left: number] {
     let index = last;
     let left = bytesMax;
-    for (let at = this.#find(last); at >= 0; at--) {
+    for (let at = this.#findPiece(last); at >= 0; at--) {
       const piece = this.#pieces[at];
       for (let line = index - (piece?.first ?? Infinity); line >= 0; line--, index--) {
         left -= (piece?.starts[line + 1] ?? 0) - (piece?.starts[line] ?? 0);
@@ -244,15 +246,16 @@ export class LogCache {
   /** Throws if the entry is not in the log. */
   #getPiece(index: number): Piece {
     const piece =
-      this.#pieces[this.#find(index)] ?? this.#recentlyRead.find((each) => hasLine(each, index));
+      this.#pieces[this.#findPiece(index)] ??
+      this.#recentlyRead.find((each) => hasLine(each, index));
     if (piece !== undefined) return piece;
     const read = this.#evictedLines.pieceAt(index);
     this.#recentlyRead = [read, ...this.#recentlyRead.slice(0, READ_PIECES_MAX - 1)];
     return read;
   }
 
-  /** Returns the position of the piece with the line of the entry, or -1. */
-  #find(index: number): number {
+  /** Returns where in `#pieces` the entry is, or -1 if it is not in memory. */
+  #findPiece(index: number): number {
     if (index > this.last.index) return -1;
     const pieces = this.#pieces;
     // Most calls are about the newest lines.
@@ -260,7 +263,7 @@ export class LogCache {
     return binarySearch(0, pieces.length, (at) => (pieces[at] as Piece).first > index) - 1;
   }
 
-  /** Returns the position of the entry, with its term and chain value. Throws if it is not in the log. */
+  /** Throws if the entry is not in the log. */
   position(index: number): ChainPosition {
     if (index === this.#base.index) return this.#base;
     const known = index < this.#base.index ? this.#evictedLines.positionBefore(index) : undefined;
@@ -285,14 +288,14 @@ export class LogCache {
   }
 
   /**
-   * Computes the positions of the lines from `first` on, if they are written at `offset`, and adds them to `positions`.
+   * Computes the file offsets of the lines from `first` on, if they are written at `offset`, and adds them to `offsets`.
    * It stops after `last`, or before the first line that would start at or after `limit`. Returns the last index that
    * fits, or first - 1 if there is none.
    */
-  layOut(first: number, last: number, offset: number, limit: number, positions: number[]): number {
+  layOut(first: number, last: number, offset: number, limit: number, offsets: number[]): number {
     let at = offset;
     let index = first;
-    for (let number = this.#find(first); index <= last; number++) {
+    for (let number = this.#findPiece(first); index <= last; number++) {
       const piece = this.#pieces[number];
       if (piece === undefined) break;
       for (
@@ -301,7 +304,7 @@ export class LogCache {
         line++, index++
       ) {
         if (at >= limit) return index - 1;
-        positions.push(at);
+        offsets.push(at);
         at += (piece.starts[line + 1] ?? 0) - (piece.starts[line] ?? 0);
       }
     }
@@ -309,7 +312,6 @@ export class LogCache {
   }
 }
 
-/** Returns the position of a line, with its term and chain value. */
 function positionIn({ first, bytes, starts }: Piece, line: number): ChainPosition {
   const chain = readChain(bytes, starts[line + 1] ?? 0);
   return { index: first + line, term: readTerm(bytes, starts[line] ?? 0), chain };

@@ -1,7 +1,9 @@
 /**
  * Reads and verifies the files of a log (its segments), for recovery and for `relevo inspect`. It finds the valid
- * entries, the first invalid line, and how far the notes confirm that the log was synced. An invalid line before that
- * point is damage. After it, it is a write that a crash interrupted, and can be removed.
+ * entries and the first invalid line.
+ *
+ * A segment has a header line, entries, and notes: lines that record up to which entry the log was synced. An invalid
+ * line in the synced part is corruption. After that part it is a torn write, which recovery may remove.
  */
 import type { Entry } from '../../raft/index.js';
 import type { ChainPosition, Segment } from './log-state.js';
@@ -20,7 +22,7 @@ import type { StorageRules } from '../rules.js';
 import { StoredEntry, withLazyText } from './stored-entry.js';
 
 export interface SegmentFile {
-  /** The index in its name. */
+  /** The index of its first entry, from the file name. */
   readonly first: number;
   readonly bytes: Uint8Array;
 }
@@ -28,7 +30,7 @@ export interface SegmentFile {
 /** The first invalid line of the log. */
 export interface BadLine {
   readonly path: string;
-  /** The position of its file in the order of the files. */
+  /** How many files come before the file with this line. */
   readonly file: number;
   /** The number of the line in its file, from 1. */
   readonly line: number;
@@ -37,18 +39,19 @@ export interface BadLine {
   /** The index of the entry that should be here, or that should come next. */
   readonly expected: number;
   readonly why: string;
-  /** True if no crash can cause this, whatever the notes say. */
+  /** True if a crash cannot cause this fault, so it is corruption even if no note confirms the entry. */
   readonly isImpossible: boolean;
-  /** True if a truncation from this entry on was in progress. */
+  /** True if a crash interrupted a truncation from this entry on (log/cut.json). */
   readonly isCut: boolean;
 }
 
-/** What the files contain. */
 export class Scan {
+  /** The valid entries are those after `base`, up to `last`. */
   base = BEGINNING;
   last = BEGINNING;
   /** The valid segments. The last one ends before the invalid line. */
   segments: Segment[] = [];
+  /** The bytes of the entries. A piece is one buffer with consecutive lines. */
   pieces: RecoveredPiece[] = [];
   entries: Entry[] = [];
   bad: BadLine | null = null;
@@ -65,167 +68,166 @@ export const isDamaged = ({ bad, confirmed }: Scan, rules: StorageRules): boolea
 
 /** How many bytes are decoded, and kept as one piece, at a time. */
 const BLOCK_BYTES = 256 * 1024;
+const LINE_AFTER_HEADER = 2;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Returns the header of a segment, or null if it is not a valid header of this format. */
-export function readFirstLine(bytes: Uint8Array): SegmentHeader | null {
-  const feed = bytes.indexOf(LINE_FEED);
-  return feed < 0 ? null : readHeader(bytes, 0, feed);
+export function readSegmentHeader(bytes: Uint8Array): SegmentHeader | null {
+  const lineEnd = bytes.indexOf(LINE_FEED);
+  return lineEnd < 0 ? null : readHeader(bytes, 0, lineEnd);
 }
 
 /** Reads the files of a log one by one, in the order of their names. It keeps only their entries. */
 export class LogScanner {
   readonly #snapshot: ChainPosition | null;
-  readonly #cutFrom: number | null;
+  readonly #truncationFrom: number | null;
   readonly scan = new Scan();
   readonly #reader: PieceReader | null;
-  /** The position of the file that is being read, in the order of the files. */
+  /** How many files come before the current one. The first `add` raises it to 0. */
   #fileNumber = -1;
-  /** How many pieces, from the first on, are not in memory. */
-  #evicted = 0;
+  #evictedPieceCount = 0;
 
   /**
-   * `snapshot` is the position of the newest valid snapshot. `cutFrom` is the start of an interrupted truncation, or
+   * `snapshot` is the position of the newest valid snapshot. `truncationFrom` is the start of an interrupted truncation, or
    * null. With a `reader`, most committed lines do not stay in memory.
    */
   constructor(
     snapshot: ChainPosition | null,
-    cutFrom: number | null,
+    truncationFrom: number | null,
     reader: PieceReader | null = null,
   ) {
     this.#reader = reader;
     this.#snapshot = snapshot;
-    this.#cutFrom = cutFrom;
+    this.#truncationFrom = truncationFrom;
   }
 
-  /** True until the first valid segment was found. */
-  get #isFirst(): boolean {
+  get #hasNoSegment(): boolean {
     return this.scan.segments.length === 0;
   }
 
   add(file: SegmentFile): void {
     this.#fileNumber++;
-    if (this.scan.bad === null || this.#isReplacedBy(file)) this.#read(file);
+    if (this.scan.bad === null || this.#isReplacedBy(file)) this.#readSegment(file);
+    // The notes after an interrupted truncation describe removed entries, so they do not count.
     else if (!this.scan.bad.isCut) this.#searchConfirmations(file.bytes, 0);
   }
 
   /**
-   * Returns true if the invalid line belongs to a log that a snapshot had replaced, and a crash interrupted the removal
-   * of its files. Then `file` begins the new log, directly after the snapshot. The end of the old log may be
-   * incomplete, if none of its notes confirms it.
+   * Returns true if `file` begins a new log directly after the snapshot, and the invalid line is only the unsynced end
+   * of the old log. A crash during the installation of a snapshot leaves both logs.
    */
   #isReplacedBy(file: SegmentFile): boolean {
-    const [after, snapshot] = [readFirstLine(file.bytes)?.after ?? null, this.#snapshot];
+    const [after, snapshot] = [readSegmentHeader(file.bytes)?.after ?? null, this.#snapshot];
     if (this.scan.bad === null || this.scan.bad.isImpossible || this.scan.bad.isCut) return false;
     if (this.scan.confirmed >= this.scan.bad.expected) return false;
     if (after === null || snapshot === null || after.index + 1 !== file.first) return false;
     return after.index > this.scan.last.index && samePosition(after, snapshot);
   }
 
-  #read(file: SegmentFile): void {
+  #readSegment(file: SegmentFile): void {
+    // An earlier invalid line was in the log that this file replaces.
     this.scan.bad = null;
-    const feed = file.bytes.indexOf(LINE_FEED);
-    const after = readFirstLine(file.bytes)?.after ?? null;
-    const why = this.#checkHeader(file, feed, after);
+    const lineEnd = file.bytes.indexOf(LINE_FEED);
+    const after = readSegmentHeader(file.bytes)?.after ?? null;
+    const why = this.#checkHeader(file, lineEnd, after);
     if (why !== null) {
-      // A crash may leave a new segment incomplete, which is created with one write. The first one was synced long ago.
-      const isImpossible = this.#isFirst || after !== null;
-      this.#reject(file, 0, 1, why, isImpossible);
+      // A crash can only make the header of a new segment unreadable. The oldest segment is always synced.
+      const isCorruption = this.#hasNoSegment || after !== null;
+      this.#recordBadLine(file, 0, 1, why, isCorruption);
       return;
     }
     if (after === null) return;
-    this.#begin(after);
+    this.#continueOrRestart(after);
     this.scan.confirmed = Math.max(this.scan.confirmed, after.index);
-    this.#readLines(file, feed + 1);
+    this.#readLines(file, lineEnd + 1);
   }
 
-  #checkHeader(file: SegmentFile, feed: number, after: ChainPosition | null): string | null {
+  /** Returns why the header is invalid, or null. `after` is the entry before the segment, or null if unreadable. */
+  #checkHeader(file: SegmentFile, lineEnd: number, after: ChainPosition | null): string | null {
     if (after === null) {
-      return isOtherFormat(file.bytes, 0, feed)
+      return isOtherFormat(file.bytes, 0, lineEnd)
         ? 'another version of Relevo wrote it, in another format'
         : 'it is not a segment header with a correct checksum';
     }
     if (after.index + 1 !== file.first) return `it begins with entry ${after.index + 1}`;
     const last = this.scan.last;
-    if (this.#isFirst || samePosition(after, last) || this.#supersedes(after)) return null;
+    if (this.#hasNoSegment || samePosition(after, last) || this.#isCoveredBySnapshot(after))
+      return null;
     if (after.index > last.index) return `entries ${last.index + 1} to ${after.index} are missing`;
     if (after.index < last.index) return `entry ${file.first} is also in the previous segment`;
     return `its header does not match entry ${last.index} at the end of the previous segment`;
   }
 
-  /**
-   * Returns true if `after` starts a log that follows a snapshot. Then the earlier files remain from an interrupted
-   * removal.
-   */
-  #supersedes(after: ChainPosition): boolean {
+  /** Returns true if the snapshot covers all entries up to `after`. The earlier files are then obsolete. */
+  #isCoveredBySnapshot(after: ChainPosition): boolean {
     const snapshot = this.#snapshot;
-    // That snapshot may be removed already. A newer one covers everything that it covered.
     if (snapshot === null || after.index > snapshot.index) return false;
     return after.index < snapshot.index || samePosition(after, snapshot);
   }
 
-  #begin(after: ChainPosition): void {
-    if (!this.#isFirst && samePosition(after, this.scan.last)) return;
+  /** Discards the earlier segments, unless the segment that begins after `after` continues them. */
+  #continueOrRestart(after: ChainPosition): void {
+    if (!this.#hasNoSegment && samePosition(after, this.scan.last)) return;
     this.scan.base = after;
     this.scan.last = after;
     this.scan.superseded = this.#fileNumber;
     this.scan.segments = [];
     this.scan.pieces = [];
-    this.#evicted = 0;
+    this.#evictedPieceCount = 0;
     this.scan.entries = [];
   }
 
-  #readLines(file: SegmentFile, header: number): void {
+  #readLines(file: SegmentFile, headerBytes: number): void {
     const segment: Segment = {
       first: file.first,
       after: this.scan.last,
-      size: header,
-      positions: [],
+      size: headerBytes,
+      offsets: [],
     };
     this.scan.segments.push(segment);
-    let line = 2;
+    let line = LINE_AFTER_HEADER;
     while (segment.size < file.bytes.length && this.scan.bad === null) {
       line += this.#readBlock(file, segment, line);
     }
   }
 
   /**
-   * Reads some complete lines from `segment.size` on, and returns how many. Each block becomes its own piece, so memory
-   * can be released in small steps, and no decoded text is longer than a block and a line.
+   * Reads one block from `segment.size` on, and returns the number of its valid lines. Each block becomes one piece, so
+   * that memory can be released in small steps.
    */
-  #readBlock(file: SegmentFile, segment: Segment, first: number): number {
+  #readBlock(file: SegmentFile, segment: Segment, firstLine: number): number {
     const { bytes } = file;
     const from = segment.size;
     const block = bytes.subarray(from, endOfBlock(bytes, from));
     const text = decoder.decode(block);
     const cursor = { bytes: block, text, at: 0, textAt: 0, chain: this.scan.last.chain };
-    const run = new RecoveredPiece(segment, this.scan.last.index + 1, block.length);
-    let line = first;
+    const piece = new RecoveredPiece(segment, this.scan.last.index + 1, block.length);
+    let line = firstLine;
     for (; cursor.at < block.length; line++) {
-      const why = this.#readLine(bytes, segment, cursor, run);
+      const why = this.#readLine(bytes, segment, cursor, piece);
       if (why !== null) {
-        this.#reject(file, segment.size, line, why, false);
+        this.#recordBadLine(file, segment.size, line, why, false);
         break;
       }
       segment.size = from + cursor.at;
     }
-    if (run.starts.length > 1) this.#addPiece(run);
-    return line - first;
+    if (piece.starts.length > 1) this.#addPiece(piece);
+    return line - firstLine;
   }
 
-  /** Reads the line at `segment.size`, and copies it into `run` if it is an entry. Returns why it is invalid, or null. */
+  /** Reads the line at `segment.size`, and copies an entry into `piece`. Returns why the line is invalid, or null. */
   #readLine(
     bytes: Uint8Array,
     segment: Segment,
     cursor: LineCursor,
-    run: RecoveredPiece,
+    piece: RecoveredPiece,
   ): string | null {
     const start = segment.size;
     const expected = this.scan.last.index + 1;
-    if (this.#isCutAt(bytes, start))
+    if (this.#isTruncationAt(bytes, start))
       return `the removal of the entries from ${expected} on was interrupted`;
     if (isNoteAt(bytes, start))
-      return this.#readNote(bytes, start, cursor)
+      return this.#tryReadNote(bytes, start, cursor)
         ? null
         : 'it is not a note with a correct checksum';
     const startInBlock = cursor.at;
@@ -233,13 +235,14 @@ export class LogScanner {
     if (typeof entry === 'string') return entry;
     const { index, term, body } = entry;
     if (index !== expected) return `it is entry ${index}, but entry ${expected} was expected`;
-    const lineInRun = run.addLine(cursor.bytes.subarray(startInBlock, cursor.at));
-    this.scan.entries.push(new StoredEntry(index, term, body, run, lineInRun));
-    segment.positions.push(start);
+    const lineInPiece = piece.addLine(cursor.bytes.subarray(startInBlock, cursor.at));
+    this.scan.entries.push(new StoredEntry(index, term, body, piece, lineInPiece));
+    segment.offsets.push(start);
     this.scan.last = { index, term, chain: cursor.chain };
     return null;
   }
 
+  /** Adds the piece, and saves memory: long commands drop their decoded text, and older pieces are evicted. */
   #addPiece(piece: RecoveredPiece): void {
     const { entries, pieces } = this.scan;
     pieces.push(piece);
@@ -247,27 +250,24 @@ export class LogScanner {
       const entry = entries[at];
       if (entry !== undefined) entries[at] = withLazyText(entry, piece);
     }
-    // Committed lines are never cut, so their files keep them. The newest piece stays, because its file is being written.
+    // Committed lines are never truncated, so they can be read again. The newest piece always stays in memory.
     while (
       this.#reader !== null &&
-      (pieces[this.#evicted + 1]?.first ?? Infinity) <= this.scan.committed
+      (pieces[this.#evictedPieceCount + 1]?.first ?? Infinity) <= this.scan.committed
     )
-      pieces[this.#evicted++]?.evict(this.#reader);
+      pieces[this.#evictedPieceCount++]?.evict(this.#reader);
   }
 
-  /**
-   * Returns true at the first entry of an interrupted truncation, whose bytes may be partly cleared. A valid note
-   * before it is kept.
-   */
-  #isCutAt(bytes: Uint8Array, start: number): boolean {
-    if (this.scan.last.index + 1 !== this.#cutFrom) return false;
-    const feed = bytes.indexOf(LINE_FEED, start);
-    return feed < 0 || readNote(bytes, start, feed) === null;
+  /** Returns true at the first entry of an interrupted truncation. A valid note before that entry is kept. */
+  #isTruncationAt(bytes: Uint8Array, start: number): boolean {
+    if (this.scan.last.index + 1 !== this.#truncationFrom) return false;
+    const lineEnd = bytes.indexOf(LINE_FEED, start);
+    return lineEnd < 0 || readNote(bytes, start, lineEnd) === null;
   }
 
-  #readNote(bytes: Uint8Array, start: number, cursor: LineCursor): boolean {
-    const feed = bytes.indexOf(LINE_FEED, start);
-    const note = feed < 0 ? null : readNote(bytes, start, feed);
+  #tryReadNote(bytes: Uint8Array, start: number, cursor: LineCursor): boolean {
+    const lineEnd = bytes.indexOf(LINE_FEED, start);
+    const note = lineEnd < 0 ? null : readNote(bytes, start, lineEnd);
     if (note === null || note.synced > this.scan.last.index) return false;
     this.scan.confirmed = Math.max(this.scan.confirmed, note.synced);
     this.scan.committed = Math.max(this.scan.committed, note.committed);
@@ -275,16 +275,16 @@ export class LogScanner {
     return true;
   }
 
-  #reject(
+  #recordBadLine(
     { first, bytes }: SegmentFile,
     offset: number,
     line: number,
     why: string,
-    isImpossible: boolean,
+    isCorruption: boolean,
   ): void {
     const expected = this.scan.last.index + 1;
     const path = segmentPath(first);
-    const isCut = expected === this.#cutFrom;
+    const isCut = expected === this.#truncationFrom;
     this.scan.bad = {
       path,
       file: this.#fileNumber,
@@ -292,21 +292,18 @@ export class LogScanner {
       offset,
       expected,
       why,
-      isImpossible,
+      isImpossible: isCorruption,
       isCut,
     };
     if (!isCut) this.#searchConfirmations(bytes, offset);
   }
 
-  /**
-   * Searches the bytes after an invalid line for notes and headers. It does not rely on line feeds, because one may be
-   * damaged.
-   */
+  /** Raises `confirmed` from the notes and headers after an invalid line. It ignores line feeds, which may be damaged. */
   #searchConfirmations(bytes: Uint8Array, from: number): void {
     for (let at = bytes.indexOf(BRACE, from); at >= 0; at = bytes.indexOf(BRACE, at + 1)) {
       const isNote = isNoteAt(bytes, at);
       if (!isNote && !isHeaderAt(bytes, at)) continue;
-      const end = endOfSealed(bytes, at);
+      const end = endOfNoteOrHeader(bytes, at);
       const synced = isNote
         ? readNote(bytes, at, end)?.synced
         : readHeader(bytes, at, end)?.after.index;
@@ -318,23 +315,22 @@ export class LogScanner {
 /** Returns the end of the last line that fits completely into a block. A longer line forms its own block. */
 function endOfBlock(bytes: Uint8Array, from: number): number {
   const within = bytes.lastIndexOf(LINE_FEED, from + BLOCK_BYTES - 1);
-  const feed = within >= from ? within : bytes.indexOf(LINE_FEED, from + BLOCK_BYTES);
-  return feed < 0 ? bytes.length : feed + 1;
+  const lineEnd = within >= from ? within : bytes.indexOf(LINE_FEED, from + BLOCK_BYTES);
+  return lineEnd < 0 ? bytes.length : lineEnd + 1;
 }
 
 const BRACE = '{'.charCodeAt(0);
 const encoder = new TextEncoder();
 const NOTE_START = encoder.encode('{"note":');
 const HEADER_START = encoder.encode('{"log":');
-/** No note or header is larger than this. */
-const SEALED_BYTES_MAX = 512;
+const NOTE_OR_HEADER_BYTES_MAX = 512;
 
 const isNoteAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, NOTE_START);
 const isHeaderAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, HEADER_START);
 
-/** Returns the end of a sealed line that starts at `at`, without its line feed. */
-function endOfSealed(bytes: Uint8Array, at: number): number {
-  const limit = Math.min(bytes.length, at + SEALED_BYTES_MAX);
+/** Returns the offset after the checksum of the note or header at `at`. Returns `at` if it has no checksum. */
+function endOfNoteOrHeader(bytes: Uint8Array, at: number): number {
+  const limit = Math.min(bytes.length, at + NOTE_OR_HEADER_BYTES_MAX);
   for (let offset = at; offset < limit; offset++) {
     if (startsWith(bytes, offset, TAIL_START)) return offset + TAIL_BYTES;
   }

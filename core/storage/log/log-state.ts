@@ -39,8 +39,8 @@ export interface Segment {
   readonly after: ChainPosition;
   /** The size of the file, in bytes. */
   size: number;
-  /** The offset of each entry's line, in bytes. */
-  readonly positions: number[];
+  /** Where each entry's line begins in the file, in bytes. */
+  readonly offsets: number[];
 }
 
 /** How far the log is written. */

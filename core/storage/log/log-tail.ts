@@ -1,6 +1,6 @@
 /**
- * Reads the log of a running node as it grows, like `tail -f` across segments, for `relevo inspect --follow`. It
- * changes nothing, and verifies no checksums: that is the job of `inspect.ts`.
+ * Reads the log of a running node as it grows, like `tail -f` across its files (segments), for `relevo inspect
+ * --follow`. It changes nothing, and verifies no checksums: that is the job of `inspect.ts`.
  */
 import { LOG, segmentPath, parseFileNumbers } from '../paths.js';
 import { extractContent } from './entry-line.js';
@@ -30,7 +30,7 @@ const MARK_BYTES = 12;
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** The end of the last entry that was read. If the file no longer has `mark` there, it was cut. */
+/** The end of the last entry that was read. If the file no longer has `mark` there, it was truncated. */
 interface ReadPosition {
   readonly segment: number;
   readonly offset: number;
@@ -45,10 +45,7 @@ export class LogTail {
   /** The first entry of each term that was read. Index and term identify an entry (Raft paper, section 5.3). */
   #terms: { readonly index: number; readonly term: number }[] = [];
 
-  /**
-   * Passes on what has happened since the last call. The first call begins with the two newest segments. It yields only
-   * `list` and `read` operations.
-   */
+  /** Reports what has changed since the last call. The first call begins with the two newest segments. */
   *read(onEvent: (event: LogEvent) => void): Steps<void> {
     // The directory is listed before the files are read, because a segment is complete only when the next one exists.
     const segments = parseFileNumbers(yield* listDirectory(LOG));
@@ -56,6 +53,7 @@ export class LogTail {
     if (oldest === undefined) return;
     const position = this.#position ?? startOf(segments.at(-2) ?? oldest);
     const continues = yield* this.#readFrom(position, onEvent);
+    // If the position was truncated or removed, all segments are read again. `#add` skips the known entries.
     for (const segment of segments) {
       if (continues && segment <= position.segment) continue;
       if (!(yield* this.#readFrom(startOf(segment), onEvent))) return;

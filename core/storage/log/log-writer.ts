@@ -37,6 +37,7 @@ export class LogWriter {
   readonly #segmentBytes: number;
   readonly cache: LogCache;
   #segments: Segment[];
+  /** The indexes of the entries that mark a snapshot. A new segment may start after each. */
   #markers: number[];
   #progress: LogProgress;
   /** Delays all appends until `uncork`, so that all appends of one turn of the event loop go out in one write. */
@@ -146,9 +147,7 @@ export class LogWriter {
     progress.noted = note;
   }
 
-  /**
-   * Handles the completion of the write, and starts the next one. Returns the last entry that became durable, or null.
-   */
+  /** Handles the end of a write, and starts the next one. Returns the last entry that became durable, or null. */
   onWritten(now: number): ChainPosition | null {
     const progress = this.#progress;
     const last = progress.writing ?? 0;
@@ -180,6 +179,7 @@ export class LogWriter {
       submitted: index,
       committed: index,
       noted: { synced: index, committed: index },
+      // A write in progress belongs to the old log. With index 0, its completion reports no entry as durable.
       writing: this.#progress.writing === null ? null : 0,
       noteAt: null,
     };
@@ -207,16 +207,13 @@ export class LogWriter {
     this.cache.evict(Math.min(applied, this.#progress.durable - 1), bytesMax);
   }
 
-  /**
-   * Returns the lowest index for which the lines after it, up to `last`, have at most `bytesMax` bytes. On disk, their
-   * notes count too.
-   */
+  /** Returns the lowest index for which the log after it, up to `last`, has at most `bytesMax` bytes. */
   reach(last: number, bytesMax: number): number {
     let [index, left] = this.cache.reach(last, bytesMax);
     if (index > this.cache.evicted || this.#requests.disk.readNow === undefined) return index;
-    for (const { first, positions, size } of this.#segments.toReversed()) {
+    for (const { first, offsets, size } of this.#segments.toReversed()) {
       for (; index >= first; index--) {
-        left -= (positions[index - first + 1] ?? size) - (positions[index - first] ?? 0);
+        left -= (offsets[index - first + 1] ?? size) - (offsets[index - first] ?? 0);
         if (left < 0) return index;
       }
     }
@@ -268,10 +265,7 @@ export class LogWriter {
     this.#requests.submitAll('log', operations, { for: 'log-write' });
   }
 
-  /**
-   * Returns the operations that write `prefix` and as many entries as fit into one segment. Starts a new segment if the
-   * newest is full.
-   */
+  /** Plans the write of `prefix` and of the entries that fit into one segment. Starts a new segment if necessary. */
   #fillSegment(prefix: readonly Uint8Array[]): DiskOperation[] {
     const after = this.cache.position(this.#progress.submitted);
     const operations: DiskOperation[] = [];
@@ -295,7 +289,7 @@ export class LogWriter {
     const last = Math.min(this.cache.last.index, this.#markers[0] ?? Infinity);
     // Every segment gets at least one entry, even if its header and its note already fill it.
     const limit = Math.max(this.#segmentBytes, offset + 1);
-    const lastFitting = this.cache.layOut(after.index + 1, last, offset, limit, active.positions);
+    const lastFitting = this.cache.layOut(after.index + 1, last, offset, limit, active.offsets);
     const data = this.cache.lines(after.index + 1, lastFitting, parts);
     active.size = start + data.length;
     this.#progress.submitted = lastFitting;

@@ -3,7 +3,7 @@
  * recovery execute them. Their order matters: a crash between any two of them must not leave a gap in the log.
  */
 import type { ChainPosition, Segment } from './log-state.js';
-import { encodeCut } from '../metadata-files.js';
+import { encodeTruncation } from '../metadata-files.js';
 import { encodeHeader } from './notes-and-headers.js';
 import { CUT, LOG, segmentPath } from '../paths.js';
 import type { StorageRules } from '../rules.js';
@@ -13,15 +13,14 @@ import { syncDirectory, replaceFile } from '../disk/file-operations.js';
 /** A new segment starts at the first entry that would begin at or after this size, in bytes. */
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
 
-export const lastIndexIn = (segment: Segment): number =>
-  segment.first + segment.positions.length - 1;
+export const lastIndexIn = (segment: Segment): number => segment.first + segment.offsets.length - 1;
 
 export function newSegment(
   owner: Owner,
   after: ChainPosition,
 ): { segment: Segment; header: Uint8Array } {
   const header = encodeHeader({ owner, after });
-  return { segment: { first: after.index + 1, after, size: header.length, positions: [] }, header };
+  return { segment: { first: after.index + 1, after, size: header.length, offsets: [] }, header };
 }
 
 /**
@@ -53,15 +52,16 @@ function truncateSegment(
   from: number,
   rules: StorageRules,
 ): DiskOperation[] {
-  const position = segment.positions[from - segment.first];
+  const position = segment.offsets[from - segment.first];
   if (position === undefined) return [];
-  segment.positions.length = from - segment.first;
+  segment.offsets.length = from - segment.first;
   segment.size = position;
   const path = segmentPath(segment.first);
   const operations: DiskOperation[] = [{ op: 'truncate', path, size: position }];
   if (rules.syncsTruncation()) operations.push({ op: 'sync', path });
   if (!rules.announcesCut()) return operations;
-  const announcement = replaceFile(CUT, encodeCut({ owner, from }), LOG, rules);
+  // log/cut.json records the truncation first, so that recovery does not report a half-truncated file as damage.
+  const announcement = replaceFile(CUT, encodeTruncation({ owner, from }), LOG, rules);
   return [...announcement, ...operations, ...finishTruncation(rules)];
 }
 

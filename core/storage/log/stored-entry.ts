@@ -5,98 +5,97 @@
 import type { Entry, EntryBody } from '../../raft/index.js';
 import { TAIL_BYTES, decodeUtf8 } from '../sealed-line.js';
 
-/** A run is the lines of consecutive entries in one buffer. Line `n` has the bytes [starts[n], starts[n + 1]). */
-export interface LineRun {
+/** A piece is the lines of consecutive entries in one buffer. Line `n` has the bytes [starts[n], starts[n + 1]). */
+export interface PieceLines {
   readonly bytes: Uint8Array;
   starts: readonly number[];
 }
 
 /** An entry with a reference to its line. For other code and for JSON it is a normal entry. */
 export class StoredEntry implements Entry {
-  readonly #run: LineRun;
-  readonly #at: number;
+  readonly #piece: PieceLines;
+  readonly #line: number;
 
   constructor(
     readonly index: Entry['index'],
     readonly term: Entry['term'],
     readonly body: EntryBody,
-    run: LineRun,
+    piece: PieceLines,
     at: number,
   ) {
-    this.#run = run;
-    this.#at = at;
+    this.#piece = piece;
+    this.#line = at;
   }
 
-  /** Returns the run with the line of the entry, or null if it has none. */
-  static runOf(entry: Entry | undefined): LineRun | null {
-    return entry !== undefined && #run in entry ? entry.#run : null;
+  /** Returns the piece with the line of the entry, or null if it has none. */
+  static pieceOf(entry: Entry | undefined): PieceLines | null {
+    return entry !== undefined && #piece in entry ? entry.#piece : null;
   }
 
-  /** Returns the number of the entry's line in its run, or -1. */
-  static lineInRun(entry: Entry | undefined): number {
-    return entry !== undefined && #at in entry ? entry.#at : -1;
+  /** Returns the number of the entry's line in its piece, or -1 if the entry has no line. */
+  static lineInPiece(entry: Entry | undefined): number {
+    return entry !== undefined && #line in entry ? entry.#line : -1;
   }
 }
 
-/** From this average length on, the lines of a run are only in memory as bytes. */
+/** From this average length on, the lines of a piece are only in memory as bytes. */
 const LONG_LINE_BYTES = 128;
 const OPENING_BYTES = 400;
 export const COMMA = ','.charCodeAt(0);
 
 /**
- * Returns an equal entry whose text is decoded from its line when it is needed, so that it is in memory only once.
- * Short texts stay, because the objects that replace them need as much. `run` has its line, and begins with the entry
- * `first`.
+ * Returns an equal entry that decodes its text on demand from its line in `piece`, which begins at the index `first`.
+ * An entry with a short text is returned unchanged, because the wrapper would need as much memory as the text.
  */
-export function withLazyText(entry: Entry, run: LineRun & { readonly first: number }): Entry {
+export function withLazyText(entry: Entry, piece: PieceLines & { readonly first: number }): Entry {
   const { index, term: entryTerm, body } = entry;
-  const { first, starts } = run;
-  // In V8, one substring keeps the text of the whole run in memory. So all lines of a run are treated alike.
+  const { first, starts } = piece;
+  // In V8, one substring keeps the text of the whole piece in memory. So all its lines are treated alike.
   const bytes = (starts.at(-1) ?? 0) - (starts[0] ?? 0);
   if (body.kind !== 'command' || bytes < LONG_LINE_BYTES * (starts.length - 1)) return entry;
   const at = index - first;
-  const command = new StoredCommand(body.length ?? body.text.length, run, at);
-  return new StoredEntry(index, entryTerm, command, run, at);
+  const command = new StoredCommand(body.length ?? body.text.length, piece, at);
+  return new StoredEntry(index, entryTerm, command, piece, at);
 }
 
-/** Makes a command from its line. `run` has that line, and begins with the entry `first`. */
+/** Makes a command from its line. `piece` has that line, and begins with the entry `first`. */
 export function createLazyEntry(
-  run: LineRun & { readonly first: number },
+  piece: PieceLines & { readonly first: number },
   index: Entry['index'],
   entryTerm: Entry['term'],
 ): Entry {
-  const at = index - run.first;
-  const length = textEnd(run, at) - textStart(run, at);
-  return new StoredEntry(index, entryTerm, new StoredCommand(length, run, at), run, at);
+  const at = index - piece.first;
+  const length = textEnd(piece, at) - textStart(piece, at);
+  return new StoredEntry(index, entryTerm, new StoredCommand(length, piece, at), piece, at);
 }
 
 /** Returns where the text of line `at` begins: after the index and the term. */
-function textStart({ bytes, starts }: LineRun, at: number): number {
+function textStart({ bytes, starts }: PieceLines, at: number): number {
   return bytes.indexOf(COMMA, bytes.indexOf(COMMA, starts[at]) + 1) + 1;
 }
 
 /** Returns where the text of line `at` ends: before the checksum and the line feed. */
-function textEnd({ starts }: LineRun, at: number): number {
+function textEnd({ starts }: PieceLines, at: number): number {
   return (starts[at + 1] ?? 0) - TAIL_BYTES - 1;
 }
 
 /** The body of a command whose text is decoded on each access. */
 class StoredCommand {
   readonly kind = 'command';
-  readonly #run: LineRun;
-  readonly #at: number;
-  /** The first letter of its name. With it, a search for rare commands need not read old lines again. */
-  readonly #initial: number | undefined;
+  readonly #piece: PieceLines;
+  readonly #line: number;
+  /** The letter after the opening quote. With it, `startsWith` rarely has to read an evicted line from the disk. */
+  readonly #firstLetter: number | undefined;
 
   constructor(
     /** The length of the text, or of its UTF-8. */
     readonly length: number,
-    run: LineRun,
+    piece: PieceLines,
     at: number,
   ) {
-    this.#run = run;
-    this.#at = at;
-    this.#initial = run.bytes[textStart(run, at) + 1];
+    this.#piece = piece;
+    this.#line = at;
+    this.#firstLetter = piece.bytes[textStart(piece, at) + 1];
   }
 
   get text(): string {
@@ -111,9 +110,9 @@ class StoredCommand {
   }
 
   startsWith(ascii: string): boolean {
-    if (ascii.length > 1 && ascii.charCodeAt(1) !== this.#initial) return false;
-    const { bytes } = this.#run;
-    const start = textStart(this.#run, this.#at);
+    if (ascii.length > 1 && ascii.charCodeAt(1) !== this.#firstLetter) return false;
+    const { bytes } = this.#piece;
+    const start = textStart(this.#piece, this.#line);
     for (let at = 0; at < ascii.length; at++) {
       if (bytes[start + at] !== ascii.charCodeAt(at)) return false;
     }
@@ -121,7 +120,7 @@ class StoredCommand {
   }
 
   #bytes(): Uint8Array {
-    const run = this.#run;
-    return run.bytes.subarray(textStart(run, this.#at), textEnd(run, this.#at));
+    const piece = this.#piece;
+    return piece.bytes.subarray(textStart(piece, this.#line), textEnd(piece, this.#line));
   }
 }

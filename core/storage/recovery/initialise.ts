@@ -79,8 +79,8 @@ export function* initialise(
 }
 
 /**
- * Makes the directory of a node without data blank, so that it can be initialised for another cluster. The vote goes
- * first, because a directory with a vote is not blank.
+ * Makes the directory of a node without data blank, so that it can be initialised for another cluster. The vote is
+ * reset first, because recovery reports damage if it finds a term above 0 without identity.json.
  */
 export function* forget(identity: Identity): Steps<void> {
   const vote = { term: term(0), votedFor: null };

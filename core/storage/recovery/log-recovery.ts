@@ -1,6 +1,6 @@
 /**
- * The steps of `recovery.ts` that concern the log, in their order: read the segments, refuse damage, truncate an end
- * that was never synced, and replace the log if a snapshot has overtaken it.
+ * The steps of `recovery.ts` that concern the log, in their order: read its files (segments), refuse damage, truncate
+ * an end that was never synced, and replace the log if it does not contain the last entry of the snapshot.
  */
 import type { ChainPosition, LogState, LogProgress } from '../log/log-state.js';
 import { LogCache } from '../log/log-cache.js';
@@ -8,7 +8,7 @@ import { LOG, QUARANTINE, segmentPath, parseFileNumbers } from '../paths.js';
 import { copyToQuarantine } from './quarantine.js';
 import type { StorageRules } from '../rules.js';
 import {
-  readFirstLine,
+  readSegmentHeader,
   type BadLine,
   type LogScanner,
   type Scan,
@@ -16,7 +16,7 @@ import {
   isDamaged,
 } from '../log/log-scanner.js';
 import { planReplacement } from '../log/segments.js';
-import { damaged, perform, performAll, readFile, type Steps } from '../disk/steps.js';
+import { damageError, perform, performAll, readFile, type Steps } from '../disk/steps.js';
 import type { Owner, Identity } from '../types.js';
 import { checkOwner } from './owner-checks.js';
 import { syncDirectory } from '../disk/file-operations.js';
@@ -34,12 +34,12 @@ export function* readSegments(
 ): Steps<SegmentFile[]> {
   const found = parseFileNumbers(names);
   if (found.length === 0)
-    throw damaged(`${LOG}/ has no log file, but a node always has at least one`);
+    throw damageError(`${LOG}/ has no log file, but a node always has at least one`);
   const files: SegmentFile[] = [];
   for (const first of found) {
     const bytes = (yield* readFile(segmentPath(first))) ?? NOTHING;
     // A file that another directory wrote is not damage, and must not be truncated. The operator must replace it.
-    const header = readFirstLine(bytes);
+    const header = readSegmentHeader(bytes);
     if (header !== null) checkOwner(segmentPath(first), header.owner, identity);
     scanner.add({ first, bytes });
     files.push({ first, bytes: scanner.scan.bad === null ? NOTHING : bytes });
@@ -56,7 +56,7 @@ export function validateLog(scan: Scan, rules: StorageRules): void {
     confirmed >= bad.expected
       ? `Entry ${bad.expected} should be at or after that line, and entries up to ${confirmed} were synced: this is damage, not a write that a crash interrupted`
       : 'This is damage: a crash cannot cause it';
-  throw damaged(`${location}. ${explanation}`);
+  throw damageError(`${location}. ${explanation}`);
 }
 
 /** Truncates the end that was never synced, and removes segments that a snapshot has replaced. */
@@ -105,10 +105,7 @@ function* truncateFile(
   ]);
 }
 
-/**
- * Returns the state of the recovered log. If the log does not contain the last entry of the snapshot, it starts again
- * after the snapshot.
- */
+/** Returns the state of the log. If the log lacks the snapshot's last entry, a new log starts after the snapshot. */
 export function* reconcileWithSnapshot(
   owner: Owner,
   scan: Scan,
@@ -133,6 +130,7 @@ export function* reconcileWithSnapshot(
     };
   }
   const committed = Math.min(last.index, Math.max(scan.committed, snapshot?.index ?? 0));
+  // The writer may start a new segment after an entry that marks a snapshot. Only the last entry can still cause that.
   const markers = entries.at(-1)?.body.kind === 'snapshot' ? [last.index] : [];
   const progress = initialProgress(last.index, committed, scan.confirmed);
   return { lines: { base, pieces }, segments, markers, ...progress };
@@ -145,7 +143,7 @@ function containsPosition({ base, pieces }: Scan, at: ChainPosition, rules: Stor
   return !rules.snapshotReplacesLog(own?.term ?? null, at.term) && own?.chain === at.chain;
 }
 
-/** `noted` is the last entry that a note in the files confirms. */
+/** `noted` is the last entry that the files record as synced. */
 function initialProgress(last: number, committed: number, noted: number): LogProgress {
   return {
     durable: last,

@@ -5,7 +5,13 @@
 import { matchesCluster } from '../../session/cluster-id.js';
 import { logIndex, term, type SnapshotMeta } from '../../raft/index.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from '../snapshot/snapshot-file.js';
-import { readCut, readIdentity, readVote, type Cut, checkCommitted } from '../metadata-files.js';
+import {
+  readTruncation,
+  readIdentity,
+  readVote,
+  type Truncation,
+  checkCommitted,
+} from '../metadata-files.js';
 import { checkCluster, checkOwner, loadSnapshotHeader, printableId } from './owner-checks.js';
 import {
   snapshotPath,
@@ -30,7 +36,7 @@ import { LogScanner, type Scan } from '../log/log-scanner.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { finishTruncation } from '../log/segments.js';
 import {
-  damaged,
+  damageError,
   listDirectory,
   perform,
   performAll,
@@ -93,12 +99,17 @@ function* recoverOrThrow(
   const found = yield* findSnapshot(names.data, reader);
   const snapshot = found.newest;
   const snapshotAt = snapshot?.header.at ?? null;
-  const cutBytes = yield* readFile(CUT);
-  const cut = cutBytes && readCut(cutBytes);
-  const scanner = new LogScanner(snapshotAt, cut?.from ?? null, disk && new PieceReader(disk));
+  // This file exists only if a crash has interrupted a truncation of the log.
+  const truncationBytes = yield* readFile(CUT);
+  const truncation = truncationBytes && readTruncation(truncationBytes);
+  const scanner = new LogScanner(
+    snapshotAt,
+    truncation?.from ?? null,
+    disk && new PieceReader(disk),
+  );
   const files = yield* readSegments(names.log, scanner, identity);
   yield* checkSnapshotOwners(identity, found);
-  if (cutBytes !== null) checkCut(cut, identity);
+  if (truncationBytes !== null) checkTruncation(truncation, identity);
   const { scan } = scanner;
   validateLog(scan, rules);
   checkSnapshotFitsLog(found, scan);
@@ -108,7 +119,7 @@ function* recoverOrThrow(
   yield* syncAll([], files, snapshot?.meta ?? null);
   yield* removeUnfinished(names);
   yield* repairLog(files, scan, rules, remarks);
-  if (cut !== null) yield* performAll(finishTruncation(rules));
+  if (truncation !== null) yield* performAll(finishTruncation(rules));
   const log = yield* reconcileWithSnapshot(identity, scan, snapshotAt, rules, remarks);
   yield* clearSnapshots(found, rules, remarks);
   yield* syncAll([IDENTITY, VOTE], log.segments, snapshot?.meta ?? null);
@@ -137,12 +148,12 @@ function* checkBlank(log: readonly string[], data: readonly string[]): Steps<Bla
   }
   const vote = yield* readFile(VOTE);
   if (vote !== null && readVote(vote)?.vote.term !== 0) usedFile ??= VOTE;
-  if (usedFile !== null) throw damaged(`${IDENTITY} is missing beside ${usedFile}`);
+  if (usedFile !== null) throw damageError(`${IDENTITY} is missing beside ${usedFile}`);
   return { code: 'blank', message: 'the directory has no data of a node yet' };
 }
 
 /**
- * Returns true if a line after the first one begins like an entry or a note. Other bytes there may remain from the
+ * Returns true if a line after the first one begins like a log line. Other bytes there may remain from the
  * longer header of an earlier attempt: after a crash, a file may have its length, but not its content.
  */
 function holdsMoreThanHeader(bytes: Uint8Array): boolean {
@@ -155,8 +166,9 @@ function holdsMoreThanHeader(bytes: Uint8Array): boolean {
 function checkIdentity(bytes: Uint8Array, expected: ExpectedIdentity, remarks: string[]): Identity {
   const identity = readIdentity(bytes);
   if (identity === null) {
-    throw damaged(`${IDENTITY}, line 1: it is not an identity with a correct checksum`);
+    throw damageError(`${IDENTITY}, line 1: it is not an identity with a correct checksum`);
   }
+  // A number is the version of another file format.
   if (typeof identity === 'number') {
     throw new Refused({
       code: 'other-format',
@@ -198,7 +210,8 @@ function* recoverVote(
     });
   }
   const found = readVote(bytes);
-  if (found === null) throw damaged(`${VOTE}, line 1: it is not a vote with a correct checksum`);
+  if (found === null)
+    throw damageError(`${VOTE}, line 1: it is not a vote with a correct checksum`);
   checkOwner(VOTE, found.owner, identity);
   return found.vote;
 }
@@ -222,10 +235,11 @@ function* findSnapshot(names: readonly string[], reader: StateReader): Steps<Fou
     if (bad !== null) break;
     bad = { index, why: contents };
   }
-  if (bad !== null) throw damaged(`${snapshotPath(bad.index)}: ${bad.why}`);
+  if (bad !== null) throw damageError(`${snapshotPath(bad.index)}: ${bad.why}`);
   return { newest: null, bad: null, older: [] };
 }
 
+/** A string result says why the file is invalid. */
 function* readSnapshot(index: number, state: StateReader): Steps<SnapshotContents | string> {
   const reader = new SnapshotReader(state);
   yield* readParts(snapshotPath(index), (part) => reader.feed(part));
@@ -234,10 +248,10 @@ function* readSnapshot(index: number, state: StateReader): Steps<SnapshotContent
   return `line 1 says that it has index ${contents.header.at.index}`;
 }
 
-function checkCut(cut: Cut | null, identity: Identity): void {
-  if (cut === null)
-    throw damaged(`${CUT}, line 1: it is not a truncation record with a correct checksum`);
-  checkOwner(CUT, cut.owner, identity);
+function checkTruncation(truncation: Truncation | null, identity: Identity): void {
+  if (truncation === null)
+    throw damageError(`${CUT}, line 1: it is not a truncation record with a correct checksum`);
+  checkOwner(CUT, truncation.owner, identity);
 }
 
 function* checkSnapshotOwners(identity: Identity, { newest, older }: FoundSnapshots): Steps<void> {
@@ -254,13 +268,13 @@ function* checkSnapshotOwners(identity: Identity, { newest, older }: FoundSnapsh
 function checkSnapshotFitsLog({ newest, bad }: FoundSnapshots, scan: Scan): void {
   const { base, last } = scan;
   if (bad !== null && (newest === null || last.index < bad.index)) {
-    throw damaged(`${snapshotPath(bad.index)}: ${bad.why}`);
+    throw damageError(`${snapshotPath(bad.index)}: ${bad.why}`);
   }
   const index = newest?.header.at.index ?? 0;
   if (base.index > index) {
     const has =
       newest === null ? 'there is no snapshot' : `the newest snapshot ends at entry ${index}`;
-    throw damaged(
+    throw damageError(
       `${segmentPath(base.index + 1)}, line 1: the log begins after entry ${base.index}, and ${has}`,
     );
   }

@@ -45,7 +45,7 @@ export class LineFileWriter {
 
   /** Adds a line. Returns the next part of the file if it is full. Throws `LineTooLong`. */
   add(line: string): Uint8Array | null {
-    // A character has at most three bytes.
+    // One UTF-16 code unit takes at most three bytes in UTF-8, so a shorter line cannot exceed the limit.
     if (3 * line.length >= LINE_BYTES_MAX) this.#checkLength(line);
     this.#lines += 1;
     this.#text += `${line}\n`;
@@ -119,8 +119,7 @@ export class LineFileReader<Header> {
   /** How many bytes and how many lines of the state were read. */
   #size = 0;
   #lines = 0;
-  /** The first problem that was found. */
-  #fault: string | null = null;
+  #firstError: string | null = null;
   /** The header, or null until it is read. */
   #header: Header | null = null;
 
@@ -133,7 +132,7 @@ export class LineFileReader<Header> {
   /** Reads the next bytes of the file. They may end in the middle of a line, or of a character. */
   feed(bytes: Uint8Array): void {
     this.#size += bytes.length;
-    if (this.#fault !== null) return;
+    if (this.#firstError !== null) return;
     if (bytes.includes(LINE_FEED)) {
       const joined = concatenate([...this.#rest, bytes]);
       const end = joined.lastIndexOf(LINE_FEED);
@@ -155,7 +154,7 @@ export class LineFileReader<Header> {
   }
 
   #fail(why: string): void {
-    this.#fault ??= why;
+    this.#firstError ??= why;
     this.#rest = [];
     this.#restBytes = 0;
   }
@@ -191,7 +190,7 @@ export class LineFileReader<Header> {
 
   /** Call it at the end of the file. Returns the result, or what is wrong with the file. */
   end(): LineFile<Header> | string {
-    if (this.#fault !== null) return this.#fault;
+    if (this.#firstError !== null) return this.#firstError;
     if (this.#header === null) return 'it has no footer: its end is missing';
     const footer = decodeUtf8(concatenate(this.#rest));
     if (footer !== decodeUtf8(encodeFooter(this.#lines, this.#crc)))

@@ -73,9 +73,7 @@ export function readSnapshotHeader(
   return at.index > 0 ? { clusterId, at, membership } : null;
 }
 
-/**
- * Returns the empty string if the value is nested too deeply for the stack. Then it is not a valid membership anyway.
- */
+/** Returns the empty string, which is no valid membership, if the value is nested too deeply for the stack. */
 function tryStringify(value: unknown): string {
   try {
     return JSON.stringify(value);

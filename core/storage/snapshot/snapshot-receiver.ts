@@ -29,7 +29,6 @@ export class SnapshotReceiver {
   readonly #rules: StorageRules;
   readonly #owner: Owner;
   readonly #stateReader: StateReader;
-  /** The snapshot that is being received, or null. */
   #incoming: Incoming | null = null;
 
   /** `reader` receives the lines of the state as they arrive. */
@@ -140,6 +139,7 @@ const storedEvent = ({ index }: SnapshotMeta, offset: number): StorageEvent => (
 const isSame = (a: SnapshotMeta, b: SnapshotMeta): boolean =>
   a.index === b.index && a.term === b.term && a.size === b.size;
 
+/** Returns how the file differs from what the leader announced or from this node's cluster, or null. */
 function findMismatch(
   { header, meta }: SnapshotContents,
   announced: SnapshotMeta,

@@ -19,10 +19,7 @@ export type Marker = Omit<SnapshotMeta, 'size'>;
 
 /** Provides the state at the marker, as lines without line feeds. */
 export interface SnapshotSource {
-  /**
-   * Returns at most `linesMax` lines, and none after the line that reaches `charsMax` characters. Returns null at the
-   * end.
-   */
+  /** Returns up to `linesMax` lines, and stops once they have `charsMax` characters. Returns null at the end. */
   next(linesMax: number, charsMax: number): readonly string[] | null;
   /** This is called when no more lines are needed. */
   close(): void;
@@ -114,10 +111,7 @@ export class Snapshots {
     };
   }
 
-  /**
-   * Takes up to `budgetLines` lines from the source, if one write has room for them. Returns true if it can continue
-   * now.
-   */
+  /** Takes up to `budgetLines` lines from the source. Returns true if the next write has room for more lines. */
   work(budgetLines: number): boolean {
     const writing = this.#writing;
     if (writing === null || writing.ended) return false;
@@ -199,6 +193,7 @@ export class Snapshots {
 
   #addFile(index: number): void {
     if (this.#removableAt.has(index)) return;
+    // No follower has read the file yet, so it may be removed as soon as it is replaced.
     this.#removableAt.set(index, -Infinity);
     this.#updateDeadline();
   }
@@ -222,7 +217,7 @@ export class Snapshots {
     this.#updateDeadline();
   }
 
-  /** Removes replaced snapshots that were not read recently. Returns true if there are any. */
+  /** Removes replaced snapshots that were not read recently. Returns true if it has submitted a removal. */
   sweep(now: number): boolean {
     const operations: DiskOperation[] = [];
     for (const [index, removableAt] of this.#replaced()) {
@@ -243,6 +238,7 @@ export class Snapshots {
     );
   }
 
+  /** Reads a chunk for a follower. The result carries the caller's `token`. */
   read(index: LogIndex, offset: number, length: number, token: number, now: number): void {
     if (this.#removableAt.has(index)) this.#removableAt.set(index, now + HOLD_MS);
     this.#updateDeadline();

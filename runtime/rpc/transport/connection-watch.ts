@@ -103,7 +103,7 @@ export class ConnectionWatch {
     const probeResult = causes.includes(null) ? null : (causes[0] ?? null);
     const cause = chooseCause(current, probeResult);
     const level =
-      cause === null ? outage.portIsOpen(current.failure, now) : outage.found(cause, now);
+      cause === null ? outage.recordOpenPort(current.failure, now) : outage.recordProbe(cause, now);
     if (level === null) return;
     const event = level === 'warn' ? 'no connection' : 'waits for a node';
     this.#log(level, event, { peer: name, message: outage.cause?.text });

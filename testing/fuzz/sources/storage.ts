@@ -4,7 +4,11 @@ import { encodeEntries, type Identity } from '../../../core/storage/index.js';
 import { encodeSnapshotHeader } from '../../../core/storage/snapshot/snapshot-file.js';
 import { encodeFooter } from '../../../core/storage/snapshot/line-file.js';
 import { crc32, hex } from '../../../core/storage/crc32.js';
-import { encodeCut, encodeIdentity, encodeVote } from '../../../core/storage/metadata-files.js';
+import {
+  encodeTruncation,
+  encodeIdentity,
+  encodeVote,
+} from '../../../core/storage/metadata-files.js';
 import { encodeHeader, encodeNote } from '../../../core/storage/log/notes-and-headers.js';
 import { TAIL_BYTES } from '../../../core/storage/sealed-line.js';
 import { Store } from '../../../core/kv/index.js';
@@ -61,7 +65,7 @@ export const someSealedLine = pooled((random): Uint8Array => {
   return random.pick([
     encodeIdentity(identity),
     encodeVote({ owner: OWNER, vote: random.chance(0.2) ? { ...vote, muted: true } : vote }),
-    encodeCut({ owner: OWNER, from: random.integer(1, 99) }),
+    encodeTruncation({ owner: OWNER, from: random.integer(1, 99) }),
     encodeNote({ synced: 9, committed: random.below(10) }),
     encodeHeader({ owner: OWNER, after: position }),
     encodeSnapshotHeader({

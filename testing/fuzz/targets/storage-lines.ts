@@ -6,9 +6,9 @@ import {
   readSnapshotHeader,
 } from '../../../core/storage/snapshot/snapshot-file.js';
 import {
-  encodeCut,
+  encodeTruncation,
   encodeIdentity,
-  readCut,
+  readTruncation,
   readIdentity,
   readVote,
   encodeVote,
@@ -86,7 +86,7 @@ const SEALED: readonly ((line: Uint8Array) => Uint8Array | null)[] = [
     return identity === null || typeof identity === 'number' ? null : encodeIdentity(identity);
   },
   (line) => written(readVote(line), encodeVote),
-  (line) => written(readCut(line), encodeCut),
+  (line) => written(readTruncation(line), encodeTruncation),
   (line) => written(readNote(line, 0, line.length - 1), encodeNote),
   (line) => written(readHeader(line, 0, line.length - 1), encodeHeader),
   (line) => written(readSnapshotHeader(line, 0, line.length - 1), encodeSnapshotHeader),

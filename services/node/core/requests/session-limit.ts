@@ -29,13 +29,13 @@ export class SessionLimit {
   ): string | null {
     const client = this.#clients.get(connection) ?? new SessionOwner(address);
     if (request.kind === RequestKind.openSession) this.#clients.set(connection, client);
-    return this.#sessions.refusal(client, request, this.#sessionsMax, now);
+    return this.#sessions.trackRequest(client, request, this.#sessionsMax, now);
   }
 
   /** Learns the ids of the sessions that these replies open. */
   onReplies(connection: ConnectionId, replies: readonly Reply[]): void {
     const client = this.#clients.get(connection);
-    if (client !== undefined) for (const reply of replies) this.#sessions.answered(client, reply);
+    if (client !== undefined) for (const reply of replies) this.#sessions.trackReply(client, reply);
   }
 
   /** Forgets a closed connection. */

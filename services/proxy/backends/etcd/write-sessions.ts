@@ -7,7 +7,7 @@
  */
 import { createHmac, createSecretKey, randomBytes, randomInt } from 'node:crypto';
 import type { Request } from '../../../../core/session/frames.js';
-import { FIRST_LEASE, LEASES } from '../../../../core/api/reserved.js';
+import { FIRST_LEASE, RESERVED_LEASE_COUNT } from '../../../../core/api/reserved.js';
 import { decode, encode } from '../../../../core/protobuf/index.js';
 import {
   LeaseGrantRequest,
@@ -80,7 +80,7 @@ export class WriteSessions {
 
   /** Opens a session, and returns its id. `invoke` must call with the proxy's own rights. */
   async open(invoke: Invoke): Promise<number> {
-    const lease = FIRST_LEASE + randomInt(LEASES);
+    const lease = FIRST_LEASE + randomInt(RESERVED_LEASE_COUNT);
     const ports = createPorts(lease);
     let created = 0;
     try {

@@ -100,7 +100,12 @@ export class ClientCalls {
       return replies.overloadedConnection(id, config);
     }
     const { sessionsPerConnection } = config;
-    const excess = this.#sessions.refusal(client.sessions, request, sessionsPerConnection, now);
+    const excess = this.#sessions.trackRequest(
+      client.sessions,
+      request,
+      sessionsPerConnection,
+      now,
+    );
     return excess === null ? null : replies.tooManySessions(id, excess);
   }
 
@@ -146,7 +151,7 @@ export class ClientCalls {
     countOutcome(this.metrics[type], reply.outcome);
     this.#logIfFailedOrSlow(request, type, reply, 0);
     // If the request was to open a session, this frees its place in the limit.
-    this.#sessions.answered(client.sessions, reply);
+    this.#sessions.trackReply(client.sessions, reply);
     this.reply(client.connection, reply);
   }
 
@@ -166,7 +171,7 @@ export class ClientCalls {
     this.#count(pending, -1);
     if (type === 'write') {
       if (pending.isPromptWrite) this.shares.finishWrite(client, now);
-      if (request.kind !== RequestKind.write) this.#sessions.answered(client.sessions, reply);
+      if (request.kind !== RequestKind.write) this.#sessions.trackReply(client.sessions, reply);
     } else client.reads.delete(request.id);
     if (pending.isWatch) this.#reportEndOfWatch(request, reply);
     else {

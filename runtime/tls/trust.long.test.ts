@@ -1,5 +1,5 @@
 /** With the operator's certificates, no client can pass for a node or a proxy, in either direction. */
-import { dialSecurity, peerSecurity } from '../rpc/transport/client-tls.js';
+import { clientTlsOptions, peerTlsOptions } from '../rpc/transport/client-tls.js';
 import {
   CLUSTER_SERVER_NAME,
   clientProfile,
@@ -102,7 +102,7 @@ needs('OpenSSL 3', hasOpenssl())("with an operator's authorities", () => {
       }
       const proxy = fixedIdentity(proxyProfiles(settingsOf('proxy', rule()), true).client);
       const { server, cluster: inner } = nodeProfiles(node);
-      const seen = await handshake(gateOf(server, inner), dialSecurity(proxy, '127.0.0.1:1'));
+      const seen = await handshake(gateOf(server, inner), clientTlsOptions(proxy, '127.0.0.1:1'));
       expect(seen).toMatchObject({ caller: '', port: { isService: true } });
     });
 
@@ -114,7 +114,7 @@ needs('OpenSSL 3', hasOpenssl())("with an operator's authorities", () => {
         nodeId: null,
       });
       const own = fixedIdentity(nodeProfiles(node).peerClient);
-      for (const security of [dialSecurity(own, '127.0.0.1:1'), peerSecurity(own, 1)]) {
+      for (const security of [clientTlsOptions(own, '127.0.0.1:1'), peerTlsOptions(own, 1)]) {
         const { caller } = await handshake(gateOf(profileOf(name)), security);
         expect(caller).toMatch(/not that of a proxy or node|unable to get/);
       }
@@ -133,7 +133,7 @@ needs('OpenSSL 3', hasOpenssl())("with an operator's authorities", () => {
     test('a revoked node is refused in both directions', async () => {
       const node = settingsOf('ada', { ...rule(), peerCrlFile: files.revoke('peers', ['bob']) });
       expect(await callAsProxy(node, 'bob')).toMatch(/is revoked/);
-      const security = peerSecurity(fixedIdentity(nodeProfiles(node).peerClient), 2);
+      const security = peerTlsOptions(fixedIdentity(nodeProfiles(node).peerClient), 2);
       expect((await handshake(gateOf(profileOf('bob')), security)).caller).toMatch(/is revoked/);
     });
   });
@@ -141,7 +141,7 @@ needs('OpenSSL 3', hasOpenssl())("with an operator's authorities", () => {
   test('a name that is listed as a proxy is no node', async () => {
     const node = settingsOf('ada', listed());
     expect(await callAsProxy(node, 'proxy')).toMatchObject({ isService: true, nodeId: null });
-    const security = dialSecurity(fixedIdentity(nodeProfiles(node).client), '127.0.0.1:1');
+    const security = clientTlsOptions(fixedIdentity(nodeProfiles(node).client), '127.0.0.1:1');
     expect((await handshake(gateOf(profileOf('proxy')), security)).caller).toMatch(
       /that of a proxy/,
     );

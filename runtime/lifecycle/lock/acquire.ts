@@ -100,6 +100,7 @@ async function acquire(target: LockTarget, options: LockOptions): Promise<Direct
       observed = { text: found.text, since: now };
       if (owner === 'unknown') options.onWait?.(explainWait(target, found));
     } else if (observed.text !== found.text) {
+      // The record has changed during the wait, so a live process is writing it.
       if (owner === 'unknown') throw new DirectoryHeld(target.directory, found);
       observed = { text: found.text, since: now };
     } else if (now - observed.since >= target.times.staleAfterMs) {
@@ -127,15 +128,17 @@ async function probeOwner({ text, record }: LockFile, target: LockTarget): Promi
   const address = socketAddress(directory, handle?.fd ?? null, record.socket);
   const isListening = address === null ? null : await probeSocket(address);
   if (isListening === null) return 'unknown';
-  // A container may have a boot id of its own. Then the renewals decide, as for another host.
+  // The socket may answer although the kernel id or the device differs, as it may in a container. Then the owner counts as
+  // unknown, and the caller watches the record for renewals.
   if (isListening)
     return isSameMount || kernel === null || record.kernel === null ? 'alive' : 'unknown';
+  // If the process died while it was still taking the directory, the owner before it may still be alive.
   return record.state === 'held' ? 'gone' : 'unknown';
 }
 
 /**
- * Replaces the record that was found with one of this process. Returns null if another process was faster. If the owner
- * is gone, the name of the draft file follows from the old record. So only one of several processes can create it.
+ * Writes a record for this process into a temporary file (the draft), and renames it to lock.json. Returns null if another
+ * process was faster. If the owner is gone, all competitors derive the same draft name, so only one can create the file.
  */
 async function replaceRecord(
   target: LockTarget,

@@ -77,7 +77,7 @@ const FLAGS = constants.O_RDWR | (SYNC_FLAGS[process.platform] ?? constants.O_SY
 /** While an editor saves a file, it is missing or empty for less than this time. */
 const EDITOR_SAVE_MS = 50;
 
-/** A longer host name is cut, so that the record fits its fixed length. */
+/** A longer host name is truncated, so that the record fits its fixed length. */
 const HOST_LENGTH_MAX = 64;
 
 export class DirectoryLock implements DirectoryLease {
@@ -85,6 +85,7 @@ export class DirectoryLock implements DirectoryLease {
   #file: FileHandle;
   readonly #server: Server | null;
   #record: LockRecord;
+  /** When the lease expires, on the monotonic clock and on the wall clock. -Infinity means that there is no valid lease. */
   #validUntil = -Infinity;
   #validUntilWallClock = -Infinity;
   #renewal: Promise<void> | null = null;
@@ -198,8 +199,10 @@ export class DirectoryLock implements DirectoryLease {
       if (found.record === null)
         found = await pause(EDITOR_SAVE_MS).then(() => readLock(directory));
       const { token, sign } = this.#record;
+      // `sign` is the heartbeat counter. Our token with an old counter means that lock.json is a copy of the file we write.
       if (found.record?.token === token && found.record.sign !== sign) await this.#adoptCopy();
     } catch (error) {
+      // A lack of file descriptors is temporary. The lease is not extended, but the lock is not lost either.
       if (isOutOfDescriptors(error)) {
         await pause(NO_DESCRIPTOR_PAUSE_MS);
         return;
@@ -213,7 +216,7 @@ export class DirectoryLock implements DirectoryLease {
     this.#validUntilWallClock = startedAtWallClock + times.leaseMs;
   }
 
-  /** An editor has replaced the file by a copy. Other processes read that one, so the renewals must go there. */
+  /** Switches to the copy with which a text editor has replaced lock.json, because other processes now read that copy. */
   async #adoptCopy(): Promise<void> {
     let toClose = await open(join(this.#target.directory, LOCK_FILE), FLAGS);
     try {

@@ -1,34 +1,33 @@
 /**
  * Reads and writes lock.json, which says which process holds a data directory, or held it last. The file is one line of a fixed
- * length, so that its owner can overwrite it in place. Other processes only replace the whole file.
+ * length, so that the holder can overwrite it in place. Other processes only replace the whole file.
  */
 import { readFile, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 
 export const LOCK_FILE = 'lock.json';
-/** The files that a directory may contain and still count as empty. */
+/** Matches all files of the lock: lock.json, the holder's socket (.sock), and a new record before its rename (.next). */
 export const LOCK_FILES = /^lock(\.json|-.*\.(sock|next))$/;
 
 export interface LockRecord {
   /** A random id of this lock. A process gets a new one each time it takes a directory. */
   readonly token: string;
-  /** In the state `taking`, the previous holder may not have noticed yet that it lost the directory. */
+  /** `taking` means that this process may not write data yet, because the previous holder may still be writing. */
   readonly state: 'taking' | 'held' | 'released';
   readonly host: string;
   readonly processId: number;
-  /** The id of the holder's kernel, or null if it is unknown. */
+  /** Identifies the holder's running kernel (the boot id on Linux), or is null if unknown. `socket` works only in that kernel. */
   readonly kernel: string | null;
   /** The device number of the directory's file system in that kernel. */
   readonly device: number;
-  /** The process used the directory on a local file system, and not through a network. */
+  /** True if the holder has the directory on a local disk, and not on a network file system. */
   readonly isLocal: boolean;
-  /** The name of the holder's socket in the directory (liveness.ts), or null if it could not be created. */
+  /** The file name of a Unix socket that accepts connections while the holder lives, or null if it could not be created. */
   readonly socket: string | null;
-  /** A counter that each renewal increases. Other hosts take its change as a sign of life. */
+  /** The heartbeat counter. The holder increments it periodically, so that other hosts can see that the holder is alive. */
   readonly sign: number;
 }
 
-/** Names the holder for a message, such as `process 4121 on ada`. */
 export const describeHolder = (record: LockRecord | null): string =>
   record === null ? 'another process' : `process ${record.processId} on ${record.host}`;
 
@@ -39,6 +38,7 @@ export interface LockFile {
   readonly record: LockRecord | null;
 }
 
+/** The fixed length of the file. The JSON is padded with spaces. It fits because the holder truncates its host name. */
 const RECORD_BYTES = 320;
 
 /** Overwrites the record with a single write. Rejects with the error of the file system. */
@@ -60,7 +60,7 @@ export async function readLock(directory: string): Promise<LockFile> {
   }
 }
 
-/** Returns null if the record is invalid: a power failure may have damaged it, or a person may have edited it. */
+/** Parses the first line. Returns null unless it is JSON with a token and a state. The other fields are not validated. */
 export function parseRecord(text: string): LockRecord | null {
   try {
     const { lock } = JSON.parse(text.split('\n', 1).join()) as { readonly lock?: LockRecord };

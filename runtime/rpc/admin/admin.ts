@@ -20,7 +20,7 @@ import { NodeState } from '../../../proto/generated/relevo/v1/session.js';
 import { OUTCOME_TRAILER, unaryError, type UnaryError } from '../errors.js';
 import { ANONYMOUS, NO_BYTES } from '../../../core/session/frames.js';
 import { callerOf, metadataOf, type Caller } from '../caller.js';
-import { dialSecurity } from '../transport/client-tls.js';
+import { clientTlsOptions } from '../transport/client-tls.js';
 import { openClient } from '../transport/open-client.js';
 
 /** The longest timeout of a forwarded request. It also applies if the caller sets no deadline. */
@@ -58,7 +58,7 @@ export interface ForwardOptions {
 
 /** Connects to the Admin service at `address`. The caller must close the client. */
 export function adminClient(address: string, identity: TlsIdentity | null): AdminClient {
-  return openClient(AdminClient, address, dialSecurity(identity, address));
+  return openClient(AdminClient, address, clientTlsOptions(identity, address));
 }
 
 /** Calls one method of the service. */

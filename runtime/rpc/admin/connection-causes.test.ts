@@ -2,7 +2,7 @@ import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import { listsConflict, parseNodeList } from '../../config/index.js';
 import { evaluateHealth, unknownNodeState, type ClusterView } from './admin.js';
-import { connectionCauses, isCutOff, mayComeBack } from './connection-causes.js';
+import { connectionCauses, isPartitioned, mayNodeBeRestarting } from './connection-causes.js';
 import { greetingMismatch } from '../peer/greeting.js';
 
 const NAMES = ['ada', 'bob', 'cy'];
@@ -37,7 +37,7 @@ test.each([
   ['two nodes are down', [[1, 2], [], [], [1, 2]], true],
   ['the proxy reaches no node', [[1, 2, 3]], true],
 ])('whether no election can help: %s', (_, misses, expected) => {
-  expect(isCutOff(viewOf(misses))).toBe(expected);
+  expect(isPartitioned(viewOf(misses))).toBe(expected);
 });
 
 test.each([
@@ -47,7 +47,7 @@ test.each([
 ])('whether missing nodes may come back that %s', (_, silentMs, isMistake, expected) => {
   const view = viewOf([[1, 2], [], [], [1, 2]], isMistake);
   const nodes = view.nodes.map((node) => (node.connected ? node : { ...node, silentMs }));
-  expect(mayComeBack({ ...view, nodes })).toBe(expected);
+  expect(mayNodeBeRestarting({ ...view, nodes })).toBe(expected);
 });
 
 test('equal causes make one sentence, and a node that is down gets only that of the proxy', () => {

@@ -1,6 +1,7 @@
 /**
  * Interprets the connection problems in the status of a cluster. The commands use it to explain why the cluster is
- * unavailable, and to decide whether waiting can help.
+ * unavailable, and to decide whether waiting can help. The flag `isMistake` of a problem means a misconfiguration, as
+ * opposed to a node that may only be down.
  */
 import type { NodeView } from '../../../proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from './cluster-health.js';
@@ -10,27 +11,27 @@ export function connectionCauses(view: ClusterView): readonly string[] {
   const proxyProblems = view.connectionProblems?.problems ?? [];
   const nodeName = (id: number): string =>
     view.nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
-  const callers = new Map<string, string[]>();
+  const callersByCause = new Map<string, string[]>();
   const add = (caller: string, node: number, text: string): void => {
     const cause = `cannot connect to ${nodeName(node)}: ${text}`;
-    callers.set(cause, [...(callers.get(cause) ?? []), caller]);
+    callersByCause.set(cause, [...(callersByCause.get(cause) ?? []), caller]);
   };
   for (const { node, text } of proxyProblems) add('the proxy', node, text);
   for (const from of view.nodes) {
     for (const { node, text, isMistake } of reportedProblems(from)) {
-      // For a node that seems down, the sentence of the proxy is enough.
+      // If the target only seems to be down and the proxy already reports it, do not repeat that for every other node.
       if (!isMistake && proxyProblems.some((each) => each.node === node)) continue;
       add(nodeName(idOf(from)), node, text);
     }
   }
-  return [...callers].map(([cause, names]) => `${names.join(' and ')} ${cause}`);
+  return [...callersByCause].map(([cause, names]) => `${names.join(' and ')} ${cause}`);
 }
 
 /**
- * True if no election can help: no node that the answering process reaches is connected to a majority. Two nodes need a
- * connection in each direction.
+ * Returns true if connection problems make the cluster unavailable, and an election cannot help: no reachable node has
+ * connections in both directions with a majority of the voters, counting itself.
  */
-export function isCutOff(view: ClusterView): boolean {
+export function isPartitioned(view: ClusterView): boolean {
   const { nodes, health } = view;
   if (health.serves || connectionCauses(view).length === 0) return false;
   const cannotReach = (from: NodeView, to: NodeView): boolean =>
@@ -40,16 +41,18 @@ export function isCutOff(view: ClusterView): boolean {
   return !nodes.some((node) => node.connected && countReachable(node) > health.voters / 2);
 }
 
-/** True if a node has answered before, and now seems only to be down. It may be restarting, so waiting may help. */
-export function mayComeBack({ nodes, connectionProblems }: ClusterView): boolean {
-  const mistakes = (connectionProblems?.problems ?? []).filter(({ isMistake }) => isMistake);
+/** Returns true if some node has stopped responding, and no misconfiguration explains it. That node may be restarting. */
+export function mayNodeBeRestarting({ nodes, connectionProblems }: ClusterView): boolean {
+  const misconfigurations = (connectionProblems?.problems ?? []).filter((each) => each.isMistake);
   return nodes.some((view) => {
-    const isGone = view.connected ? view.problem === 'silent' : view.silentMs > 0;
-    return isGone && !mistakes.some(({ node }) => node === idOf(view));
+    // `silentMs` is the time since the node's last message. It is 0 for a node that has never responded.
+    const hasStopped = view.connected ? view.problem === 'silent' : view.silentMs > 0;
+    return hasStopped && !misconfigurations.some(({ node }) => node === idOf(view));
   });
 }
 
-const idOf = ({ state }: NodeView): number => state?.nodeId ?? 0;
+const UNKNOWN_NODE_ID = 0;
+const idOf = ({ state }: NodeView): number => state?.nodeId ?? UNKNOWN_NODE_ID;
 
 /** Returns the connection problems that a node reports. The report of a disconnected node is out of date, and is ignored. */
 const reportedProblems = ({ connected, state }: NodeView) =>

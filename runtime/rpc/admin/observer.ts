@@ -13,7 +13,7 @@ import {
   type ReadFileResponse,
 } from '../../../proto/generated/relevo/v1/observe.js';
 import { metadataOf } from '../caller.js';
-import { dialSecurity } from '../transport/client-tls.js';
+import { clientTlsOptions } from '../transport/client-tls.js';
 import { openClient } from '../transport/open-client.js';
 
 const TIMEOUT_MS = 5_000;
@@ -29,7 +29,7 @@ export class NodeObserver {
    */
   constructor(address: string, identity: TlsIdentity | null, token?: string) {
     this.#token = token;
-    this.#client = openClient(ObserverClient, address, dialSecurity(identity, address));
+    this.#client = openClient(ObserverClient, address, clientTlsOptions(identity, address));
   }
 
   /** Opens a stream of reports. The first one has the complete state. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { cluster, identityIn } from '../../tls/testing/certificates.js';
-import { dialSecurity } from '../transport/client-tls.js';
+import { clientTlsOptions } from '../transport/client-tls.js';
 import { ClientConnection } from './client-connection.js';
 import { Flag, FrameType } from './frames.js';
 import { encodeTrailers, OK, RESPONSE_HEADERS } from './headers.js';
@@ -44,7 +44,9 @@ describe.each([
     const identity = isSecure ? identityIn(join(directory, 'proxies/p1'), 'server') : null;
     const caller = isSecure ? identityIn(join(directory, 'proxies/p1'), 'client') : null;
     const echo = await serveEcho({ fastHttp2, identity });
-    const client = new ClientConnection(echo.address, { tls: dialSecurity(caller, echo.address) });
+    const client = new ClientConnection(echo.address, {
+      tls: clientTlsOptions(caller, echo.address),
+    });
     cleanups.push(() => {
       client.destroy('the test is over');
       echo.server.forceShutdown();

@@ -9,7 +9,7 @@ import { CLIENT_LIMITS } from '../transport/channel-options.js';
 import { PREFACE } from '../server/protocol-detection.js';
 import { HOST_NAMES, explainLookupError, type HostNames } from '../transport/host-names.js';
 import { goAwayReason } from '../transport/stream-end.js';
-import { Connection, LENT_DATA } from './connection.js';
+import { Connection, BORROWED_DATA } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
 import {
   ErrorCode,
@@ -155,6 +155,7 @@ export class ClientConnection extends Connection {
 
   /** Ends a call with this status. If the server has not ended it, it is cancelled there. */
   end(stream: Stream, end: CallStatus): void {
+    // A stream has the id 0 until it is opened.
     if (stream.id === 0) this.#waiting.delete(stream);
     const isOver = stream.hasSentEnd && stream.hasReceivedEnd;
     if (isOver || !this.streams.has(stream.id)) this.remove(stream, end);
@@ -177,7 +178,7 @@ export class ClientConnection extends Connection {
     this.deliver(stream, NO_BYTES, 0, 0, true);
   }
 
-  /** A call whose answer is complete still delivers it. */
+  /** Removes the streams with a complete response first, so that they deliver that response instead of failing. */
   protected override handleDisconnect(details: string): void {
     for (const [id, stream] of this.streams) if (stream.hasReceivedEnd) this.streams.delete(id);
     super.handleDisconnect(details);
@@ -193,10 +194,11 @@ export class ClientConnection extends Connection {
     if (type !== FrameType.goAway) return;
     const code = content.readUInt32BE(4);
     const reason = goAwayReason(code, content.subarray(GOAWAY_FIXED_BYTES));
-    const lastStream = code === ErrorCode.none ? content.readInt32BE(0) & INT31_MAX : 0;
+    // After a graceful GOAWAY, the server still answers the streams up to the given id. After an error, all calls end.
+    const lastStreamId = code === ErrorCode.none ? content.readInt32BE(0) & INT31_MAX : 0;
     this.#refuse(reason);
     for (const stream of this.streams.values())
-      if (stream.id > lastStream) this.remove(stream, reason);
+      if (stream.id > lastStreamId) this.remove(stream, reason);
     this.#advanceQueue();
   }
 
@@ -215,7 +217,7 @@ export class ClientConnection extends Connection {
     }
   }
 
-  /** etcd closes a connection that sends PINGs while it has no call. */
+  /** Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs. */
   protected override tick(ms: number): void {
     super.tick(this.streams.size + this.#waiting.size === 0 ? 0 : ms);
   }
@@ -238,7 +240,8 @@ export class ClientConnection extends Connection {
   }
 
   #begin(stream: Stream, block: Buffer): void {
-    this.add(stream, this.lastStream === 0 ? 1 : this.lastStream + 2);
+    // The streams of a client have odd ids (RFC 9113, 5.1.1).
+    this.add(stream, this.lastStreamId === 0 ? 1 : this.lastStreamId + 2);
     this.sendHeaders(stream, block, false);
     this.schedule(stream);
     if (stream.id === INT31_MAX)
@@ -265,10 +268,7 @@ interface HeaderBlock {
   readonly block: Buffer;
 }
 
-/**
- * This limit applies even if the server has none, because headers have no flow control and must fit into the output
- * buffer.
- */
+/** This limit applies even if the server has none, because headers have no flow control and would fill the output buffer. */
 const STREAMS_MAX = 1_024;
 
 /** Passes the events of a stream to the caller, and ends the call with the status from its trailers. */
@@ -305,16 +305,13 @@ class ClientCall implements StreamListener {
   }
 }
 
-/** Plaintext connections share this buffer. With a new one for each read, V8 would collect the whole heap for each long list. */
+/** Plaintext connections share this buffer. With a new one for each read, V8 would collect the whole heap for each large response. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024);
 
-/**
- * Passes bytes of the read buffer to the connection, or queues a copy while it is paused. The result tells Node to keep
- * reading.
- */
-function lend(socket: Socket, bytes: Buffer): true {
+/** Emits bytes of the reused read buffer, or queues a copy while the socket is paused. `true` tells Node to keep reading. */
+function emitBorrowed(socket: Socket, bytes: Buffer): true {
   if (socket.isPaused() || socket.readableLength > 0) socket.push(Buffer.from(bytes));
-  else socket.emit(LENT_DATA, bytes);
+  else socket.emit(BORROWED_DATA, bytes);
   return true;
 }
 
@@ -333,11 +330,11 @@ function dial(address: string, tls: ConnectionOptions | null, names: HostNames):
   };
   try {
     if (host === '' || port === 0) throw new Error(`'${address}' is not host:port`);
-    // TLS gives one record at a time, and may do so during a call for another socket.
+    // A TLS socket needs its own buffer, because it may deliver a record while another socket's bytes are being handled.
     const buffer = tls === null ? READ_BUFFER : Buffer.allocUnsafeSlow(FRAME_BYTES_MAX);
     const onread = {
       buffer,
-      callback: (length: number) => lend(socket, buffer.subarray(0, length)),
+      callback: (length: number) => emitBorrowed(socket, buffer.subarray(0, length)),
     };
     const options = { host, port, lookup, autoSelectFamily: true, onread };
     const socket: Socket =

@@ -40,17 +40,17 @@ export interface Http2Limits {
 }
 
 /** A socket emits this event in place of `data` if it reuses its read buffer. The bytes are valid only during the event. */
-export const LENT_DATA = 'lentData';
+export const BORROWED_DATA = 'lentData';
 
 /** If the kernel has not taken this many bytes, messages wait in their streams. */
 const CONGESTED_BYTES = 256 * 1024;
-/** Other frames have no flow control. If the other side causes this many bytes and does not read them, its frames are not read either. */
+/** Only DATA has flow control. So if this much output waits for the other side, the connection stops reading its frames. */
 const UNREAD_BYTES_MAX = 8 * CONGESTED_BYTES;
 /** After this many frames, other connections get their turn. A header block counts once for each 64 bytes. */
 const FRAMES_PER_TURN = 4_096;
 /** Frames that arrived together are handled together, up to this number. */
 const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
-/** DATA of this size may hold hundreds of requests. The turn also ends if such frames, or those without data, have taken this long. */
+/** A turn also ends after TURN_MS. To save clock reads, the time is not checked after DATA frames below this size. */
 const LONG_FRAME_BYTES = 1_024;
 const TURN_MS = 10;
 /** When a connection closes, at most this many of its calls end in one turn. */
@@ -65,9 +65,9 @@ export abstract class Connection implements StreamConnection {
   protected readonly socket: Socket;
   protected readonly streams = new IdMap<Stream>();
   /** The id of the newest stream. Only clients open streams. */
-  protected lastStream = 0;
+  protected lastStreamId = 0;
   /** Frames of streams up to this one may have been sent before the other side knew that we reset them. */
-  protected lastReset = 0;
+  protected lastResetId = 0;
   protected hasSettings = false;
   /** How many streams the other side accepts at a time. */
   protected theirStreamsMax = Infinity;
@@ -88,6 +88,7 @@ export abstract class Connection implements StreamConnection {
   /** Nothing is read until the other side has read our frames. */
   #awaitsReader = false;
   #isFlushDue = false;
+  /** True if the next header block must begin with an HPACK table size update (RFC 7541, 4.2). */
   #isTableSizeDue = false;
   #sincePingMs = 0;
   #awaitsPing = false;
@@ -106,7 +107,7 @@ export abstract class Connection implements StreamConnection {
     this.output().addNumber(FrameType.windowUpdate, 0, windowBytes - DEFAULT_WINDOW_BYTES);
     this.#timer = setInterval(() => this.tick(tickMs), tickMs).unref();
     socket.on('data', (bytes: Buffer) => this.#receive(bytes, false));
-    socket.on(LENT_DATA, (bytes: Buffer) => this.#receive(bytes, true));
+    socket.on(BORROWED_DATA, (bytes: Buffer) => this.#receive(bytes, true));
     socket.on('drain', this.#flush);
     // If all addresses of a host fail, the error has a code but no message.
     socket.on('error', (error: NodeJS.ErrnoException) =>
@@ -125,6 +126,7 @@ export abstract class Connection implements StreamConnection {
   abstract mayOpenWindow(stream: Stream): boolean;
   abstract finished(stream: Stream): void;
 
+  /** Returns the buffer for outgoing frames, and schedules a flush. Some callers need only the flush. */
   output(): FrameBuffer {
     if (!this.#isFlushDue) {
       this.#isFlushDue = true;
@@ -191,9 +193,9 @@ export abstract class Connection implements StreamConnection {
   }
 
   /** Tells the other side why the connection ends, and closes it. */
-  protected goAway(code: number, details: string, lastStream = 0): void {
+  protected goAway(code: number, details: string, lastStreamId = 0): void {
     if (this.isClosed) return;
-    this.#output.addGoAway(lastStream, code, details);
+    this.#output.addGoAway(lastStreamId, code, details);
     this.socket.end(this.#output.bytes.subarray(0, this.#output.length));
     setTimeout(() => this.socket.destroy(), CLOSING_MS).unref();
     this.close({ code: status.UNAVAILABLE, details });
@@ -210,7 +212,7 @@ export abstract class Connection implements StreamConnection {
   }
 
   protected add(stream: Stream, id: number): void {
-    stream.id = this.lastStream = id;
+    stream.id = this.lastStreamId = id;
     stream.sendWindow = this.#theirWindowBytes;
     this.streams.set(id, stream);
   }
@@ -230,14 +232,14 @@ export abstract class Connection implements StreamConnection {
     reason: CallStatus | null = statusForReset(code),
   ): void {
     this.output().addNumber(FrameType.reset, id, code);
-    this.lastReset = Math.max(this.lastReset, id);
+    this.lastResetId = Math.max(this.lastResetId, id);
     const stream = this.streams.get(id);
     if (stream !== undefined) this.remove(stream, reason);
   }
 
   /** Returns undefined if the stream is closed. Throws a ConnectionError if it was never opened. */
   protected findStream(id: number): Stream | undefined {
-    if (id <= this.lastStream && id % 2 === 1) return this.streams.get(id);
+    if (id <= this.lastStreamId && id % 2 === 1) return this.streams.get(id);
     throw new ConnectionError(ErrorCode.protocol, `stream ${id} was never opened`);
   }
 
@@ -249,16 +251,17 @@ export abstract class Connection implements StreamConnection {
     end: number,
     isLast: boolean,
   ): void {
-    stream.promisedBytes -= end - start;
+    // Without a `content-length` header this value is NaN, so both comparisons with it below are false.
+    stream.contentBytesLeft -= end - start;
     if (stream.hasReceivedEnd) this.reset(stream.id, ErrorCode.streamClosed);
     else if (stream.receiveWindow < 0) this.reset(stream.id, ErrorCode.flowControl);
-    else if (stream.promisedBytes < 0 || (isLast && stream.promisedBytes > 0))
+    else if (stream.contentBytesLeft < 0 || (isLast && stream.contentBytesLeft > 0))
       this.reset(stream.id, ErrorCode.protocol);
     else if (stream.listener !== null) {
       stream.hasReceivedEnd = isLast;
-      stream.receive(bytes, start, end, this.#reader.isLent);
+      stream.receive(bytes, start, end, this.#reader.isBorrowed);
     } else if (isLast) this.remove(stream, null);
-    // The call is answered. Some clients read the answer only after they have sent everything.
+    // The call has ended, so discard the data. Keep the window open: some clients read only after they have sent everything.
     else stream.openWindow();
   }
 
@@ -300,10 +303,10 @@ export abstract class Connection implements StreamConnection {
     if (this.#scheduled.size > 0 && this.room() > 0) setImmediate(this.#flush);
   };
 
-  #receive(bytes: Buffer, isLent: boolean): void {
+  #receive(bytes: Buffer, isBorrowed: boolean): void {
     const frame = this.#reader;
     const turnEnd = performance.now() + TURN_MS;
-    if (!this.isClosed) frame.add(bytes, isLent);
+    if (!this.isClosed) frame.add(bytes, isBorrowed);
     try {
       while (!this.isClosed && this.#turnCost < FRAMES_PER_TURN_MAX && frame.next()) {
         this.#handle(frame);
@@ -318,7 +321,7 @@ export abstract class Connection implements StreamConnection {
     if (this.#turnCost < FRAMES_PER_TURN) return;
     this.#turnCost = 0;
     this.socket.pause();
-    // The socket keeps the rest, so that it reports its end only after that.
+    // Return the unhandled bytes to the socket, so that it does not emit `end` before they are handled.
     this.socket.unshift(frame.takeRest());
     if (this.#delayMs === 0) setImmediate(this.#resumeReading);
     else setTimeout(this.#resumeReading, this.#delayMs);
@@ -358,12 +361,13 @@ export abstract class Connection implements StreamConnection {
       this.output().addNumber(FrameType.windowUpdate, 0, this.#receivedBytes);
       this.#receivedBytes = 0;
     }
+    // An empty DATA frame counts as a control frame, so that a server can limit a flood of them.
     if (start === end && !isLast) this.handleControl(frame);
     const stream = this.findStream(id);
     if (stream !== undefined) {
       stream.receiveWindow -= length;
       this.deliver(stream, frame.bytes, start, end, isLast);
-    } else if (id > this.lastReset) this.reset(id, ErrorCode.streamClosed);
+    } else if (id > this.lastResetId) this.reset(id, ErrorCode.streamClosed);
   }
 
   protected handleReset(stream: Stream, code: number): void {
@@ -377,6 +381,7 @@ export abstract class Connection implements StreamConnection {
 
   #handleWindowUpdate({ stream: id, bytes, start }: FrameReader): void {
     const increment = bytes.readInt32BE(start) & INT31_MAX;
+    // Here null stands for the whole connection (id 0), and undefined for a stream that is already closed.
     const stream = id === 0 ? null : this.findStream(id);
     if (stream === undefined) return;
     const target = stream ?? this;

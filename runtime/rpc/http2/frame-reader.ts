@@ -29,7 +29,7 @@ export class FrameReader {
   start = 0;
   end = 0;
   /** True if `bytes` is a read buffer that the socket reuses. The caller must then copy what it keeps. */
-  isLent = false;
+  isBorrowed = false;
   #input: Buffer = NO_BYTES;
   #at = 0;
   /** How much of the current DATA frame has not arrived, and the flags for its last part. */
@@ -44,13 +44,13 @@ export class FrameReader {
   }
 
   /**
-   * Adds received bytes. Call it only after `next` has returned false, or after `takeRest`. If `isLent` is true, the
+   * Adds received bytes. Call it only after `next` has returned false, or after `takeRest`. If `isBorrowed` is true, the
    * reader keeps no view of `bytes` beyond that point.
    */
-  add(bytes: Buffer, isLent = false): void {
+  add(bytes: Buffer, isBorrowed = false): void {
     const hasPartialFrame = this.#input.length > 0;
     this.#input = hasPartialFrame ? Buffer.concat([this.#input, bytes]) : bytes;
-    this.isLent = isLent && !hasPartialFrame;
+    this.isBorrowed = isBorrowed && !hasPartialFrame;
   }
 
   /** Removes and returns the bytes after the current frame. */
@@ -58,7 +58,7 @@ export class FrameReader {
     const [input, at] = [this.#input, this.#at];
     [this.#input, this.#at] = [NO_BYTES, 0];
     if (at === input.length) return NO_BYTES;
-    return this.isLent ? Buffer.from(input.subarray(at)) : input.subarray(at);
+    return this.isBorrowed ? Buffer.from(input.subarray(at)) : input.subarray(at);
   }
 
   /** Moves to the next frame, or returns false if none is complete. Throws a ConnectionError if the frame is malformed. */
@@ -96,6 +96,7 @@ export class FrameReader {
       return this.#readPartialData(this.start);
     }
     this.#at = this.end;
+    // This selects DATA (type 0) and HEADERS (type 1), which may have padding.
     if (this.type <= FrameType.headers) this.#trim();
     return true;
   }

@@ -121,9 +121,9 @@ export class FrameBuffer {
     }
   }
 
-  addGoAway(lastStream: number, code: number, text: string): void {
+  addGoAway(lastStreamId: number, code: number, text: string): void {
     const payload = Buffer.concat([Buffer.alloc(GOAWAY_FIXED_BYTES), Buffer.from(text)]);
-    writeUint32(payload, 0, lastStream);
+    writeUint32(payload, 0, lastStreamId);
     writeUint32(payload, 4, code);
     this.add(FrameType.goAway, 0, 0, payload);
   }

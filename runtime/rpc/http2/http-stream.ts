@@ -10,10 +10,7 @@ import { encodeFields, type Field } from './hpack.js';
 import type { CallOrigin } from './server-call.js';
 import type { Stream } from './stream.js';
 
-/**
- * Wraps a stream whose request has the headers `fields`. It calls `reset` if the body is destroyed before the response is
- * complete.
- */
+/** Wraps a stream with the request headers `fields`. Calls `reset` if the body is destroyed before the response is complete. */
 export function httpExchange(
   origin: CallOrigin,
   stream: Stream,
@@ -31,6 +28,7 @@ export function httpExchange(
       done(error);
     },
   });
+  // The method path is empty, because only the decoding of gRPC messages needs it.
   const memory = new CallMemory(origin.services.requests, '', origin.peer, () => body.destroy());
   stream.hasMessages = false;
   stream.listener = {

@@ -53,7 +53,7 @@ const QUOTED_LENGTH_MAX = 80;
 export class ServerCall implements StreamListener {
   request: unknown;
   cancelled = false;
-  /** Calls with equal headers share it. */
+  /** Calls with equal headers share this object. */
   readonly metadata: Metadata;
   readonly #origin: CallOrigin;
   readonly #stream: Stream;
@@ -76,10 +76,7 @@ export class ServerCall implements StreamListener {
     this.#method = origin.services.methods.get(head.path);
   }
 
-  /**
-   * Checks the headers, and starts the deadline. A handler with a stream of requests runs now, and others run after their
-   * request.
-   */
+  /** Checks the headers, and starts the deadline. If the method takes a stream of requests, its handler starts now. */
   start(): void {
     const { httpFields, path, timeout, timeoutMs } = this.#head;
     this.#stream.listener = this;
@@ -106,10 +103,7 @@ export class ServerCall implements StreamListener {
     }
   }
 
-  /**
-   * Adds a listener for the only event, which fires at the end of every call. An EventEmitter would cost a hash table for
-   * each call.
-   */
+  /** As in grpc-js, `cancelled` fires at the end of every call. This class is no EventEmitter, to save memory for each call. */
   on(_event: 'cancelled', listener: () => void): void {
     const earlier = this.#onCancelled;
     this.#onCancelled = earlier === null ? listener : callBoth(earlier, listener);
@@ -140,6 +134,7 @@ export class ServerCall implements StreamListener {
   received(message: Buffer): void {
     if (message.length > UNCHECKED_BYTES_MAX && !this.#isEnded) {
       const problem = this.#ensureMemory().admit(message);
+      // A status with metadata is already one of Relevo's errors. `unreadable` may replace others with a clearer one.
       if (problem?.metadata) this.end(problem);
       else if (problem !== null) this.unreadable(problem);
     }
@@ -176,7 +171,7 @@ export class ServerCall implements StreamListener {
     this.#memory?.release();
     try {
       if (streaming === null) this.#onCancelled?.();
-      // Its handler may be in the middle of a write.
+      // Cancel later, because the handler may be in the middle of a write.
       else process.nextTick(() => streaming.cancel());
     } catch (error) {
       requestErrors.add('grpc', this.#head.path, error);

@@ -15,12 +15,12 @@ import {
   type HoldingConnection,
 } from '../limits/connection-memory.js';
 import {
-  FrameBudget,
-  HALF_CLOSED_MS,
+  ControlFrameLimiter,
+  HALF_CLOSED_TIMEOUT_MS,
   StalledStreams,
   TOO_MANY_PINGS,
   type SessionLimits,
-  type SessionPort,
+  type ServerContext,
 } from '../limits/session-limits.js';
 import type { HttpExchange } from '../server/http-bridge.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
@@ -48,7 +48,7 @@ export interface ServerLimits extends Http2Limits, SessionLimits {
   readonly streamsMax: number;
 }
 
-export interface ServerEvents extends SessionPort {
+export interface ServerEvents extends ServerContext {
   /** May change the metadata of a call before its handler sees it. */
   checkCaller(metadata: Metadata): void;
   /** Takes a request that is not gRPC. Without this handler, it gets the status 415. */
@@ -57,7 +57,7 @@ export interface ServerEvents extends SessionPort {
   readonly sentAway?: () => void;
 }
 
-/** A client may open any number of streams before it has read our SETTINGS. Node allows as many invalid frames. */
+/** This many refused streams do not count as abuse, because a client learns the stream limit only from our SETTINGS. */
 const FREE_REFUSALS = 1_000;
 const TICK_MS_MAX = 1_000;
 /** A stalled reader is checked this many times within its time limit. */
@@ -84,7 +84,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   readonly #limits: ServerLimits;
   readonly #events: ServerEvents;
   readonly #decoder: HeaderDecoder<RequestHead>;
-  readonly #budget = new FrameBudget();
+  readonly #controlFrames = new ControlFrameLimiter();
   readonly #resets = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
   readonly #uploads = new Uploads();
   readonly #stalled: StalledStreams;
@@ -97,9 +97,8 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   #newestAtLastTick = 0;
   #newestTwoTicksAgo = 0;
   #refusals = 0;
-  /** The result of the last `refuse`. */
   #hasRefused = false;
-  /** The id of the last stream that is answered. Only `drain` lowers it. */
+  /** The highest stream id that the server accepts. A value below INT31_MAX means that the connection is draining. */
   #lastAccepted = INT31_MAX;
 
   /** The client's preface must have been read from `socket`. */
@@ -131,18 +130,19 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     this.goAway(ErrorCode.enhanceYourCalm, reason);
   }
 
-  /**
-   * Closes the connection, because another one needs its file descriptor. The client may retry the calls that have not
-   * arrived.
-   */
+  /** Frees the file descriptor for a new connection. The GOAWAY lets the client retry the calls that have not arrived. */
   #closeForNewConnection(reason: string): void {
-    this.output().addGoAway(Math.min(this.#lastAccepted, this.lastStream), ErrorCode.none, reason);
+    this.output().addGoAway(
+      Math.min(this.#lastAccepted, this.lastStreamId),
+      ErrorCode.none,
+      reason,
+    );
     this.destroy(reason);
   }
 
   /** Accepts no more calls, and closes the connection after the last answer. */
   drain(): void {
-    this.#lastAccepted = Math.min(this.#lastAccepted, this.lastStream);
+    this.#lastAccepted = Math.min(this.#lastAccepted, this.lastStreamId);
     if (this.streams.size === 0) super.goAway(ErrorCode.none, '', this.#lastAccepted);
     else this.output().addGoAway(this.#lastAccepted, ErrorCode.none, '');
   }
@@ -153,6 +153,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     this.drain();
   }
 
+  /** Resets the stream so that the client retries, but only every second time, so that a retry here gets a real status. */
   refuse({ id }: Stream): boolean {
     this.#hasRefused = !this.#hasRefused;
     if (this.#hasRefused) this.reset(id, ErrorCode.refusedStream, null);
@@ -162,12 +163,12 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   mayOpenWindow(stream: Stream): boolean {
     const { listener } = stream;
     return listener instanceof ServerCall && listener.awaitsRequest
-      ? this.#uploads.admits(stream)
+      ? this.#uploads.requestWindow(stream)
       : true;
   }
 
   finished(stream: Stream): void {
-    this.#budget.creditAnswer();
+    this.#controlFrames.addTokenForResponse();
     if (stream.hasReceivedEnd) this.remove(stream, null);
     else {
       stream.close(null);
@@ -182,7 +183,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     if (wasAborted) {
       this.charge(CALL_COST_FRAMES);
       const isRapid = stream.id > this.#newestTwoTicksAgo;
-      if (isRapid && !this.#resets.spend(performance.now())) this.delay(RESET_DELAY_MS);
+      if (isRapid && !this.#resets.tryTake(performance.now())) this.delay(RESET_DELAY_MS);
     }
     if (this.streams.size === 0 && this.#lastAccepted < INT31_MAX) this.drain();
   }
@@ -196,20 +197,18 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   /** Clients retry the calls after the last stream in a GOAWAY. So it names every stream that may have had an effect. */
   protected override goAway(code: number, details: string): void {
     if (!this.isClosed) this.#events.reportAbuse(details);
-    super.goAway(code, details, Math.min(this.#lastAccepted, this.lastStream));
+    super.goAway(code, details, Math.min(this.#lastAccepted, this.lastStreamId));
   }
 
-  /**
-   * Closes the connection. The errors of handlers are caught elsewhere, so this error means that its own state is
-   * unreliable.
-   */
+  /** Closes the connection, whose state is now unreliable. Errors of handlers are caught elsewhere, and never arrive here. */
   protected override handleInternalError(error: unknown): void {
     requestErrors.add('grpc', 'a frame', error);
     this.goAway(ErrorCode.internal, INTERNAL_ERROR);
   }
 
+  /** Counts a frame against the rate limit for control frames. Trailers and refused or invalid requests count too. */
   protected handleControl({ type }: FrameReader): void {
-    if (this.#budget.allowsControl(this.socket)) return;
+    if (this.#controlFrames.tryTakeToken(this.socket)) return;
     const isPing = type === FrameType.ping || type === FrameType.settings;
     throw new ConnectionError(
       ErrorCode.enhanceYourCalm,
@@ -220,15 +219,16 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   protected handleHeaders(frame: FrameReader): void {
     const { stream: id } = frame;
     const isLast = (frame.flags & Flag.endStream) !== 0;
+    // `head` is null if the headers exceed the size limit. Only a new, odd stream id can open a call.
     const head = this.#decoder.decode(frame.bytes, frame.start, frame.end);
-    if (id <= this.lastStream || id % 2 === 0) {
+    if (id <= this.lastStreamId || id % 2 === 0) {
       this.handleControl(frame);
       this.#handleTrailers(id, isLast && head?.kind === 'trailers');
       return;
     }
     const hasRoom = this.streams.size < this.#limits.streamsMax && id <= this.#lastAccepted;
     if (head?.kind !== 'request' || !hasRoom) {
-      this.lastStream = id;
+      this.lastStreamId = id;
       if (head?.kind !== 'request' || ++this.#refusals > FREE_REFUSALS) this.handleControl(frame);
       const code = hasRoom ? ErrorCode.protocol : ErrorCode.refusedStream;
       this.reset(id, head === null ? ErrorCode.enhanceYourCalm : code);
@@ -240,7 +240,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   #open(id: number, head: RequestHead, isLast: boolean): void {
     const stream = new ServerStream(this);
     stream.encoding = head.encoding;
-    stream.promisedBytes = head.contentLength;
+    stream.contentBytesLeft = head.contentLength;
     stream.receiveWindow = DEFAULT_WINDOW_BYTES;
     stream.heldBytes += head.bytes;
     this.#heldBytes += stream.heldBytes;
@@ -272,7 +272,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   #handleTrailers(id: number, isValid: boolean): void {
     const stream = this.findStream(id);
     if (stream === undefined) {
-      if (id > this.lastReset)
+      if (id > this.lastResetId)
         throw new ConnectionError(ErrorCode.streamClosed, `stream ${id} is closed`);
     } else if (isValid || stream.hasReceivedEnd) this.deliver(stream, NO_BYTES, 0, 0, true);
     else this.reset(id, ErrorCode.protocol);
@@ -289,7 +289,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     if (!this.isClosed) this.#reserve(this.#heldBytes + unsentBytes);
     if (!this.#isIdle && this.streams.size === 0) this.#setIdle(true);
     this.#newestTwoTicksAgo = this.#newestAtLastTick;
-    this.#newestAtLastTick = this.lastStream;
+    this.#newestAtLastTick = this.lastStreamId;
   }
 
   /** Resets a stream whose client does not close it after the answer, or has stopped reading. */
@@ -298,10 +298,10 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     if (!hasSentEnd && !hasUnsent) return;
     stream.stalledMs += ms;
     if (hasSentEnd) {
-      if (stream.stalledMs > HALF_CLOSED_MS) this.reset(id, ErrorCode.none, null);
+      if (stream.stalledMs > HALF_CLOSED_TIMEOUT_MS) this.reset(id, ErrorCode.none, null);
     } else if (
       stream.stalledMs > this.#limits.stalledReaderMs &&
-      this.#stalled.mustEnd(stream.unsentBytes)
+      this.#stalled.countAndDecideReset(stream.unsentBytes)
     ) {
       this.reset(id, ErrorCode.enhanceYourCalm, null);
     }

@@ -6,7 +6,7 @@
 import { status, type Metadata } from '@grpc/grpc-js';
 import { decompress } from '../server/decompression.js';
 import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
-import { NOT_COMPRESSED } from '../transport/raw-messages.js';
+import { COMPRESSION_REFUSED } from '../transport/raw-messages.js';
 import {
   Flag,
   FRAME_BYTES_MAX,
@@ -16,7 +16,6 @@ import {
   type FrameBuffer,
 } from './frames.js';
 
-/** How a call ends. */
 export interface CallStatus {
   readonly code: number;
   readonly details: string;
@@ -84,7 +83,7 @@ export class Stream {
   hasSentEnd = false;
   hasReceivedEnd = false;
   /** The bytes that `content-length` still promises, or NaN without this header. */
-  promisedBytes = NaN;
+  contentBytesLeft = NaN;
   unsentBytes = 0;
   /** For how long the other side has read less than a frame, or has not closed a call that is over. */
   stalledMs = 0;
@@ -143,6 +142,7 @@ export class Stream {
       this.#connection.schedule(this);
       return;
     }
+    // The message fits into one frame now, so write it directly. Its first byte, 0, means that it is not compressed.
     const output = this.#connection.output();
     const at = output.begin(FrameType.data, isLast ? Flag.endStream : 0, this.id, length);
     output.bytes[at] = 0;
@@ -170,7 +170,7 @@ export class Stream {
     this.#recordSent(0, true);
   }
 
-  /** Sends one frame of what waits. Returns false if nothing waits, or if the window of this stream is used up. */
+  /** Sends one frame from the send queue. Returns false if the queue is empty, or the window of this stream is used up. */
   sendFrame(): boolean {
     const first = this.#firstUnsent;
     if (first === null || this.sendWindow <= 0) return false;
@@ -203,11 +203,13 @@ export class Stream {
   }
 
   /**
-   * Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. `isLent` says
+   * Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. `isBorrowed` says
    * that the socket will reuse `bytes`.
    */
-  receive(bytes: Buffer, start: number, end: number, isLent = false): void {
-    const from = this.#start === this.#end && !isLent ? this.#deliver(bytes, start, end) : start;
+  receive(bytes: Buffer, start: number, end: number, isBorrowed = false): void {
+    // Deliver without a copy if no earlier bytes wait, and the listener may keep views of `bytes`.
+    const from =
+      this.#start === this.#end && !isBorrowed ? this.#deliver(bytes, start, end) : start;
     if (from < end && this.#isActive) this.#buffer(bytes, from, end);
     this.#deliverUnread();
     if (this.#start < this.#end && !this.#isPaused && !this.#isBusy) this.listener?.receiving?.();
@@ -325,9 +327,7 @@ export class Stream {
     return at;
   }
 
-  /**
-   * Delivers a body that is not gRPC. It uses small chunks, because the memory of a delivered chunk is no longer counted.
-   */
+  /** Delivers a body that is not gRPC. The chunks are small, because a delivered chunk no longer counts in the memory limit. */
   #deliverBytes(bytes: Buffer, start: number, end: number): number {
     let at = start;
     while (at < end && !this.#isPaused && !this.#isBusy && this.#isActive) {
@@ -347,7 +347,7 @@ export class Stream {
 
   #decompress(bytes: Buffer): void {
     if (!this.allowsCompression) {
-      this.listener?.unreadable(NOT_COMPRESSED);
+      this.listener?.unreadable(COMPRESSION_REFUSED);
       return;
     }
     this.#compressedBytes = bytes.length;

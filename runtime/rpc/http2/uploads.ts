@@ -16,13 +16,10 @@ export class Uploads {
   readonly #waiting = new Set<Stream>();
   #bytes = 0;
 
-  /**
-   * Returns whether the window of a call with one request may grow now. If there is no room, the stream waits until
-   * `remove` makes some.
-   */
-  admits(stream: Stream): boolean {
+  /** Returns true if the stream's window may grow now. A large request that does not fit is queued until `remove` makes room. */
+  requestWindow(stream: Stream): boolean {
     if (this.#admitted.has(stream)) return true;
-    // A small request fits into its initial window, and needs no admission.
+    // More than half of the initial window is left, so the request may be small and needs no larger window yet.
     if (stream.receiveWindow > DEFAULT_WINDOW_BYTES / 2) return false;
     if (this.#waiting.size === 0 && this.#tryAdmit(stream)) return true;
     this.#waiting.add(stream);
@@ -31,6 +28,7 @@ export class Uploads {
 
   /** Frees the room of a call that has ended, and admits the waiting streams that now fit. */
   remove(stream: Stream): void {
+    // Streams wait only while another one is admitted, so the queue is empty too.
     if (this.#admitted.size === 0) return;
     this.#waiting.delete(stream);
     this.#bytes -= this.#admitted.get(stream) ?? 0;

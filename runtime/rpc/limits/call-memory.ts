@@ -9,7 +9,7 @@ import type { CallStatus } from '../http2/stream.js';
 import { hostOf } from '../caller.js';
 import { internalError } from '../server/call-boundary.js';
 import { decodedBytes, TooComplex, UNCHECKED_BYTES_MAX, type Shape } from './message-cost.js';
-import type { Holder, RequestMemory } from './request-memory.js';
+import type { HoldingCall, RequestMemory } from './request-memory.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 
 export interface RequestLimits {
@@ -21,9 +21,9 @@ export interface RequestLimits {
 /** A message that needs no more memory than this is not counted, because the call itself already needs more. */
 export const UNCOUNTED_BYTES_MAX = 4 * 1024;
 
-export class CallMemory implements Holder {
+export class CallMemory implements HoldingCall {
   readonly address: string;
-  /** False once the handler has the only request of the call. */
+  /** Becomes false when a call with a single request has received that request. It stays true for a stream of requests. */
   isUnfinished = true;
   readonly #limits: RequestLimits;
   readonly #path: string;
@@ -48,8 +48,8 @@ export class CallMemory implements Holder {
   }
 
   /**
-   * Returns why the message must not be decoded, or null. The message counts until the call ends, because a handler may keep
-   * a view of it. The call may be evicted meanwhile.
+   * Checks a message, and counts its memory until the call ends, because a handler may keep a view of it. Returns the error
+   * status if the message must not be decoded, or else null. The counting may evict this call, even if the result is null.
    */
   admit(message: Buffer): CallStatus | null {
     if (message.length <= UNCHECKED_BYTES_MAX) return null;

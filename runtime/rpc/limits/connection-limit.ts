@@ -14,10 +14,7 @@ export interface ConnectionLimits {
 
 /** The slot of one connection. A new connection counts as idle. */
 export interface Slot {
-  /**
-   * Closes the connection at once when it is evicted. The owner may replace this function to send the reason to the
-   * client.
-   */
+  /** Closes the connection when it is evicted. The HTTP/2 layer replaces this function with one that sends the reason first. */
   close: (reason: string) => void;
   /** Records whether the connection is idle, which means that it has no open call. */
   setIdle(isIdle: boolean): void;
@@ -84,7 +81,7 @@ export class ConnectionLimit {
     if (largest === undefined || countConnections(largest) <= FEW_CONNECTIONS) return oldestIdle;
     const [idle] = largest.idle;
     const [busy] = largest.busy;
-    // A busy connection is evicted only if that makes the two addresses more equal.
+    // Evict a busy connection only if its address has at least two connections more than the address of the new connection.
     return (
       idle ??
       (countConnections(largest) > countConnections(this.#groups.get(address)) + 1
@@ -106,6 +103,7 @@ export class ConnectionLimit {
     const slot: Slot = {
       close,
       setIdle: (isIdle) => {
+        // `remove` returns false after `leave`, so a freed slot is never inserted again.
         if (remove()) insert(isIdle);
       },
       leave: () => {

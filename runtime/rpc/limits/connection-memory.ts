@@ -4,16 +4,11 @@
  */
 import { getHeapStatistics } from 'node:v8';
 
-/**
- * The estimated memory of an open call and its handler, without messages. It covers the largest case, a watch in front of
- * etcd.
- */
+/** The estimated memory of an open call without its messages. It covers the largest case: a watch that is proxied to etcd. */
 export const CALL_BYTES = 16 * 1024;
 /** A response counts with at most this many unsent bytes. The handlers of larger ones have limits of their own. */
 export const UNSENT_BYTES_COUNTED_MAX = 256 * 1024;
-/**
- * The limit for all such larger responses together whose readers are stalled, which means that they have stopped reading.
- */
+/** The limit for the total size of those larger responses whose clients are stalled, that is, have stopped reading. */
 const STALLED_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface HoldingConnection {

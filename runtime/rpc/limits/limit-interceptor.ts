@@ -8,7 +8,7 @@ import type { CallStatus } from '../http2/stream.js';
 import { sendableDetails } from '../server/call-boundary.js';
 import { CallMemory, UNCOUNTED_BYTES_MAX, type RequestLimits } from './call-memory.js';
 import { decompress } from '../server/decompression.js';
-import { NOT_COMPRESSED, passThrough } from '../transport/raw-messages.js';
+import { COMPRESSION_REFUSED, passThrough } from '../transport/raw-messages.js';
 import { asInterceptor } from '../server/interceptors.js';
 
 /** grpc-js 1.14 shows an interceptor only decoded messages, so this uses private members of its call. */
@@ -40,6 +40,7 @@ export function limitInterceptor(
   return asInterceptor((method, call) => {
     const base = call as unknown as BaseCall;
     const peer = call.getPeer();
+    // A raw method gets its requests as bytes, and checks them itself.
     const isRaw = method.requestDeserialize === passThrough;
     const memory = new CallMemory(limits, method.path, peer, (error) => call.sendStatus(error));
     let bufferedBytes = 0;
@@ -67,6 +68,7 @@ export function limitInterceptor(
       reportBuffered();
       if (isEnded) return;
       const isCopied = frames > 0 && data.length < VIEW_BYTES_MIN;
+      // `new Uint8Array` makes the copy, because `Buffer.from(data)` could return a view of Node's shared pool.
       handleDataFrame(isCopied ? Buffer.from(new Uint8Array(data).buffer) : data);
     };
     const handleEndEvent = base.handleEndEvent.bind(base);
@@ -83,11 +85,12 @@ export function limitInterceptor(
           reportBuffered();
           const problem = isRaw ? null : memory.admit(decompressed);
           if (problem !== null) failed(problem);
+          // If the call has ended, the promise stays pending, so that grpc-js never decodes the message.
           else if (!isEnded) resolve(decompressed);
         };
         const bytes = framed.subarray(PREFIX_BYTES);
         if (encoding === 'identity') done(bytes);
-        else if (isRaw) failed(NOT_COMPRESSED);
+        else if (isRaw) failed(COMPRESSION_REFUSED);
         else {
           const isWanted = (): boolean => !isEnded;
           const decompressedBytesMax = messageBytesMax;

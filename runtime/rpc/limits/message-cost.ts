@@ -21,7 +21,7 @@ export const DEPTH_MAX = 400;
 export class TooComplex extends Error {
   override readonly name = 'TooComplex';
 
-  /** `limit`: how much a request may have. */
+  /** `limit` describes the exceeded limit, with its unit, for the error message. */
   constructor(
     limit = `${DECODED_BYTES_MAX / FIELD_BYTES} fields (a nested message counts as four)`,
   ) {
@@ -40,16 +40,17 @@ export function decodedBytes(
   const scan = (fields: Shape, end: number, depth: number): void => {
     if (depth > DEPTH_MAX) throw new TooComplex();
     while (reader.at < end) {
-      // This refuses the field number 0. There a generated decoder would leave the nested message, and read the rest of it as
-      // fields of the outer one.
+      // A tag has the wire type in its low three bits, and the field number above them. `tag()` throws for field number 0, at
+      // which a generated decoder would leave the nested message early and read other fields than this scan.
       const tag = reader.tag();
       const contentStart = reader.skip(tag & 7, end);
       const contentEnd = reader.at;
       const inner = (tag & 7) === DELIMITED ? fields.get(tag >>> 3) : undefined;
       if (inner === undefined) bytes += FIELD_BYTES;
       else if (inner === 'packed') {
+        // In the worst case, each byte of a packed list is one number.
         bytes += FIELD_BYTES * (1 + contentEnd - contentStart);
-        // A generated decoder would continue an unfinished number in the next field, and then read other fields than this scan.
+        // The high bit marks an unfinished varint. A generated decoder would continue that varint in the next field.
         if (contentEnd > contentStart && (message[contentEnd - 1] as number) >= 0x80)
           throw new MalformedMessage('a list in it ends within a number');
       } else {

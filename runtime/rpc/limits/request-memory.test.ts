@@ -1,12 +1,12 @@
 import { status } from '@grpc/grpc-js';
 import { OUTCOME_TRAILER } from '../errors.js';
-import { RequestMemory, type Holder } from './request-memory.js';
+import { RequestMemory, type HoldingCall } from './request-memory.js';
 
 function port() {
   const memory = new RequestMemory(100);
   const evicted: string[] = [];
-  const hold = (name: string, address: string, bytes: number, isUnfinished = true): Holder => {
-    const holder: Holder = {
+  const hold = (name: string, address: string, bytes: number, isUnfinished = true): HoldingCall => {
+    const holder: HoldingCall = {
       address,
       isUnfinished,
       evict: ({ code, metadata }) =>

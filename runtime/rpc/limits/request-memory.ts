@@ -9,10 +9,10 @@ import { unaryError, type UnaryError } from '../errors.js';
 const REQUEST_MEMORY_BYTES = 512 * 1024 * 1024;
 
 /** A call that holds memory. */
-export interface Holder {
+export interface HoldingCall {
   /** The IP address of the client. */
   readonly address: string;
-  /** True if it waits for its client, and not for the cluster. Such a call is ended first. */
+  /** True while the call expects more data from its client. Such calls are evicted before those that wait for the cluster. */
   readonly isUnfinished: boolean;
   /** Ends the call at once with this error. Its memory is already subtracted. */
   evict(error: UnaryError): void;
@@ -22,7 +22,7 @@ export interface Holder {
 interface AddressUsage {
   bytes: number;
   /** The bytes of each call, with the oldest call first. */
-  readonly holders: Map<Holder, number>;
+  readonly holders: Map<HoldingCall, number>;
 }
 
 export class RequestMemory {
@@ -39,7 +39,7 @@ export class RequestMemory {
   }
 
   /** Sets how many bytes a call holds, which must be 0 at its end. This may evict any call, also this one. */
-  set(holder: Holder, bytes: number): void {
+  set(holder: HoldingCall, bytes: number): void {
     this.#record(holder, bytes);
     while (this.#bytes > this.#bytesMax) {
       const victim = this.#chooseVictim(holder);
@@ -47,15 +47,16 @@ export class RequestMemory {
       const message =
         `the requests at this port hold more than ${this.#bytesMax} bytes, and those of your address hold ` +
         'the most; send fewer large requests at a time';
+      // The outcome tells the client whether a retry is safe. A complete request may already have been executed.
       const outcome = victim.isUnfinished ? 'not-done' : 'unknown';
       victim.evict(unaryError({ code: 'overloaded', outcome, message }));
     }
   }
 
-  #record(holder: Holder, bytes: number): void {
+  #record(holder: HoldingCall, bytes: number): void {
     const usage = this.#usageByAddress.get(holder.address) ?? {
       bytes: 0,
-      holders: new Map<Holder, number>(),
+      holders: new Map<HoldingCall, number>(),
     };
     const growth = bytes - (usage.holders.get(holder) ?? 0);
     usage.bytes += growth;
@@ -67,7 +68,7 @@ export class RequestMemory {
   }
 
   /** Chooses a call of the address that holds the most: its oldest unfinished call, or else its oldest call. */
-  #chooseVictim(fallback: Holder): Holder {
+  #chooseVictim(fallback: HoldingCall): HoldingCall {
     const { holders } = [...this.#usageByAddress.values()].reduce((a, b) =>
       b.bytes > a.bytes ? b : a,
     );

@@ -14,27 +14,24 @@ import {
   type HoldingConnection,
 } from './connection-memory.js';
 import {
-  FrameBudget,
-  HALF_CLOSED_MS,
+  ControlFrameLimiter,
+  HALF_CLOSED_TIMEOUT_MS,
   StalledStreams,
   TOO_MANY_PINGS,
   type SessionLimits,
-  type SessionPort,
+  type ServerContext,
 } from './session-limits.js';
 
 interface OpenStream {
   /** The memory of its call, without messages. */
   readonly heldBytes: number;
-  /**
-   * The bytes that the client had not read at the last check. The number changes only by whole writes, usually of at most
-   * 1 MiB.
-   */
+  /** The unread bytes at the last check. Node lowers this number only when a whole write completes, usually at most 1 MiB. */
   unreadBytes: number;
   /** Since when `unreadBytes` has not changed. */
   sinceMs: number;
 }
 
-/** Number of checks within `stalledReaderMs`. */
+/** How often the streams are checked within `stalledReaderMs`. */
 const CHECKS_PER_TIMEOUT = 3;
 const CHECK_INTERVAL_MS_MAX = 1_000;
 /** The number of streams that Node may refuse between two checks. An honest client stays within the announced limits. */
@@ -53,10 +50,10 @@ export class SessionGuard implements HoldingConnection {
   readonly #session: ServerHttp2Session;
   readonly #socket: Socket;
   readonly #limits: SessionLimits;
-  readonly #port: SessionPort;
+  readonly #server: ServerContext;
   readonly #slot: Slot | undefined;
   readonly #streams = new Map<ServerHttp2Stream, OpenStream>();
-  readonly #budget = new FrameBudget();
+  readonly #controlFrames = new ControlFrameLimiter();
   readonly #resets = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
   readonly #stalled: StalledStreams;
   /** The streams that were opened before the last check, and those that Node has accepted since. */
@@ -70,14 +67,14 @@ export class SessionGuard implements HoldingConnection {
     session: ServerHttp2Session,
     socket: Socket,
     limits: SessionLimits,
-    port: SessionPort,
+    server: ServerContext,
   ) {
     this.address = socket.remoteAddress ?? '';
     this.#session = session;
     this.#socket = socket;
     this.#limits = limits;
-    this.#port = port;
-    this.#stalled = new StalledStreams(port);
+    this.#server = server;
+    this.#stalled = new StalledStreams(server);
     this.#slot = findSlot(socket);
     if (this.#slot !== undefined)
       this.#slot.close = (reason) => this.#close(constants.NGHTTP2_NO_ERROR, reason);
@@ -104,11 +101,11 @@ export class SessionGuard implements HoldingConnection {
   }
 
   evict(reason: string): void {
-    this.#end(reason);
+    this.#closeForAbuse(reason);
   }
 
   #reportMemory(): void {
-    this.#port.memory.set(this, this.#isEnding ? 0 : this.#heldBytes + this.#unreadBytes);
+    this.#server.memory.set(this, this.#isEnding ? 0 : this.#heldBytes + this.#unreadBytes);
   }
 
   #trackStream(stream: ServerHttp2Stream, headers: object): void {
@@ -117,7 +114,8 @@ export class SessionGuard implements HoldingConnection {
     const state: OpenStream = { heldBytes, unreadBytes: 0, sinceMs: 0 };
     this.#streams.set(stream, state);
     this.#knownStreams += 1;
-    // grpc-js writes only after its last write has completed. So a write is progress, even if it has the same size.
+    // grpc-js writes only after its previous write has completed, so each write proves that the client reads. Clearing
+    // `unreadBytes` makes the next check see a change, even if both writes have the same size.
     const write = stream.write.bind(stream) as (...values: unknown[]) => boolean;
     stream.write = (...values: unknown[]): boolean => {
       state.unreadBytes = 0;
@@ -133,7 +131,7 @@ export class SessionGuard implements HoldingConnection {
       if (stream.readableEnded || stream.destroyed) return;
       const timer = setTimeout(() => {
         if (!stream.destroyed) stream.close(constants.NGHTTP2_NO_ERROR);
-      }, HALF_CLOSED_MS);
+      }, HALF_CLOSED_TIMEOUT_MS);
       stream.once('close', () => clearTimeout(timer));
     });
   }
@@ -145,7 +143,7 @@ export class SessionGuard implements HoldingConnection {
   #checkRefusedStreams(): void {
     const opened = Math.ceil((this.#session.state.lastProcStreamID ?? 0) / 2);
     if (opened - this.#knownStreams > REFUSED_STREAMS_MAX)
-      this.#end('too many requests with invalid headers');
+      this.#closeForAbuse('too many requests with invalid headers');
     this.#knownStreams = opened;
   }
 
@@ -163,7 +161,7 @@ export class SessionGuard implements HoldingConnection {
         state.sinceMs = now;
       } else if (
         now - state.sinceMs >= this.#limits.stalledReaderMs &&
-        this.#stalled.mustEnd(bytes)
+        this.#stalled.countAndDecideReset(bytes)
       ) {
         stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       }
@@ -178,16 +176,14 @@ export class SessionGuard implements HoldingConnection {
     this.#reportMemory();
     if (this.#streams.size === 0) this.#slot?.setIdle(true);
     const { NGHTTP2_NO_ERROR, NGHTTP2_ENHANCE_YOUR_CALM } = constants;
+    // This class itself closes streams with these two codes. Any other code counts as a reset by the client.
     const wasReset =
       stream.rstCode !== NGHTTP2_NO_ERROR && stream.rstCode !== NGHTTP2_ENHANCE_YOUR_CALM;
-    if (!wasReset) this.#budget.creditAnswer();
-    else if (!this.#resets.spend(performance.now())) this.#askForNewConnection();
+    if (!wasReset) this.#controlFrames.addTokenForResponse();
+    else if (!this.#resets.tryTake(performance.now())) this.#askForNewConnection();
   }
 
-  /**
-   * Sends a GOAWAY. The client closes the connection when its calls have ended. If the server did that, calls in transit
-   * would fail.
-   */
+  /** Sends a GOAWAY, and lets the client close the connection. If the server closed it, calls in transit would fail. */
   #askForNewConnection(): void {
     if (this.#hasSentGoAway || this.#session.destroyed) return;
     this.#hasSentGoAway = true;
@@ -195,12 +191,12 @@ export class SessionGuard implements HoldingConnection {
   }
 
   readonly #countControlFrame = (): void => {
-    if (!this.#budget.allowsControl(this.#socket)) this.#end(TOO_MANY_PINGS);
+    if (!this.#controlFrames.tryTakeToken(this.#socket)) this.#closeForAbuse(TOO_MANY_PINGS);
   };
 
-  #end(reason: string): void {
+  #closeForAbuse(reason: string): void {
     if (this.#isEnding || this.#session.destroyed) return;
-    this.#port.reportAbuse(reason);
+    this.#server.reportAbuse(reason);
     this.#close(constants.NGHTTP2_ENHANCE_YOUR_CALM, reason);
   }
 

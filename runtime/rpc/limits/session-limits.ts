@@ -17,8 +17,8 @@ export interface SessionLimits {
   readonly stalledReaderMs: number;
 }
 
-/** What a connection needs from its port. */
-export interface SessionPort {
+/** The state and the callbacks that a connection gets from the server that accepted it. */
+export interface ServerContext {
   readonly memory: ConnectionMemory;
   /** Returns true if the streams of stalled readers must end, because other calls need their memory. */
   isShortOfMemory(): boolean;
@@ -27,64 +27,65 @@ export interface SessionPort {
 }
 
 /**
- * Counts the unsent bytes of one connection's stalled streams, in periodic checks. A client that is only paused also
- * looks stalled, so these streams stay open while there is enough memory.
+ * Decides which stalled streams of one connection must be reset. A client that is only paused also looks stalled, so its
+ * streams stay open while there is enough memory. In each periodic check, the connection calls `countAndDecideReset` for every
+ * stalled stream, and then `finishCheck`.
  */
 export class StalledStreams {
-  readonly #port: SessionPort;
+  readonly #server: ServerContext;
   #reportedBytes = 0;
   #bytesInThisCheck = 0;
 
-  constructor(port: SessionPort) {
-    this.#port = port;
+  constructor(server: ServerContext) {
+    this.#server = server;
   }
 
-  /** Call it for each stalled stream in a check. Returns whether that stream must end. */
-  mustEnd(unsentBytes: number): boolean {
+  /** Adds a stalled stream to the total of this check. Returns true if the caller must reset the stream. */
+  countAndDecideReset(unsentBytes: number): boolean {
+    // The memory limit for connections already covers smaller responses in full. Only larger ones need this extra limit.
     const isLarge = unsentBytes > UNSENT_BYTES_COUNTED_MAX;
     if (isLarge) this.#bytesInThisCheck += unsentBytes;
-    return (isLarge && this.#port.memory.hasTooManyStalled) || this.#port.isShortOfMemory();
+    return (isLarge && this.#server.memory.hasTooManyStalled) || this.#server.isShortOfMemory();
   }
 
-  /** Reports the total of this check to the port. Call it after each check, and when the connection has closed. */
+  /** Replaces the previously reported total with that of this check. A last call when the connection closes reports 0. */
   finishCheck(): void {
-    this.#port.memory.addStalled(this.#bytesInThisCheck - this.#reportedBytes);
+    this.#server.memory.addStalled(this.#bytesInThisCheck - this.#reportedBytes);
     [this.#reportedBytes, this.#bytesInThisCheck] = [this.#bytesInThisCheck, 0];
   }
 }
 
-/** How long a caller may take to end its half of the stream after it has the answer. */
-export const HALF_CLOSED_MS = 1_000;
-/** The allowed rate of PING and SETTINGS frames. gRPC clients send a PING for each measurement of a busy link, and every 10 s. */
-const CONTROL_BURST = 500;
-const CONTROL_PER_SECOND = 50;
-/**
- * One PING for this many sent bytes, or for each answered call, is a measurement of the link and not a flood: Go clients may send one
- * after each answer and each event of a watch. The answer to a PING itself has 17 bytes, and the shortest message 14.
- */
-const BYTES_PER_CONTROL = 30;
+/** How long a client may keep its half of a stream open after the response is complete. */
+export const HALF_CLOSED_TIMEOUT_MS = 1_000;
+/** A client may send this many control frames at once. After that, the rate below applies. */
+const FRAMES_AT_ONCE = 500;
+const FRAMES_PER_SECOND = 50;
+/** The sent bytes that allow one extra PING. This exceeds the 17 bytes of a PING's ack, so acks alone cannot sustain a flood. */
+const SENT_BYTES_PER_PING = 30;
 
 /** The text of a GOAWAY. gRPC clients know it, and send fewer PINGs after it. */
 export const TOO_MANY_PINGS = 'too_many_pings';
 
-/** Limits the rate of frames that cost the server work, and bring the client no answer. */
-export class FrameBudget {
-  readonly #control = new TokenBucket(CONTROL_BURST, CONTROL_PER_SECOND, performance.now());
-  /** The value of `bytesWritten` when the budget was last refilled. */
-  #sentAtRefill = 0;
+/**
+ * Limits the rate of control frames, such as PING and SETTINGS, with a token bucket: each frame takes one token. Go clients may
+ * send a PING after every response to measure the bandwidth. So finished calls and sent bytes add tokens too.
+ */
+export class ControlFrameLimiter {
+  readonly #tokens = new TokenBucket(FRAMES_AT_ONCE, FRAMES_PER_SECOND, performance.now());
+  #bytesWrittenAtRefill = 0;
 
-  /** Allows one more control frame, because the server has answered a call. */
-  creditAnswer(): void {
-    this.#control.earn();
+  addTokenForResponse(): void {
+    this.#tokens.addToken();
   }
 
   /** Counts one control frame. Returns false if the client has sent too many. */
-  allowsControl(socket: Socket): boolean {
-    if (this.#control.spend(performance.now())) return true;
+  tryTakeToken(socket: Socket): boolean {
+    if (this.#tokens.tryTake(performance.now())) return true;
+    // The bucket is empty. Refill it if the server has sent enough data to justify a whole bucket of PINGs.
     const sent = socket.bytesWritten;
-    if (sent - this.#sentAtRefill <= CONTROL_BURST * BYTES_PER_CONTROL) return false;
-    this.#sentAtRefill = sent;
-    this.#control.refill();
+    if (sent - this.#bytesWrittenAtRefill <= FRAMES_AT_ONCE * SENT_BYTES_PER_PING) return false;
+    this.#bytesWrittenAtRefill = sent;
+    this.#tokens.refill();
     return true;
   }
 }

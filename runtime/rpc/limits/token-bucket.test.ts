@@ -1,7 +1,7 @@
 import { TokenBucket } from './token-bucket.js';
 
 const spent = (budget: TokenBucket, times: number, now: number): number =>
-  Array.from({ length: times }, () => budget.spend(now)).filter((isLeft) => isLeft).length;
+  Array.from({ length: times }, () => budget.tryTake(now)).filter((isLeft) => isLeft).length;
 
 test('so many at once, then so many a second, and never more than the burst', () => {
   const budget = new TokenBucket(5, 2, 0);

@@ -12,7 +12,7 @@ import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { dialStream } from '../transport/dial-stream.js';
-import { peerSecurity } from '../transport/client-tls.js';
+import { peerTlsOptions } from '../transport/client-tls.js';
 import { encodeEnvelopes, encodePeerGreeting, envelopeBytes, type Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 import { NO_MEMBER, PEER_PATH } from './server.js';
@@ -166,7 +166,7 @@ export class PeerLink {
       this.#redialAfter(backoffMs(this.#failureCount, this.#options));
       return;
     }
-    const security = peerSecurity(identity, ours.toNodeId);
+    const security = peerTlsOptions(identity, ours.toNodeId);
     const stream = dialStream<Envelope>(
       { address, path: PEER_PATH, names, security, greetingTimeoutMs },
       {

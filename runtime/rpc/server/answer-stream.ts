@@ -30,6 +30,7 @@ export function answerStream<Item>(
     };
   const received = guard((message: Buffer) => stream.receive(message));
   const halfClosed = (): void => stream.end();
+  // The fast path is our own HTTP/2, which hands over its stream directly. Other calls come from grpc-js.
   const isFastPath = call instanceof StreamingCall;
   const underlyingCall = isFastPath
     ? call.takeStream({ received, halfClosed })

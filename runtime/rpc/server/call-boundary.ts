@@ -11,7 +11,7 @@ type Respond = (error: UnaryError | null, ...rest: never[]) => void;
 /** The handler of a gRPC method. It may return a promise. Only a method with one response gets `respond`. */
 export type Handler = (call: object, respond?: Respond) => unknown;
 
-/** Many gRPC clients accept 8 KiB of trailers, and each byte of the text may take three. */
+/** Many gRPC clients accept only 8 KiB of trailers, and percent-encoding may triple the size of the text. */
 const DETAILS_BYTES_MAX = 2_000;
 /** A stream with this many unsent responses reads no more requests, because each request may add one. */
 const UNSENT_MESSAGES_MAX = 256;
@@ -22,10 +22,7 @@ export function internalError(during: string, error: unknown): UnaryError {
   return unaryError({ code: 'internal', outcome: 'unknown', message: INTERNAL_ERROR });
 }
 
-/**
- * Shortens the text of a status so that it fits into a header. It also replaces lone surrogates, for which `encodeURI`
- * would throw.
- */
+/** Shortens a status text to fit into a header, and replaces lone surrogates, for which `encodeURI` would throw. */
 export function sendableDetails(details: string): string {
   return Buffer.from(details.slice(0, DETAILS_BYTES_MAX)).toString('utf8', 0, DETAILS_BYTES_MAX);
 }
@@ -58,7 +55,7 @@ function guardWrites(call: Duplex): void {
   const write = call.write.bind(call) as (...values: unknown[]) => boolean;
   let isPaused = false;
   call.write = (...values: unknown[]): boolean => {
-    // Node would destroy the stream, and its status would never be sent.
+    // After a write to an ended stream, Node would destroy the stream before its status is sent.
     if (call.writableEnded) return false;
     const hasRoom = write(...values);
     if (!isPaused && call.writableLength >= UNSENT_MESSAGES_MAX && call.readable) {

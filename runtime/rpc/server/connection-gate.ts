@@ -23,14 +23,11 @@ import {
   http1Refusal,
   detectHttp,
   detectTls,
-  type FirstBytes,
+  type Detection,
 } from './protocol-detection.js';
 import { keepAlive } from './tcp-keepalive.js';
 
-/**
- * Starts listening, with TCP keepalive. Every port of a node or a proxy opens this way. Resolves to the port, or rejects
- * with the system's error.
- */
+/** Starts listening, with TCP keepalive. Resolves to the port number, or rejects with the system's error. */
 export function listen(server: Server, options: ListenOptions): Promise<number> {
   server.on('connection', keepAlive);
   return new Promise((resolve, reject) => {
@@ -138,18 +135,16 @@ export class ConnectionGate {
     });
   }
 
-  /**
-   * Waits for the start of HTTP/2 or HTTP/1.1, and hands the connection over. With TLS, `tcp` is the socket under
-   * `socket`.
-   */
+  /** Waits for the start of HTTP/2 or HTTP/1.1, and hands the connection over. With TLS, `tcp` is the underlying socket. */
   #awaitPreface(socket: Socket, address: string, tcp = socket): void {
     const { http1 } = this.#events;
-    const detect = (bytes: Buffer): FirstBytes => detectHttp(bytes, http1 !== undefined);
+    const detect = (bytes: Buffer): Detection => detectHttp(bytes, http1 !== undefined);
     this.#awaitProtocol(socket, address, detect, (received, kind) => {
-      // From now on the HTTP/2 session reads the socket directly, in native code.
+      // Put the bytes back, so that the HTTP server reads the connection from its start.
       socket.pause();
       socket.unshift(received);
-      // HTTP/1.1 with TLS has no graceful shutdown: `close` ends it.
+      // The set contains only TCP sockets. So for HTTP/1.1 over TLS this deletes nothing, and `close` still destroys the
+      // connection, which has no graceful shutdown.
       this.#ownedSockets.delete(kind === 'http1' ? socket : tcp);
       if (kind === 'http1') http1?.(socket);
       else this.#events.accepted(socket);
@@ -160,8 +155,8 @@ export class ConnectionGate {
   #awaitProtocol(
     socket: Socket,
     address: string,
-    detect: (bytes: Buffer) => FirstBytes,
-    onDetected: (received: Buffer, kind: FirstBytes['kind']) => void,
+    detect: (bytes: Buffer) => Detection,
+    onDetected: (received: Buffer, kind: Detection['kind']) => void,
   ): void {
     let received: Buffer = Buffer.alloc(0);
     const read = (bytes: Buffer): void => {

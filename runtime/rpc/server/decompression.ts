@@ -27,10 +27,7 @@ const QUOTED_LENGTH_MAX = 40;
 const queues = new Map<unknown, CompressedMessage[]>();
 let isScheduled = false;
 
-/**
- * Queues a message, and calls back in a later turn of the event loop. `connection` is any value that identifies the
- * connection.
- */
+/** Queues a message, and calls back in a later turn of the event loop. `connection` is only used as the key of the queue. */
 export function decompress(connection: unknown, message: CompressedMessage): void {
   const queue = queues.get(connection);
   if (queue === undefined) queues.set(connection, [message]);

@@ -24,7 +24,7 @@ import type { ConnectionLimits } from '../limits/connection-limit.js';
 import { ConnectionMemory } from '../limits/connection-memory.js';
 import { ReconnectDelay } from './reconnect-delay.js';
 import { SessionGuard } from '../limits/session-guard.js';
-import type { SessionLimits, SessionPort } from '../limits/session-limits.js';
+import type { SessionLimits, ServerContext } from '../limits/session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
 import { guardHandler, type Handler } from './call-boundary.js';
 import type { RequestLimits } from '../limits/call-memory.js';
@@ -42,7 +42,7 @@ export interface GrpcServerOptions {
   readonly fastHttp2?: boolean;
   /** A client that has stopped reading keeps its stream while this returns false. By default it loses the stream. */
   readonly isShortOfMemory?: () => boolean;
-  /** Replaces the errors for unary requests that are too large or malformed. By default they stay as gRPC words them. */
+  /** Replaces the errors for unary requests that are too large or malformed. By default the texts of grpc-js are kept. */
   readonly explain?: Explain;
   /** Lets the server estimate the memory of a request before decoding it. By default only its length counts. */
   readonly shapeOf?: RequestLimits['shapeOf'];
@@ -54,24 +54,21 @@ export interface GrpcServerOptions {
   readonly clusterIdentity?: TlsIdentity | null;
   /** Whether nodes and proxies may forward calls to this port in the name of a client. The default is false. */
   readonly acceptsForwarded?: boolean;
-  /**
-   * Serves HTTP/1.1 connections, and through `HttpBridge` the HTTP/2 requests that are not gRPC. Without it, both are
-   * rejected.
-   */
+  /** Serves HTTP/1.1 connections, and HTTP/2 requests that are not gRPC. Without this handler, both are rejected. */
   readonly http1?: (socket: Socket) => void;
   /** Reports rejected and closed connections, at most once a second. */
   readonly connectionRejected?: (report: RejectionReport) => void;
 }
 
 /** Serves a connection whose preface has arrived. */
-type Serve = (socket: Socket, port: SessionPort) => void;
+type Serve = (socket: Socket, port: ServerContext) => void;
 
 type HttpHandler = (exchange: HttpExchange) => void;
 
 export class GrpcServer extends Server {
   /** The memory that the requests at this port hold. */
   readonly memory: RequestMemory;
-  /** The largest message that it accepts. */
+  /** The largest message that this server accepts. */
   readonly messageBytesMax: number;
   readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
@@ -165,6 +162,7 @@ export class GrpcServer extends Server {
     const reconnectDelay = new ReconnectDelay();
     return (socket, port) => {
       reconnectDelay.delayIfReturning(socket);
+      // Discard the HTTP/2 preface, which the gate has already checked.
       socket.read(PREFACE.length);
       const names = callerNames(socket);
       const connection = new ServerConnection(socket, limits, services, {
@@ -182,6 +180,7 @@ export class GrpcServer extends Server {
   }
 
   #createGrpcJsPath(limits: SessionLimits): Serve {
+    // The gate has already handled TLS, so grpc-js needs no credentials.
     const injector = this.createConnectionInjector(ServerCredentials.createInsecure());
     const server = findHttp2Server(this);
     const httpHandlers = new WeakMap<object, HttpHandler | undefined>();

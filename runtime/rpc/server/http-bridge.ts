@@ -111,6 +111,7 @@ function forward(exchange: HttpExchange, socket: Socket): void {
       ...toForwardedFields(response.headers),
     ]);
     response.on('error', (error) => body.destroy(error)).pipe(body);
+    // After the response, discard the rest of the request, so that the stream can close.
     response.once('end', () => body.unpipe(call).resume());
   });
   call.on('error', () => undefined);
@@ -136,7 +137,7 @@ class MemorySocket extends Socket {
 
   /** Creates two connected sockets, which both report `remoteAddress`. */
   static pair(remoteAddress: string): [MemorySocket, MemorySocket] {
-    // A buffer would hold an object for each byte that a client sends in a frame of its own.
+    // Buffer only one chunk. Otherwise a client that sends one byte per frame could make the buffer hold thousands of objects.
     const options = { allowHalfOpen: false, highWaterMark: 1 };
     const [first, second] = [new MemorySocket(options), new MemorySocket(options)];
     [first.#other, second.#other] = [second, first];
@@ -147,7 +148,7 @@ class MemorySocket extends Socket {
     return [first, second];
   }
 
-  /** A socket without a handle would wait for its connection. */
+  /** Bypasses `Socket.read`, which would wait for a `connect` event that a socket in memory never emits. */
   override read(size?: number): unknown {
     return Duplex.prototype.read.call(this, size);
   }

@@ -13,10 +13,7 @@ import type { CertificateNames } from '../../tls/index.js';
 import { OUTCOME_TRAILER, type UnaryError } from '../errors.js';
 import { checkCaller } from '../caller.js';
 
-/**
- * Returns a better error for a unary request that gRPC has refused as too large or malformed, or null to keep the
- * original.
- */
+/** Returns a clearer error for a unary request that gRPC has refused as too large or malformed, or null to keep the error. */
 export type Explain = (refusal: {
   readonly code: number;
   readonly details: string;
@@ -47,7 +44,7 @@ export function errorInterceptor(explain: Explain): ServerInterceptor {
       })
       .build();
     const send = call.sendStatus.bind(call);
-    // A gRPC responder would not see the errors that gRPC itself sends.
+    // Patch the method, because the regular hook (a responder) does not see the errors that grpc-js itself sends.
     call.sendStatus = (status) =>
       send(hasRequest || hasOutcome(status) ? status : (explain(status) ?? status));
     return new ServerInterceptingCall(call, {
@@ -56,6 +53,7 @@ export function errorInterceptor(explain: Explain): ServerInterceptor {
   });
 }
 
+/** Only Relevo's own errors have this trailer, which says whether the request was executed. They need no explanation. */
 function hasOutcome({ metadata }: PartialStatus): boolean {
   return (metadata?.get(OUTCOME_TRAILER).length ?? 0) > 0;
 }

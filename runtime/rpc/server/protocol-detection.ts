@@ -8,7 +8,7 @@ import { FrameBuffer } from '../http2/frames.js';
 /** The client's connection preface (RFC 9113, 3.4). */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
-export type FirstBytes =
+export type Detection =
   /** The HTTP/2 preface is complete, or TLS has begun. Further bytes belong to the session. */
   | { readonly kind: 'expected' }
   /** A request in HTTP/1.1 has begun. */
@@ -33,8 +33,9 @@ const PLAIN_GRPC = 'this port speaks gRPC, which is HTTP/2, without TLS';
 const SECURE_GRPC = 'this port speaks gRPC over TLS; give the caller TLS_DIR, or a certificate';
 
 /** Examines the first bytes at a port that requires TLS. */
-export function detectTls(bytes: Buffer): FirstBytes {
-  if (bytes[0] === TLS_HANDSHAKE) return { kind: hasServerName(bytes) ? 'expected' : 'incomplete' };
+export function detectTls(bytes: Buffer): Detection {
+  if (bytes[0] === TLS_HANDSHAKE)
+    return { kind: canReadServerName(bytes) ? 'expected' : 'incomplete' };
   if (!beginsAsPreface(bytes)) return rejectProtocol(bytes, SECURE_GRPC);
   if (bytes.length < PREFACE.length) return { kind: 'incomplete' };
   const reason = `it spoke gRPC without TLS; ${SECURE_GRPC}`;
@@ -42,14 +43,14 @@ export function detectTls(bytes: Buffer): FirstBytes {
   return { kind: 'unsupported', reason, answer };
 }
 
-/** Whether the first record (RFC 8446, 5.1) has arrived as far as TlsGate reads it. */
-function hasServerName(bytes: Buffer): boolean {
+/** Returns true if enough of the first TLS record (RFC 8446, 5.1) has arrived for `TlsGate` to look for the server name. */
+function canReadServerName(bytes: Buffer): boolean {
   if (bytes.length < TLS_HEADER_BYTES) return false;
   return bytes.length >= Math.min(TLS_HEADER_BYTES + bytes.readUInt16BE(3), HELLO_BYTES);
 }
 
 /** Examines the first bytes of plaintext, or those inside TLS. `takesHttp1` says whether the port also serves HTTP/1.1. */
-export function detectHttp(bytes: Buffer, takesHttp1 = false): FirstBytes {
+export function detectHttp(bytes: Buffer, takesHttp1 = false): Detection {
   if (beginsAsPreface(bytes)) {
     return { kind: bytes.length < PREFACE.length ? 'incomplete' : 'expected' };
   }
@@ -63,8 +64,8 @@ function beginsAsPreface(bytes: Buffer): boolean {
   return bytes.compare(PREFACE, 0, length, 0, length) === 0;
 }
 
-/** Builds the error for a wrong protocol. `portHint` says which protocol this port speaks. */
-function rejectProtocol(bytes: Buffer, portHint: string): FirstBytes {
+/** Builds the error for a wrong protocol, or asks for more bytes to identify it. `portHint` names the correct protocol. */
+function rejectProtocol(bytes: Buffer, portHint: string): Detection {
   const isTlsSoFar = bytes[0] === TLS_HANDSHAKE && (bytes[1] ?? TLS_MAJOR) === TLS_MAJOR;
   if (isTlsSoFar && bytes.length > 1) {
     return { kind: 'unsupported', reason: `it spoke TLS; ${portHint}`, answer: TLS_ALERT };

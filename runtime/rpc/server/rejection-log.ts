@@ -56,10 +56,7 @@ export class RejectionLog {
     this.#loggedReasons.clear();
   }
 
-  /**
-   * Reports the new rejections if a report is due. It runs each second, and stops after a whole pause without a
-   * rejection.
-   */
+  /** Runs each second, and reports the new rejections if the pause is over or the reason has changed. */
   readonly #tick = (): void => {
     this.#timer = null;
     if (this.#last === null) return;
@@ -67,6 +64,7 @@ export class RejectionLog {
     this.#waitedMs += TICK_MS;
     if (this.#waitedMs >= this.#pauseMs || !isSameReason) {
       if (this.#count === 0) {
+        // A whole pause had no rejection. Stop the timer and clear the reason, so that the next rejection is reported at once.
         this.#reportedReason = '';
         return;
       }

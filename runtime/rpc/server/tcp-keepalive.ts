@@ -7,7 +7,7 @@ import process from 'node:process';
 
 /** etcd uses the same interval. */
 const PROBE_INTERVAL_MS = 30_000;
-/** Node fixes the time between unanswered probes at this, and their number at ten. */
+/** Node repeats an unanswered probe after this time, and closes the connection after ten probes. Neither is configurable. */
 const RETRY_INTERVAL_MS = 1_000;
 
 /**
@@ -22,6 +22,7 @@ export function keepAlive(socket: Socket): void {
     return;
   }
   const timer = setInterval(() => {
+    // On an idle connection, this sends a probe at once. Keepalive is turned off again before the first retry is due.
     socket.setKeepAlive(true, RETRY_INTERVAL_MS);
     setTimeout(() => socket.setKeepAlive(false), RETRY_INTERVAL_MS / 2).unref();
   }, PROBE_INTERVAL_MS).unref();

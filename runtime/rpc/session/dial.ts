@@ -13,7 +13,7 @@ import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import type { HostNames } from '../transport/host-names.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { dialStream } from '../transport/dial-stream.js';
-import { dialSecurity } from '../transport/client-tls.js';
+import { clientTlsOptions } from '../transport/client-tls.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
   decodeReplies,
@@ -76,7 +76,7 @@ export function dialSession(
     dial = dialStream,
     names,
   } = options;
-  const security = dialSecurity(identity, address);
+  const security = clientTlsOptions(identity, address);
   let requestBytesMax = REQUEST_BYTES_DEFAULT;
   const fits = (request: Request): boolean =>
     countedRequestBytes(request) + ENVELOPE_BYTES_MAX <= messageBytesMaxFor(requestBytesMax);

@@ -19,7 +19,7 @@ export {
   type GrpcServerOptions,
 } from '../server/grpc-server.js';
 export { HostNames } from '../transport/host-names.js';
-export type { Security } from '../transport/client-tls.js';
+export type { ClientTlsOptions } from '../transport/client-tls.js';
 export { openClient } from '../transport/open-client.js';
 export { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';

@@ -6,7 +6,7 @@ import { DELIMITED, MalformedMessage } from '../../../core/protobuf/index.js';
 import { BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX } from './channel-options.js';
 import { Reader, Writer, type Codec } from './generated-codecs.js';
 
-/** All batches have the greeting or welcome in field 1, and the items in field 2. SessionReplies has the state in field 3. */
+/** All batches have the handshake (greeting) in field 1 and the items in field 2. Field 3 is a node's state in SessionReplies. */
 const GREETING_TAG = (1 << 3) | DELIMITED;
 const ITEM_TAG = (2 << 3) | DELIMITED;
 const STATE_TAG = (3 << 3) | DELIMITED;
@@ -41,6 +41,7 @@ export function encodeBatches<Item>(
       else if (sent === item || writer.length > extendedBytesMax) break;
       batchBytes = writer.length;
     }
+    // `batchBytes` excludes an item that was written but did not fit. The next batch encodes that item again.
     emit(writer.finish(batchBytes));
   }
 }
@@ -56,7 +57,7 @@ interface Batch<Item> {
 export function decodeItems<Item>(codec: Codec<Item>, bytes: Uint8Array): Batch<Item> {
   const reader = new Reader(bytes);
   const batch: Batch<Item> = { items: [], greeting: null, state: null };
-  // Only the last occurrence of such a field counts. Millions of them must cost no more than unknown fields.
+  // The offsets of these fields, or 0 if absent. Only the last occurrence is read, so a flood of repeats allocates nothing.
   let greetingAt = 0;
   let stateAt = 0;
   while (reader.pos < reader.len) {

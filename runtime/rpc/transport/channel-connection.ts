@@ -15,7 +15,7 @@ import { Client, status, type ChannelCredentials } from '@grpc/grpc-js';
 import { CHANNEL_OPTIONS, CLIENT_LIMITS } from './channel-options.js';
 import type { HostNames } from './host-names.js';
 import type { EndReason } from './message-stream.js';
-import type { Security } from './client-tls.js';
+import type { ClientTlsOptions } from './client-tls.js';
 import { goAwayReason } from './stream-end.js';
 import { channelParameters, SIGNAL_OPTION } from './open-client.js';
 
@@ -39,12 +39,12 @@ export class ChannelConnection {
 
   constructor(
     address: string,
-    security: Security,
+    tls: ClientTlsOptions,
     names: HostNames | undefined,
     events: ConnectionEvents,
   ) {
     this.#events = events;
-    const [target, credentials, options] = channelParameters(address, security, names, {
+    const [target, credentials, options] = channelParameters(address, tls, names, {
       ...CHANNEL_OPTIONS,
       // This turns the keepalive of grpc-js off, because `#keepAlive` replaces it.
       'grpc.keepalive_time_ms': -1,

@@ -16,12 +16,12 @@ export const BATCH_BYTES_MAX = MIB;
 /** The largest message that a port for clients accepts, unless MAX_REQUEST_BYTES is raised. */
 export const MESSAGE_BYTES_MAX = 4 * MIB;
 /**
- * The largest message from a node or a proxy. It fits the largest log entry, and the largest event with its previous pair and its
- * position. No setting changes it, because data that was written under a higher limit must still be sent.
+ * The largest message from a node or a proxy. It fits the largest log entry, and the largest watch event with its previous
+ * value and its resume position. It is not configurable, because data written under a higher limit must still be sent.
  */
 export const SERVER_MESSAGE_BYTES_MAX = 4 * REQUEST_BYTES_CEILING;
 
-/** The largest message that a port for clients accepts: a request, and a position that may contain the longest key. */
+/** Returns the message limit of a port for clients. It fits a request, plus the key at which a read or a watch resumes. */
 export function messageBytesMaxFor(requestBytesMax: number): number {
   return Math.max(MESSAGE_BYTES_MAX, 2 * receivedBytesMax(requestBytesMax));
 }
@@ -47,10 +47,7 @@ export const CLIENT_LIMITS = {
   keepaliveTimeoutMs: 3_000,
 } as const;
 
-/**
- * The default options of a grpc-js channel. The code that opens a channel decides when to retry, so grpc-js retries no
- * call.
- */
+/** The default options of a grpc-js channel. grpc-js retries no call, because the owner of the channel decides that. */
 export const CHANNEL_OPTIONS: ChannelOptions = {
   // Each dial gets its own connection, without the state or the backoff of an earlier one.
   'grpc.use_local_subchannel_pool': 1,

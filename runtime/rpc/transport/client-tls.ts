@@ -9,44 +9,43 @@ import type { DetailedPeerCertificate, PeerCertificate, SecureContext } from 'no
 import { CLUSTER_SERVER_NAME, hasHost, verifyNames, type TlsIdentity } from '../../tls/index.js';
 
 /** The options for `tls.connect`, or null for a plaintext connection. */
-export type Security = {
+export type ClientTlsOptions = {
   readonly secureContext: SecureContext;
   /** The server name to send (SNI). It must not be an IP address (RFC 6066). */
   readonly servername: string;
   readonly checkServerIdentity: (name: string, certificate: PeerCertificate) => Error | undefined;
 } | null;
 
-/** This is sent as the server name when the host is an IP address. */
+/** Replaces an IP address as the server name. No real host has this name, because the domain `.invalid` is reserved. */
 const PLACEHOLDER_SERVER_NAME = 'relevo.invalid';
 /** An error quotes at most this many characters of the names in a certificate. */
 const QUOTED_LENGTH_MAX = 200;
 
-/** Returns why the certificate is refused, or null. OpenSSL has checked its chain. */
+/** Returns an error message, or null if the certificate is accepted. OpenSSL has already verified the chain. */
 type Verifier = (certificate: X509Certificate) => string | null;
 
 /**
- * Returns the options for a connection to a client port at `address` (`host:port`), or null without an identity. If the
- * identity lists the names of the nodes, the server's certificate must have one of them. Otherwise it must be valid for
- * the dialled host.
+ * Returns the options for a connection to the port that serves clients at `address` (`host:port`). `identity` has the
+ * certificate and the trust rule of this process, and is null if TLS is off.
  */
-export function dialSecurity(identity: TlsIdentity | null, address: string): Security {
+export function clientTlsOptions(identity: TlsIdentity | null, address: string): ClientTlsOptions {
   if (identity === null) return null;
+  // Remove the port, and the brackets around an IPv6 address.
   const host = address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
-  const { kind } = identity.profile.trust;
+  const rule = identity.profile.trust.kind;
   const hostName = isIP(host) === 0 ? host : PLACEHOLDER_SERVER_NAME;
   return buildOptions(
     identity,
-    kind === 'servers' ? hostName : CLUSTER_SERVER_NAME,
+    // Only clients have the rule `servers`. Nodes and proxies send a fixed name, which selects the cluster's certificate.
+    rule === 'servers' ? hostName : CLUSTER_SERVER_NAME,
     (certificate) =>
-      kind === 'names' ? verifyNode(identity, certificate, null) : verifyHost(certificate, host),
+      // The rule `names` has a list of the nodes' names. Under all other rules, the certificate must match the dialled host.
+      rule === 'names' ? verifyNode(identity, certificate, null) : verifyHost(certificate, host),
   );
 }
 
-/**
- * Returns the options for a connection to a peer port. The certificate must be valid for this node id, whatever the
- * address is.
- */
-export function peerSecurity(identity: TlsIdentity | null, nodeId: number): Security {
+/** Returns the options for a connection between nodes. The server is verified by its node id, and not by its address. */
+export function peerTlsOptions(identity: TlsIdentity | null, nodeId: number): ClientTlsOptions {
   if (identity === null) return null;
   return buildOptions(identity, CLUSTER_SERVER_NAME, (certificate) =>
     verifyNode(identity, certificate, nodeId),
@@ -54,30 +53,33 @@ export function peerSecurity(identity: TlsIdentity | null, nodeId: number): Secu
 }
 
 function verifyHost(certificate: X509Certificate, host: string): string | null {
-  if (hasHost(certificate, host, true)) return null;
+  const allowsWildcards = true;
+  if (hasHost(certificate, host, allowsWildcards)) return null;
   const names = certificate.subjectAltName?.slice(0, QUOTED_LENGTH_MAX) ?? 'no host';
   return `its certificate is for ${names}, and not for ${host}; use one of these names, or give it another certificate`;
 }
 
-/**
- * Returns why this is not the certificate of the expected node, or null. `expectedId` is null if the caller does not know
- * the id.
- */
+/** Returns an error message, or null for the expected node. `expectedId` is null under the rule `names`, which has no ids. */
 function verifyNode(
   identity: TlsIdentity,
   certificate: X509Certificate,
   expectedId: number | null,
 ): string | null {
-  const names = verifyNames(identity.profile.trust, certificate);
-  if (typeof names === 'string') return names;
-  const { nodeId } = names;
+  const namesOrError = verifyNames(identity.profile.trust, certificate);
+  if (typeof namesOrError === 'string') return namesOrError;
+  const { nodeId } = namesOrError;
   if (nodeId === null)
     return 'its certificate is that of a proxy, but a node was expected; check NODES';
+  // `any` means that the certificate belongs to a node, but does not say to which one.
   if (nodeId === 'any' || nodeId === expectedId) return null;
   return `its certificate is node ${nodeId}'s, but node ${expectedId} was expected; check NODES, and each TLS_DIR`;
 }
 
-function buildOptions(identity: TlsIdentity, servername: string, verify: Verifier): Security {
+function buildOptions(
+  identity: TlsIdentity,
+  servername: string,
+  verify: Verifier,
+): ClientTlsOptions {
   return {
     secureContext: identity.material.context,
     servername,
@@ -90,11 +92,12 @@ function buildOptions(identity: TlsIdentity, servername: string, verify: Verifie
   };
 }
 
-/** Returns a certificate with all its issuers. Node links a root to itself, so a set is needed to end the loop. */
+/** Returns a certificate with all its issuers. */
 function collectChain(certificate: PeerCertificate): X509Certificate[] {
   const chain = new Set([certificate]);
-  for (const link of chain) {
-    const { issuerCertificate } = link as Partial<DetailedPeerCertificate>;
+  // The loop also visits the issuers that it adds. It ends at the root, which is its own issuer and so is already in the set.
+  for (const member of chain) {
+    const { issuerCertificate } = member as Partial<DetailedPeerCertificate>;
     if (issuerCertificate !== undefined) chain.add(issuerCertificate);
   }
   return [...chain].map(({ raw }) => new X509Certificate(raw));

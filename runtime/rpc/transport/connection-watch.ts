@@ -100,8 +100,10 @@ export class ConnectionWatch {
     if (this.#outages.get(key) !== tracked) return;
     const current = this.#listMissing().find((candidate) => connectionKey(candidate) === key);
     if (current === undefined) return;
+    // A null cause means an open port. If no port is open, report the cause for the most likely address.
     const probeResult = causes.includes(null) ? null : (causes[0] ?? null);
     const cause = chooseCause(current, probeResult);
+    // Both methods record the result, and return a log level, or null if nothing needs to be logged now.
     const level =
       cause === null ? outage.recordOpenPort(current.failure, now) : outage.recordProbe(cause, now);
     if (level === null) return;
@@ -110,7 +112,7 @@ export class ConnectionWatch {
   }
 }
 
-/** Chooses the most helpful explanation. `probeResult` is null if a port of the node is open. */
+/** Chooses the best explanation. `probeResult` is null if a port of the node is open. `isMistake` marks a misconfiguration. */
 function chooseCause(
   { incoming, rejection = '' }: MissingConnection,
   probeResult: Cause | null,

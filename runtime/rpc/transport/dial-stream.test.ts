@@ -10,7 +10,7 @@ import { jest } from '@jest/globals';
 import { goAwayBytes } from '../server/protocol-detection.js';
 import { dialStream } from './dial-stream.js';
 import type { EndReason } from './message-stream.js';
-import type { Security } from './client-tls.js';
+import type { ClientTlsOptions } from './client-tls.js';
 import { Journal } from './testing/journal.js';
 
 const EMPTY_SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
@@ -22,7 +22,7 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });
 
-async function dial(server: Server, security: Security = null) {
+async function dial(server: Server, security: ClientTlsOptions = null) {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   server.on('connection', (socket) => {
     socket.on('error', () => undefined);

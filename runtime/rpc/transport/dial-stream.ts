@@ -8,7 +8,7 @@ import { ChannelConnection } from './channel-connection.js';
 import type { HostNames } from './host-names.js';
 import { MessageStream, type StreamOwner } from './message-stream.js';
 import { passThrough } from './raw-messages.js';
-import type { Security } from './client-tls.js';
+import type { ClientTlsOptions } from './client-tls.js';
 import { rememberPeer } from './open-client.js';
 
 export interface StreamTarget {
@@ -16,7 +16,7 @@ export interface StreamTarget {
   readonly address: string;
   /** The gRPC method, such as `/relevo.v1.Peer/Connect`. */
   readonly path: string;
-  readonly security: Security;
+  readonly security: ClientTlsOptions;
   /** Resolves the host name. The default is the resolver that this process shares. */
   readonly names: HostNames | undefined;
   /** The timeout from the start of the attempt until the owner accepts the server's greeting. */

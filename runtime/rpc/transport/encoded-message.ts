@@ -28,10 +28,7 @@ export function asBuffer(message: EncodedMessage): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/**
- * Copies these bytes if they are a small view of a larger buffer. A client that reads slowly would otherwise keep the
- * whole buffer in memory.
- */
+/** Copies a view that uses less than half of its buffer, so that a slow client does not keep the whole buffer in memory. */
 export function detached(part: Uint8Array): Uint8Array {
   return 2 * part.length < part.buffer.byteLength ? Buffer.from(part) : part;
 }

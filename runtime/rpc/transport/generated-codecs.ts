@@ -64,7 +64,7 @@ export class Writer {
     return this.uint32(size).#add(value, size);
   }
 
-  /** Begins a nested message. Until `join`, the place of its length holds the offset at which it begins. */
+  /** Begins a nested message. It adds a placeholder with the start offset, which `join` replaces with the message's length. */
   fork(): this {
     this.#forks.push(this.#values.length);
     return this.#add(this.length, 0);
@@ -165,6 +165,7 @@ export class Reader extends BinaryReader {
   }
 
   #varint(max: number): number {
+    // At the end of the input, the fallback leads to `#longVarint`, which throws.
     const first = this.#bytes[this.pos] ?? VARINT_BASE;
     if (first >= VARINT_BASE) return this.#longVarint(max);
     this.pos += 1;
@@ -198,7 +199,7 @@ const { latin1Slice, latin1Write, indexOf } = Buffer.prototype as unknown as {
   indexOf: (this: Uint8Array, byte: number, start: number) => number;
 };
 
-// The codec of the payloads is pure, so it can't import these. Every process that handles payloads loads this file.
+// Gives core/protobuf these fast functions, because core/ may not import Node's modules itself.
 useCopies({
   read: (bytes, start, end) => latin1Slice.call(bytes, start, end),
   write: (bytes, start, text) => void latin1Write.call(bytes, text, start, text.length),

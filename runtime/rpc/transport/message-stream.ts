@@ -184,17 +184,15 @@ export class MessageStream<Item> {
     this.#call.resume();
   }
 
-  /**
-   * Ends the stream, and notifies the owner. A server first sends the pending messages, and then the status. A client
-   * closes the connection at once.
-   */
+  /** Ends the stream, and notifies the owner. A server first sends its pending messages. A client disconnects at once. */
   end(reason: EndReason | null = null): void {
     const side = this.#side;
     if (side.role === 'client') {
       this.lose(reason);
       return;
     }
-    // The owner may end the stream here, because too much is pending.
+    // `flush` calls `owner.encode`, which may itself end the stream if too many bytes are pending. So check `isOver`
+    // afterwards.
     this.flush();
     if (this.isOver) return;
     this.isOver = true;
@@ -230,9 +228,9 @@ export class MessageStream<Item> {
   }
 
   /**
-   * Schedules the next batch so that it leaves after the I/O events of this turn. `node:http2` writes just before the callbacks
-   * of `setImmediate`. A batch from such a callback would wait for a whole turn, and behind any long step of a state machine.
-   * So an idle call of that kind gets its batch earlier. A busy one accepts no further message in this turn anyway.
+   * Schedules the next batch, normally with `setImmediate`, to collect the items of all I/O events of this event loop turn. But
+   * `node:http2` writes just before those callbacks, so the batch would wait for one more turn. A client on `node:http2`
+   * therefore uses `nextTick`, unless a write is in flight: then the call accepts no further message in this turn anyway.
    */
   #flushSoon(): void {
     if (this.#isFlushScheduled) return;

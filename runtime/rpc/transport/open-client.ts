@@ -11,7 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import { CHANNEL_OPTIONS } from './channel-options.js';
 import { HOST_NAMES, HostNames, explainLookupError } from './host-names.js';
-import type { Security } from './client-tls.js';
+import type { ClientTlsOptions } from './client-tls.js';
 
 const SCHEME = 'relevo';
 /** This channel option passes the `HostNames` to the resolver. */
@@ -28,32 +28,31 @@ type ChannelParameters = [target: string, credentials: ChannelCredentials, optio
 export function openClient<Client>(
   ClientClass: new (...parameters: ChannelParameters) => Client,
   address: string,
-  security: Security,
+  tls: ClientTlsOptions,
   names?: HostNames,
   options: ChannelOptions = CHANNEL_OPTIONS,
 ): Client {
-  return new ClientClass(...channelParameters(address, security, names, options));
+  return new ClientClass(...channelParameters(address, tls, names, options));
 }
 
 /** Returns the arguments for the constructor of a client. Without `names`, it uses the resolver that this process shares. */
 export function channelParameters(
   address: string,
-  security: Security,
+  tls: ClientTlsOptions,
   names: HostNames | undefined,
   options: ChannelOptions,
 ): ChannelParameters {
-  const tlsOptions =
-    security === null ? {} : { 'grpc.ssl_target_name_override': security.servername };
+  const tlsOptions = tls === null ? {} : { 'grpc.ssl_target_name_override': tls.servername };
   return [
     `${SCHEME}:${address}`,
-    createCredentials(security),
+    createCredentials(tls),
     { ...options, ...tlsOptions, [NAMES_OPTION]: names },
   ];
 }
 
-function createCredentials(security: Security): ChannelCredentials {
-  if (security === null) return credentials.createInsecure();
-  const { secureContext, checkServerIdentity } = security;
+function createCredentials(tls: ClientTlsOptions): ChannelCredentials {
+  if (tls === null) return credentials.createInsecure();
+  const { secureContext, checkServerIdentity } = tls;
   return credentials.createFromSecureContext(secureContext, { checkServerIdentity });
 }
 

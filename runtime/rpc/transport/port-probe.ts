@@ -25,16 +25,14 @@ const STATE_BY_ERROR_CODE: Readonly<Record<string, PortState>> = {
   EACCES: 'no-route',
 };
 
-/**
- * Returns why no connection is possible, or null if the port is open. It takes at most 2 s after the lookup of the name,
- * and never rejects.
- */
+/** Returns why no connection is possible, or null if the port is open. It never rejects. */
 export async function probeCause(
   destination: Destination,
   names: HostNames = HOST_NAMES,
 ): Promise<Cause | null> {
   const addresses = await names.addressesOf(destination.host).catch(() => null);
   if (addresses === null) return explainFailedConnection(destination, 'no-name', null);
+  // The state of the server's second port helps to distinguish a blocked port from a host that is down.
   const otherPortState =
     destination.otherPort === null ? null : probeHost(addresses, destination.otherPort);
   const state = await probeHost(addresses, destination.port);
@@ -60,7 +58,7 @@ export function probePort(address: string, port: number): Promise<PortState> {
       socket.destroy();
     };
     socket.once('connect', () => finish('open'));
-    // If this process was busy or paused, the answer may have arrived in time. It is read before this callback.
+    // If this process was busy or paused, the answer may have arrived in time. `setImmediate` lets Node read it first.
     socket.once('timeout', () => setImmediate(finish, 'silent'));
     socket.on('error', ({ code = '' }: NodeJS.ErrnoException) =>
       finish(STATE_BY_ERROR_CODE[code] ?? 'open'),

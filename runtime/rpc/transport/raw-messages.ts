@@ -7,11 +7,8 @@ import { status } from '@grpc/grpc-js';
 /** The serializer and deserializer of such a method. The server recognises these methods by this function. */
 export const passThrough = (message: Buffer): Buffer => message;
 
-/**
- * The status for a compressed message. The limits of these methods count the bytes on the wire, and decompression could
- * multiply those by a thousand.
- */
-export const NOT_COMPRESSED = {
+/** These methods refuse compressed messages, because their limits count only the bytes on the wire. */
+export const COMPRESSION_REFUSED = {
   code: status.UNIMPLEMENTED,
   details: 'this method takes no compressed messages; turn compression off',
 } as const;

@@ -12,10 +12,7 @@ export interface StreamEnd {
   readonly code: number;
   /** True if the TCP connection was refused, which means that no process listens at the address. */
   readonly refused: boolean;
-  /**
-   * True if the server has rejected this process, for example because it belongs to another cluster. A quick retry does
-   * not help.
-   */
+  /** True if the server has rejected this process, for example for a wrong cluster id. A quick retry does not help. */
   readonly rejected: boolean;
   /** The explanation for the user, which includes the address. */
   readonly message: string;
@@ -51,12 +48,12 @@ export function streamEnd(address: string, reason: EndReason | null): StreamEnd 
     rejected: REJECTION_CODES.has(reason.code),
     message: refused
       ? `nothing listens at ${address} (connection refused)`
-      : `${address}: ${addSecurityHint(reason.details)}`,
+      : `${address}: ${addTlsHint(reason.details)}`,
   };
 }
 
 /** The TLS errors of grpc-js and OpenSSL, each with a hint that says what to do. */
-const SECURITY_HINTS: readonly (readonly [RegExp, string])[] = [
+const TLS_HINTS: readonly (readonly [RegExp, string])[] = [
   [
     /Protocol not secure enough/,
     'it requires TLS and a certificate that it trusts, and its log has the details; give this ' +
@@ -72,8 +69,8 @@ const SECURITY_HINTS: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-function addSecurityHint(details: string): string {
-  const hint = SECURITY_HINTS.find(([pattern]) => pattern.test(details));
+function addTlsHint(details: string): string {
+  const hint = TLS_HINTS.find(([pattern]) => pattern.test(details));
   return hint === undefined ? details : `${hint[1]} (${details})`;
 }
 

@@ -4,7 +4,7 @@ import { CertificateDirectory } from '../../../runtime/tls/authority/index.js';
 import { identityIn, TERMS } from '../../../runtime/tls/testing/certificates.js';
 import { KVClient, RangeRequest } from '../../generated/etcd/rpc.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { dialSecurity } from '../../../runtime/rpc/transport/client-tls.js';
+import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
 import { openClient } from '../../../runtime/rpc/transport/open-client.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import { sharedCluster } from '../temporary.js';
@@ -49,7 +49,7 @@ async function callerFor(name: string, login?: { name: string; password: string 
 
 /** Reads a key that only root may read, and claims in the metadata to be root. */
 async function askAsRoot({ identity, addresses: { proxy } }: Caller): Promise<string> {
-  const client = openClient(KVClient, proxy, dialSecurity(identity, proxy));
+  const client = openClient(KVClient, proxy, clientTlsOptions(identity, proxy));
   const request = { ...RangeRequest.decode(new Uint8Array()), key: Buffer.from(OTHER) };
   const details = await new Promise<string>((resolve) => {
     client.range(request, metadataOf({ certificate: 'root', address: '10.0.0.1' }), (error) =>

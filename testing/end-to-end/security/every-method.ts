@@ -18,7 +18,7 @@ import {
 } from '../../../core/protobuf/index.js';
 import { WatchResponse } from '../../../proto/generated/messages.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { dialSecurity } from '../../../runtime/rpc/transport/client-tls.js';
+import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
 import { openClient } from '../../../runtime/rpc/transport/open-client.js';
 import {
   Calls,
@@ -90,7 +90,7 @@ async function askProxy(
   method: Method,
   request: object,
 ): Promise<void> {
-  const client = openClient(Client, addresses.proxy, dialSecurity(identity, addresses.proxy));
+  const client = openClient(Client, addresses.proxy, clientTlsOptions(identity, addresses.proxy));
   const same = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
   const deadline = Date.now() + TIMEOUT_MS;
   const call = client.makeBidiStreamRequest(method.path, same, same, metadataOf({ token }), {

@@ -6,7 +6,7 @@ import { AdminClient } from '../../../proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { dialSession, PeerKind } from '../../../runtime/rpc/session/index.js';
 import { GREETING } from '../../../runtime/rpc/session/testing/loopback.js';
-import { dialSecurity } from '../../../runtime/rpc/transport/client-tls.js';
+import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
 import { openClient } from '../../../runtime/rpc/transport/open-client.js';
 import { clientProfile, type TlsIdentity } from '../../../runtime/tls/index.js';
 import { fixedIdentity } from '../../../runtime/tls/testing/handshake.js';
@@ -117,7 +117,7 @@ function greet(to: string, identity: TlsIdentity): Promise<string> {
 
 /** Asks for something that only root may see, and names root as the caller. */
 function askAsRoot(identity: TlsIdentity): Promise<string> {
-  const client = openClient(AdminClient, NODE, dialSecurity(identity, NODE));
+  const client = openClient(AdminClient, NODE, clientTlsOptions(identity, NODE));
   return new Promise((resolve) => {
     client.hashKeys({ node: 1, revision: 1 }, metadataOf({ certificate: 'root' }), (error) => {
       client.close();

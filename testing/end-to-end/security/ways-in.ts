@@ -9,7 +9,7 @@ import { AdminClient } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverClient } from '../../../proto/generated/relevo/v1/observe.js';
 import { CODE_TRAILER } from '../../../runtime/rpc/errors.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { dialSecurity } from '../../../runtime/rpc/transport/client-tls.js';
+import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
 import { openClient } from '../../../runtime/rpc/transport/open-client.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Relevo } from '../../../services/client/index.js';
@@ -58,7 +58,7 @@ export async function call<Opened extends Client>(
   to: 'proxy' | 'node' = 'proxy',
 ): Promise<void> {
   const address = addresses[to];
-  const client = openClient(kind, address, dialSecurity(identity, address));
+  const client = openClient(kind, address, clientTlsOptions(identity, address));
   try {
     await new Promise<void>((resolve, reject) => {
       start(client, metadataOf({ token }), (error) => {

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import { CLIENT_LIMITS } from '../../transport/channel-options.js';
 import { SESSION_LIMITS } from '../../server/port-options.js';
 import { ConnectionMemory } from '../../limits/connection-memory.js';
-import type { SessionPort } from '../../limits/session-limits.js';
+import type { ServerContext } from '../../limits/session-limits.js';
 import { RequestMemory } from '../../limits/request-memory.js';
 import { FrameReader } from '../frame-reader.js';
 import { FrameBuffer, INT31_MAX, NO_BYTES } from '../frames.js';
@@ -83,7 +83,7 @@ export function prefixed(message: Uint8Array | string, isCompressed = false): Bu
 export function serveInMemory(
   handle: Method['handle'],
   limits: Partial<ServerLimits> = {},
-  port: Partial<SessionPort> = {},
+  port: Partial<ServerContext> = {},
 ) {
   const socket = new MemorySocket();
   const methodOf = (isStream: boolean): Method => ({

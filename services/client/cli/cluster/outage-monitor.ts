@@ -8,8 +8,8 @@ import { status, type ServiceError } from '@grpc/grpc-js';
 import { parseEndpoint } from '../../../../runtime/config/index.js';
 import {
   connectionCauses,
-  isCutOff,
-  mayComeBack,
+  isPartitioned,
+  mayNodeBeRestarting,
 } from '../../../../runtime/rpc/admin/connection-causes.js';
 import { streamEnd } from '../../../../runtime/rpc/transport/stream-end.js';
 import { probeCause } from '../../../../runtime/rpc/transport/port-probe.js';
@@ -160,7 +160,9 @@ async function diagnoseEndpoint(
     const view = await reader.read(CHECK_TIMEOUT_MS);
     const head = 'the cluster is not available, because too few nodes are connected:';
     const text = [head, ...connectionCauses(view)].join('\n  ');
-    return isCutOff(view) ? { kind: 'no-quorum', text, mayBeTransient: mayComeBack(view) } : null;
+    return isPartitioned(view)
+      ? { kind: 'no-quorum', text, mayBeTransient: mayNodeBeRestarting(view) }
+      : null;
   } catch (error) {
     const failure = findGrpcError(error);
     if (failure === null) return null;

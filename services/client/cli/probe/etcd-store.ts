@@ -7,7 +7,7 @@ import { Client, status } from '@grpc/grpc-js';
 import { METHODS, type NewRequest, type ResponseOf } from '../../../../core/api/methods.js';
 import { decode, encode, type Rpc } from '../../../../core/protobuf/index.js';
 import { metadataOf } from '../../../../runtime/rpc/caller.js';
-import { dialSecurity } from '../../../../runtime/rpc/transport/client-tls.js';
+import { clientTlsOptions } from '../../../../runtime/rpc/transport/client-tls.js';
 import { openClient } from '../../../../runtime/rpc/transport/open-client.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { KeyState } from './core/events.js';
@@ -42,7 +42,7 @@ export class EtcdStore implements ProbeStore {
   constructor({ endpoints, tls, user }: Settings) {
     this.#identity = tls === null ? null : loadIdentity(tls);
     this.#endpoints = endpoints.map((address) =>
-      openClient(Client, address, dialSecurity(this.#identity, address)),
+      openClient(Client, address, clientTlsOptions(this.#identity, address)),
     );
     this.#user = user;
   }

@@ -38,7 +38,7 @@ import {
   type HostNames,
 } from '../../../../runtime/rpc/session/index.js';
 import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
-import { dialSecurity } from '../../../../runtime/rpc/transport/client-tls.js';
+import { clientTlsOptions } from '../../../../runtime/rpc/transport/client-tls.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { apiError } from '../../api/errors.js';
@@ -163,7 +163,7 @@ export class EtcdMember {
 
   dial(): void {
     if (this.#isClosed) return;
-    const security = dialSecurity(this.#cluster.identity, this.address);
+    const security = clientTlsOptions(this.#cluster.identity, this.address);
     const client = openClient(Client, this.address, security, this.#cluster.hostNames, OPTIONS);
     this.#client = client;
     this.#seenBeforeDial = this.#cluster.history.seen;
@@ -229,7 +229,7 @@ export class EtcdMember {
   #openFastConnection(): ClientConnection {
     if (this.#fastConnection?.refusal === null) return this.#fastConnection;
     this.#fastConnection = new ClientConnection(this.address, {
-      tls: dialSecurity(this.#cluster.identity, this.address),
+      tls: clientTlsOptions(this.#cluster.identity, this.address),
       names: this.#cluster.hostNames,
       messageBytesMax: Infinity,
     });

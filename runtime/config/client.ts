@@ -24,10 +24,7 @@ export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certific
   readonly tls: Profile | null;
   /** The id or the name that the cluster must have, or null if any cluster is accepted. */
   readonly clusterId: string | null;
-  /**
-   * Explains why the cluster of the working directory cannot be reached, or is null. Loading does not fail in that case,
-   * because some commands need no cluster.
-   */
+  /** Why the working directory's cluster is unreachable, or null. Loading still succeeds, because some commands need no cluster. */
   readonly unreachableReason: string | null;
   /** Whether the user has set `timeoutMs`. With the default, a command fails earlier if the cluster is down. */
   readonly isTimeoutGiven: boolean;
@@ -47,6 +44,7 @@ export function loadClientConfig(
   directory: string,
   workingDirectory: string = directory,
 ): ClientConfig {
+  // `any` tolerates unknown names in .env, because that file may belong to another program.
   const sources = openSources(CLIENT_SETTINGS, argv, environment, directory, 'any');
   const reader = new SettingsReader(sources);
   const hasEndpoints = sources.given(CLIENT_SETTINGS.endpoints.name) !== undefined;

@@ -9,7 +9,7 @@ import { MIB } from './settings/units.js';
 /** The flow-control window of a session. The client library holds further requests back, so no user needs to raise it. */
 const WINDOW_REQUESTS = 8_192;
 const WINDOW_BYTES = 16 * MIB;
-/** It takes this many connections to use up MAX_SESSIONS, unless the minimum below applies. */
+/** One connection may open MAX_SESSIONS divided by this number, but at least the minimum below. */
 const CONNECTIONS_TO_FILL_SESSIONS = 1_000;
 const SESSIONS_PER_CONNECTION_MIN = 10;
 /** The log keeps a tenth of SNAPSHOT_ENTRIES before a snapshot. */
@@ -25,7 +25,6 @@ export interface ConnectionLimits {
   readonly sessionsPerConnection: number;
 }
 
-/** The limits of a node. */
 export interface NodeLimits extends ConnectionLimits {
   /** The maximum number of reads that wait for the leader or for a future revision. */
   readonly waitingReadsMax: number;
@@ -47,7 +46,6 @@ export function deriveConnectionLimits(sessionsMax: number): ConnectionLimits {
   };
 }
 
-/** Computes the limits of a node from the values of its settings. */
 export function deriveNodeLimits(values: ValuesOf<typeof NODE_SETTINGS>): NodeLimits {
   return {
     ...deriveConnectionLimits(values.sessionsMax),

@@ -29,7 +29,7 @@ export const OWN_CERTIFICATES = Object.values({
   ...PEER_NAMES,
 });
 
-/** Settings that must differ between processes, or are not for a cluster of Relevo. `npm start` chooses them. */
+/** `npm start` overrides these settings, because they must differ between processes or do not apply to its cluster. */
 export const PER_PROCESS_SETTINGS: readonly string[] = [
   NODE_SETTINGS.nodeId,
   NODE_SETTINGS.name,

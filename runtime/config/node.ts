@@ -33,13 +33,14 @@ import { checkNodeTls, resolveTlsPaths } from './tls-check.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the directory. */
 const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
-/** Each of these settings belongs to one node. If one is set, the process does not look for a node that is free. */
+/** Each of these settings selects one specific node. Without them, the process may become any local node that is not running. */
 const NODE_SELECTORS = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'PEER_PORT', 'HTTP_PORT'];
 /** With ELECTION_TIMEOUT=auto, a node uses this range while it knows no leader. */
 const TIMEOUT_WITHOUT_LEADER: MsRange = { min: 1_000, max: 2_000 };
 const HEARTBEAT_MS = 100;
 /** The shortest election timeout must be at least this many heartbeats. */
 const HEARTBEATS_MIN = 3;
+/** The default names by node id. In the default NODES, the ids equal the ports. */
 const WELL_KNOWN_NAMES: ReadonlyMap<number, string> = new Map([
   [1, 'ada'],
   [2, 'bob'],
@@ -68,7 +69,7 @@ export interface NodeConfig extends NodeValues, NodeLimits {
   readonly clusterIsNew: boolean;
   /** An absolute path. */
   readonly dataDirectory: string;
-  /** The timeout for a silent leader follows the measured delays. The range then applies only while no leader is known. */
+  /** True if the election timeout adapts to the measured delays. The range below then applies only while no leader is known. */
   readonly adaptive: boolean;
   readonly electionTimeoutMsMin: number;
   /** If equal to the minimum, the timeout is fixed, and a lost connection does not start an early election. */

@@ -57,6 +57,7 @@ export const timeoutRange: Parser<MsRange> = {
     if (more.length > 0) return null;
     const max = parseMs(second ?? first, null);
     if (max === null) return null;
+    // In `1000-2000ms`, the first number takes the unit of the second.
     const unit = /[a-z]+\s*$/.exec(second ?? first)?.[0].trim() ?? null;
     const min = second === undefined ? max : parseMs(first, unit);
     if (min === null || min > max) return null;
@@ -121,7 +122,6 @@ export const host: Parser<string> = {
   parse: (text) => (isHost(text) ? text : null),
 };
 
-/** Several hosts, separated by commas. */
 export const hosts: Parser<readonly string[]> = {
   expected: 'expected host names or addresses without ports, separated by commas',
   parse: (text) => parseList(text, isHost),
@@ -146,7 +146,6 @@ export const path: Parser<string> = {
   parse: (text) => (text.includes('\0') || isPem(text) ? null : text),
 };
 
-/** One or more `host:port`, separated by commas. */
 export const endpoints: Parser<readonly string[]> = {
   expected: 'expected host:port, such as 127.0.0.1:2379, or several separated by commas',
   parse: (text) => parseList(text, (each) => parseEndpoint(each) !== null),

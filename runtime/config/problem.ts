@@ -32,7 +32,7 @@ export class ConfigError extends Error {
   }
 }
 
-/** The variable may belong to another program, which needs its value. */
+/** Returns true for an environment variable without the prefix RELEVO_. Such a variable may be meant for another program. */
 function isFromEnvironment({ name, given }: Problem): boolean {
   return given.includes('(environment)') && prefixedName(name) !== name;
 }
@@ -50,7 +50,7 @@ function formatProblem(problem: Problem): string {
 
 const TEXT_LENGTH_MAX = 200;
 
-/** Cuts the middle of a long text, because the source of the value is at its end. */
+/** Removes the middle of a long text. The end must stay, because it names the source of the value. */
 function shorten(text: string): string {
   if (text.length <= TEXT_LENGTH_MAX) return text;
   const half = TEXT_LENGTH_MAX / 2;

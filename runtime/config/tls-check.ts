@@ -37,8 +37,7 @@ export function checkNodeTls(
 ): string[] {
   const hasTls = hasClusterTls(values);
   checkPlaintext(reader, values, hasTls ? null : listening, nodes, 'PEER_CERT_FILE');
-  // With TLS among the nodes, TRUSTED_CA_FILE is useful without CERT_FILE: it proves that the peers' authority is
-  // separate.
+  // With TLS among the nodes, TRUSTED_CA_FILE needs no CERT_FILE: it shows that clients and peers have separate authorities.
   checkDependencies(reader, values, hasTls ? [] : ['trustedCaFile']);
   if (hasTls || values.certFile === null) return [];
   reader.check([SETTINGS.certFile, SETTINGS.plaintext], () =>
@@ -116,7 +115,7 @@ function checkDependencies(
   };
   const clientChecks: Key[] = ['clientCertAuth', 'clientHostnames', 'clientCrlFile'];
   requireOneOf(['keyFile', ...clientChecks, ...alsoNeedCertificate], ['certFile', 'tlsDirectory']);
-  // Without an authority, etcd would trust all public ones.
+  // Checking clients requires an explicit authority. Unlike etcd, Relevo does not fall back to the public authorities.
   requireOneOf(
     clientChecks,
     values.clientCertAuth === false ? ['trustedCaFile'] : ['trustedCaFile', 'tlsDirectory'],

@@ -67,7 +67,6 @@ export class AtomicFile {
     }
   }
 
-  /** Appends bytes to the file. */
   write(part: Uint8Array): void {
     this.#runOrAbandon((file) => {
       for (let offset = 0; offset < part.length;) {
@@ -151,7 +150,7 @@ export function syncDirectory(path: string): void {
   }
 }
 
-/** Unlike a rename, a link fails if the name exists. */
+/** Renames a file, but fails if `to` exists. It uses a hard link for this, because `rename` would overwrite the target. */
 function renameToNewName(from: string, to: string): void {
   try {
     linkSync(from, to);

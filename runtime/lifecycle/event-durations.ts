@@ -20,7 +20,6 @@ export const EVENT_BOUNDS_MS = [0.1, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000
 export class EventDurations {
   readonly byType = new Map<string, Durations>();
 
-  /** Records that one event of this type took `ms` milliseconds. */
   record(type: string, ms: number): void {
     let durations = this.byType.get(type);
     if (durations === undefined) {

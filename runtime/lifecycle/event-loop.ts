@@ -29,6 +29,7 @@ export class EventLoop<Event extends { readonly type: string }> {
   #waiting: EventOrTick<Event>[] = [];
   #isAwaitingLease = false;
   #timer: NodeJS.Timeout | null = null;
+  /** When the timer fires, or Infinity if none is set. */
   #timerAt = Infinity;
   #isTickScheduled = false;
 

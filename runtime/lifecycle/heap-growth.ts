@@ -1,14 +1,14 @@
-/** V8 lets a heap grow to four times its live size before it collects it. With much data, that wastes most of the memory. */
+/** Tunes V8's garbage collector for large heaps. By default a heap may grow to four times its live size, which wastes memory. */
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
-/** How much garbage is allowed, but no less and no more than these shares of the live heap. */
+/** The heap may grow by this much between full collections, clamped to the following percentages of its live size. */
 const GARBAGE_BYTES = 128 * 1024 * 1024;
 const PERCENT_MIN = 30;
 const PERCENT_MAX = 300;
 /**
- * V8's marking task plans to mark any heap in half a second. If that takes longer, each allocation has to help, and the
- * process almost stands still: for seconds, with five million keys. Without the task, marking keeps pace with allocation.
+ * Above this heap size, V8's incremental marking task is turned off. V8 plans half a second for the task. When marking is late,
+ * allocations must do its work, which stalls the process for seconds. Without the task, the work is spread evenly.
  */
 const MARKING_TASK_BYTES_MAX = 512 * 1024 * 1024;
 
@@ -19,13 +19,13 @@ export function afterFullCollections(collected: (liveBytes: number) => void): vo
   }).observe({ entryTypes: ['gc'] });
 }
 
-/** For the whole process. V8 reads these flags anew for each full collection. */
+/** Adjusts the flags of the whole process now, and after each full collection. V8 reads them again for the next one. */
 export function limitHeapGrowth(): void {
   const adjust = (liveBytes: number): void => {
     const percent = Math.min(PERCENT_MAX, Math.max(PERCENT_MIN, (100 * GARBAGE_BYTES) / liveBytes));
     setFlagsFromString(`--heap-growing-percent=${Math.round(percent)}`);
-    const no = liveBytes > MARKING_TASK_BYTES_MAX ? 'no-' : '';
-    setFlagsFromString(`--${no}incremental-marking-task`);
+    const negation = liveBytes > MARKING_TASK_BYTES_MAX ? 'no-' : '';
+    setFlagsFromString(`--${negation}incremental-marking-task`);
   };
   adjust(getHeapStatistics().used_heap_size);
   afterFullCollections(adjust);

@@ -13,8 +13,8 @@ export {
   isOutOfDescriptors,
   NO_CONNECTIONS,
   NO_DESCRIPTOR_PAUSE_MS,
-  shareOpenFiles,
-  type SharedFiles,
+  budgetDescriptors,
+  type DescriptorBudget,
 } from './open-files.js';
 export { UpdateThrottle } from './update-throttle.js';
 export { limitHeapGrowth } from './heap-growth.js';

@@ -1,6 +1,6 @@
 /** Whatever a process may open, its ports together take less, and each of them takes some. */
 import fc from 'fast-check';
-import { NO_CONNECTIONS, shareOpenFiles, type PortLimits } from './open-files.js';
+import { NO_CONNECTIONS, budgetDescriptors, type PortLimits } from './open-files.js';
 
 const ASKED: PortLimits = {
   clients: { connectionsMax: 4_096 },
@@ -11,7 +11,7 @@ const ASKED: PortLimits = {
 test('the ports leave files for the process itself, whatever its limit', () => {
   fc.assert(
     fc.property(fc.integer({ min: 128, max: 6_000 }), (openFiles) => {
-      const { clients, peers, http } = shareOpenFiles(ASKED, openFiles);
+      const { clients, peers, http } = budgetDescriptors(ASKED, openFiles);
       const most = [clients, peers, http].map(({ connectionsMax: count }) => {
         expect(count).toBeGreaterThanOrEqual(12);
         return count + Math.max(4, Math.min(64, Math.ceil(count / 8)));
@@ -23,26 +23,26 @@ test('the ports leave files for the process itself, whatever its limit', () => {
 
 test('a limit that is high enough changes nothing', () => {
   for (const openFiles of [5_200, Infinity]) {
-    expect(shareOpenFiles(ASKED, openFiles)).toEqual({ ...ASKED, warning: null });
+    expect(budgetDescriptors(ASKED, openFiles)).toEqual({ ...ASKED, warning: null });
   }
 });
 
 test('a limit of 1,024 is warned of, with what it comes to and the remedy', () => {
-  const { clients, warning } = shareOpenFiles({ ...ASKED, peers: NO_CONNECTIONS }, 1_024);
+  const { clients, warning } = budgetDescriptors({ ...ASKED, peers: NO_CONNECTIONS }, 1_024);
   expect(clients).toEqual({ connectionsMax: 777, isCapped: true });
   expect(warning).toMatch(/MAX_CONNECTIONS is 4096.*only 1024 files.*only 777 .*ulimit -n/);
 });
 
 test('without a setting, clients get the files that are left, and a warning only if those are few', () => {
   const asked = { ...ASKED, clients: { connectionsMax: null } };
-  const { clients, warning } = shareOpenFiles(asked, 6_000);
+  const { clients, warning } = budgetDescriptors(asked, 6_000);
   expect([clients.connectionsMax, warning]).toEqual([5_440, null]);
-  expect(shareOpenFiles(asked, 1_024).warning).toMatch(/^this process can open only 1024 files/);
-  expect(shareOpenFiles(asked, Infinity).clients.connectionsMax).toBeLessThan(Infinity);
+  expect(budgetDescriptors(asked, 1_024).warning).toMatch(/^this process can open only 1024 files/);
+  expect(budgetDescriptors(asked, Infinity).clients.connectionsMax).toBeLessThan(Infinity);
 });
 
 test('a limit that leaves no room is refused with the remedy', () => {
-  expect(() => shareOpenFiles(ASKED, 127)).toThrow(
+  expect(() => budgetDescriptors(ASKED, 127)).toThrow(
     /only 127 files, but needs at least 128; .*LimitNOFILE/,
   );
 });

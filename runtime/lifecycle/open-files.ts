@@ -20,7 +20,7 @@ export interface RequestedLimits extends Omit<PortLimits, 'clients'> {
   readonly clients: { readonly connectionsMax: number | null };
 }
 
-export interface SharedFiles extends PortLimits {
+export interface DescriptorBudget extends PortLimits {
   /** A warning for the log if clients get too few connections, and otherwise null. */
   readonly warning: string | null;
 }
@@ -41,12 +41,12 @@ export const NO_CONNECTIONS: ConnectionLimits = { connectionsMax: 0 };
  * Descriptors that are reserved: for the program itself (20), its data files (a dozen while it writes a snapshot), its
  * own connections to up to 8 peers, and forwarded requests of operators.
  */
-const RESERVED = 64;
+const RESERVED_DESCRIPTORS = 64;
 /** The minimum that leaves room for peers, monitoring and a few clients. */
 const OPEN_FILES_MIN = 128;
-/** The peer port and the HTTP port may each use a share of the descriptors, but at least this many. */
+/** A side port (the peer port or the HTTP port) may use the fraction below of the descriptors, but at least this many. */
 const SIDE_PORT_FILES_MIN = 16;
-const SIDE_PORT_SHARE = 1 / 8;
+const SIDE_PORT_FRACTION = 1 / 8;
 /** By default, each connection is allowed this much of the heap limit. A connection with TLS needs about half of it. */
 const CONNECTION_BYTES = 128 * 1024;
 /** Without MAX_CONNECTIONS, there is a warning if the files allow fewer connections than this. */
@@ -60,17 +60,17 @@ const REMEDY =
  * Returns the limits of each port: as requested, or lower if there are too few descriptors. `openFilesMax` may be Infinity.
  * Throws StartRefused if it is below OPEN_FILES_MIN.
  */
-export function shareOpenFiles(
+export function budgetDescriptors(
   requested: RequestedLimits,
   openFilesMax = readOpenFilesLimit(),
-): SharedFiles {
+): DescriptorBudget {
   if (openFilesMax < OPEN_FILES_MIN) {
     throw new StartRefused(
       `this process can open only ${openFilesMax} files, but needs at least ${OPEN_FILES_MIN}; ${REMEDY}`,
     );
   }
-  const available = openFilesMax - RESERVED;
-  const sidePortFiles = Math.max(SIDE_PORT_FILES_MIN, Math.floor(available * SIDE_PORT_SHARE));
+  const available = openFilesMax - RESERVED_DESCRIPTORS;
+  const sidePortFiles = Math.max(SIDE_PORT_FILES_MIN, Math.floor(available * SIDE_PORT_FRACTION));
   const peers = fitToDescriptors(requested.peers, sidePortFiles);
   const http = fitToDescriptors(requested.http, sidePortFiles);
   const configured = requested.clients.connectionsMax;
@@ -100,6 +100,7 @@ function readOpenFilesLimit(): number {
   return typeof soft === 'number' ? soft : Infinity;
 }
 
+/** Returns the descriptors that a port needs, including those of rejected connections that are still reading their error. */
 const countDescriptors = ({ connectionsMax }: ConnectionLimits): number =>
   connectionsMax === 0 ? 0 : connectionsMax + rejectedMaxFor(connectionsMax);
 

@@ -1,7 +1,4 @@
-/**
- * Registers the metrics that nodes and proxies have in common: heap sizes, event durations, internal errors, and certificate
- * expiry.
- */
+/** Registers the metrics of both nodes and proxies: heap sizes, event durations, internal errors, and certificate expiry. */
 import { getHeapStatistics } from 'node:v8';
 import { ERROR_SOURCES, requestErrors } from '../rpc/request-errors.js';
 import type { Metrics } from '../telemetry/index.js';

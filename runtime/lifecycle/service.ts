@@ -149,6 +149,7 @@ function stopOnSignal(logger: Logger, stop: () => Promise<void>): void {
     );
   };
   onSignals(['SIGTERM', 'SIGINT'], requestStop);
+  // A launcher sets this variable and keeps our stdin open. So the end of stdin means that the launcher has exited.
   if (process.env['RELEVO_PARENT_PIPE'] === '1') {
     process.stdin.on('end', () => {
       if (!isStopping) requestStop('the parent process has ended');

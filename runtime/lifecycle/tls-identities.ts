@@ -34,7 +34,7 @@ export function loadIdentities<Role extends string>(
 
 /**
  * Returns the identity for the port of health checks and metrics, or undefined for plain HTTP. The port uses TLS only if other
- * machines can reach it and PLAINTEXT does not exempt it.
+ * machines can reach it, and PLAINTEXT is `loopback`, which forbids unencrypted connections from them.
  */
 export function chooseHttpIdentity(
   identity: TlsIdentity | null,

@@ -11,7 +11,7 @@ export class UpdateThrottle {
   #lastIndex = 0;
   #skipsLeft = 0;
 
-  /** Returns whether to skip the update that is due. Call it once for each update, with the newest log index. */
+  /** Counts an update that is due, and returns true if the caller should skip it. `index` is the newest log index. */
   shouldSkip(index: number): boolean {
     const isBusy = index - this.#lastIndex > BUSY_ENTRIES;
     this.#lastIndex = index;

@@ -50,10 +50,7 @@ export function hostOf(peer: string): string {
   return peer.slice(0, peer.lastIndexOf(':'));
 }
 
-/**
- * Caches the last result of `callerOf`. Calls of one connection with equal headers share one metadata object, which never
- * changes.
- */
+/** The last result of `callerOf`. Calls of one connection with equal headers share one immutable metadata object. */
 let cached: { metadata: Metadata; peer: string; caller: KnownCaller } | null = null;
 
 /** Returns the original client of this call, also if another process has forwarded it. */
@@ -96,7 +93,7 @@ export function metadataOf({ token, certificate, address }: Caller): Metadata {
  * With `acceptsForwarded`, nodes and proxies may name the original client. Without TLS, the port cannot distinguish them
  * from clients. It then accepts the claimed address, but never a claimed certificate.
  */
-export function checkCaller(
+export function sanitizeMetadata(
   metadata: Metadata,
   names: CertificateNames | undefined,
   acceptsForwarded: boolean,

@@ -10,10 +10,7 @@ import { Metadata, status } from '@grpc/grpc-js';
 import { errorRule } from '../../core/api/errors.js';
 import { Outcome } from '../../core/session/frames.js';
 
-/**
- * After `not-done` a retry may succeed. After `refused` it fails again. After `unknown` the operation may have taken
- * effect.
- */
+/** After `not-done` a retry may succeed, and after `refused` it cannot. After `unknown` the operation may have taken effect. */
 export type OutcomeName = 'ok' | 'not-done' | 'refused' | 'unknown';
 
 export const OUTCOME_TRAILER = 'relevo-outcome';

@@ -40,6 +40,7 @@ export function addEtcdServerMetrics(
 ): void {
   const bytes = (field: keyof DataSize) => (): MetricValue => {
     const value = readings.size?.[field];
+    // An empty list omits the metric.
     return value === undefined || (field === 'quota' && value === 0) ? [] : value;
   };
   metrics.gauge('etcd_server_has_leader', '1 if a leader is known, otherwise 0.', () =>

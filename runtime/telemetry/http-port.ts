@@ -110,6 +110,7 @@ function route(
 /** The health checks, which need no client certificate. */
 const HEALTH_PATHS: ReadonlySet<string> = new Set(['/livez', '/healthz', '/readyz']);
 
+/** `admit` verifies the certificate. It returns an object for an accepted caller, and an error text for a refused one. */
 function isRefused(socket: Socket, { secure }: HttpPortOptions): boolean {
   return socket instanceof TLSSocket && typeof secure?.admit(socket) !== 'object';
 }

@@ -12,7 +12,7 @@ export type JsonValue =
 
 /**
  * An error becomes an object with name, message, code, stack and cause. Bytes become their count, because they may be
- * a stored value. Long and deep values are cut, with a note.
+ * a stored value. Long and deep values are truncated.
  */
 export function toJson(value: unknown, depth = 0): JsonValue {
   switch (typeof value) {

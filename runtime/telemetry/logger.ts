@@ -92,7 +92,7 @@ function formatJson(info: winston.Logform.TransformableInfo): string {
   const { time, name, fields } = info['line'] as LogRecord;
   const head = { time, level: info.level, node: name, event: String(info.message) };
   const { term, request, ...others } = convertFields(fields);
-  // A field with the name of a standard field would hide it.
+  // A field whose name is already in `head` gets the suffix `_`, so that it does not overwrite the standard field.
   const renamed = Object.entries(others).map(
     ([key, value]) => [key in head ? `${key}_` : key, value] as const,
   );

@@ -109,7 +109,7 @@ export class Metrics {
       registers,
       collect() {
         metric.reset();
-        // Without labels, a reset leaves the value 0. But an empty list means that the value is unknown.
+        // `reset` leaves a sample of 0 in a metric without labels. Remove that sample, so that an empty list omits the metric.
         if (labelNames.length === 0) metric.remove({});
         const found = read();
         if (typeof found === 'number') metric.inc(found);

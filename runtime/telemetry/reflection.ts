@@ -20,10 +20,7 @@ export function addReflection(server: Server, services: readonly string[]): void
   new ReflectionService(definition, { services: [...services] }).addToServer(server);
 }
 
-/**
- * Returns the path of proto/, or throws if it is missing. It is two levels up in the source and the artefact, and three in
- * dist/.
- */
+/** Returns the path of proto/, or throws. It is two levels up in the source and in a release, and three levels up in dist/. */
 export function protoDirectory(): string {
   const candidates = ['../../proto', '../../../proto'].map((path) =>
     fileURLToPath(new URL(path, import.meta.url)),

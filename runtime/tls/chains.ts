@@ -45,6 +45,7 @@ export function formatTrustAnchor(authority: X509Certificate): string {
 /** Returns the certificate, and all its direct and indirect issuers among `known`. */
 function collectChain(certificate: X509Certificate, known: Certificates): X509Certificate[] {
   const found = new Set([certificate]);
+  // The loop also visits the issuers that it adds.
   for (const below of found) {
     for (const each of known) if (hasSigned(each, below)) found.add(each);
   }
@@ -103,7 +104,7 @@ function isProvablySeparate(
 
 /** Formats the subject for a message: on one line, in quotes, and cut if it is long. */
 export function formatSubject(certificate: X509Certificate): string {
-  // Node has no subject for a certificate with an empty one.
+  // Despite its type, `subject` is undefined if the certificate's subject is empty.
   const subject = certificate.subject as string | undefined;
   return JSON.stringify((subject ?? '').replaceAll('\n', ', ').slice(0, SUBJECT_LENGTH_MAX));
 }

@@ -36,7 +36,7 @@ export interface Profile {
   readonly dials?: boolean;
 }
 
-/** The content of the files. */
+/** The key material: the parsed and validated content of the files. */
 export interface Material {
   readonly options: SecureContextOptions;
   /** The context for `options`. It is created once, and shared by the connections. */
@@ -96,7 +96,7 @@ export function fileHasServiceUri(path: string | null): boolean {
   return own !== undefined && hasServiceUri(own);
 }
 
-/** OpenSSL has rules of its own, for example for the size of keys. */
+/** Throws TlsProblem if OpenSSL refuses files that passed our checks, for example because a key is too short. */
 function createContext(options: SecureContextOptions, files: IdentityFiles): SecureContext {
   try {
     return createSecureContext(options);

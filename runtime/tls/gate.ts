@@ -56,10 +56,7 @@ export class TlsGate {
     this.#clusterServer = cluster === null ? this.#server : this.#createServer(cluster, options);
   }
 
-  /**
-   * Starts the handshake. From now on, only this class may read the socket. `hello` has its first bytes, which are still
-   * unread.
-   */
+  /** Takes over the socket, and starts the handshake. `hello` is the start of the ClientHello, which the socket delivers again. */
   enter(socket: Socket, hello: Buffer, events: GateEvents): void {
     const key = connectionKey(socket);
     this.#handshakes.set(key, events);
@@ -68,7 +65,7 @@ export class TlsGate {
       this.#handshakes.delete(key);
       events.failed('the client disconnected during the TLS handshake');
     });
-    // The name proves nothing, so it is not parsed: each server checks the certificate by its own rules.
+    // A byte search replaces parsing the SNI. A false match gives no access, because each server verifies the certificate.
     const server = hello.includes(CLUSTER_SERVER_NAME) ? this.#clusterServer : this.#server;
     server.emit('connection', socket);
   }

@@ -31,10 +31,7 @@ export function hasServiceUri({ subjectAltName }: X509Certificate): boolean {
   );
 }
 
-/**
- * Returns the common name. It is empty if there is none, or if there are several, of which the authority may have checked only
- * one.
- */
+/** Returns the common name, or '' unless there is exactly one. Of several, the authority may have verified only one. */
 export function readCommonName(certificate: X509Certificate): string {
   const subject = certificate.toLegacyObject().subject as { CN?: unknown } | undefined;
   return typeof subject?.CN === 'string' ? subject.CN : '';

@@ -101,6 +101,7 @@ export function nodeProfiles(settings: TlsSettings): NodeProfiles {
   const protocol = pickProtocol(settings);
   const own = peerFiles(settings, 'peer');
   const trust = clusterTrust(settings, own);
+  // If every certificate of the peers' authority counts as a node, that authority must not also sign clients.
   const isByAuthority = trust.kind === 'authority';
   const files = { ...own, separateAuthority: isByAuthority ? clientAuthority(settings) : null };
   const server = serverProfile(settings, isByAuthority ? own.authority : null);
@@ -140,6 +141,7 @@ function peerFiles(settings: TlsSettings, role: Role): IdentityFiles {
       'PEER_CERT_FILE needs PEER_TRUSTED_CA_FILE; set it to the authority of the nodes and proxies',
     ]);
   }
+  // The default key fits only the default certificate. With null, the key is read from the file of the certificate.
   const key = peerKeyFile ?? (peerCertFile === null ? defaults.key : null);
   return {
     authority,

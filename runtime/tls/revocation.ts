@@ -33,8 +33,9 @@ export function normalizeSerial(digits: string): string {
 }
 
 function readSerials(der: Buffer): string[] {
+  // The outer sequence is CertificateList. Its first element, TBSCertList, has the fields.
   const fields = splitElements(unwrap(unwrap(der, SEQUENCE), SEQUENCE));
-  // The entries follow the dates. A certificate has no date at this level.
+  // The entries follow the dates. A certificate, given by mistake, has no date at this level and is refused.
   const dateIndex = fields.findIndex(({ tag }) => TIME_TAGS.has(tag));
   if (dateIndex < 0) throw new Error('the revocation list has no date');
   const entries = fields.slice(dateIndex).find(({ tag }) => tag === SEQUENCE);

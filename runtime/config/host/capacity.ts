@@ -10,8 +10,8 @@ import { readSystemFile } from './machine.js';
 
 /** This much is reserved for the program itself, the newest part of the log, and requests. */
 const RESERVED_BYTES = 256 * MIB;
-/** A node holds the data twice while it receives a snapshot, and up to a fifth of its allocated memory is unused. */
-const DATA_SHARE = 0.4;
+/** The data gets half of 80 % of the memory: a node holds it twice while receiving a snapshot, and 20 % may be unused space. */
+const DATA_FRACTION = 0.4;
 const CAPACITY_MIN = 16 * MIB;
 /** The index takes some bytes of the JavaScript heap for each key, and that heap does not grow with a large host. */
 const CAPACITY_MAX = 16 * GIB;
@@ -33,6 +33,7 @@ export function cgroupLimit(root = '/'): number {
   const names = (version1Group ?? /^0::(.*)$/m.exec(groups)?.[1] ?? '').split('/');
   const limits = names.map((_, depth) => {
     const path = join(root, 'sys/fs/cgroup', controller, ...names.slice(0, depth + 1), file);
+    // A missing file gives 0, and the text `max` gives NaN. Both mean that there is no limit.
     return Number(readSystemFile(path)) || Infinity;
   });
   return Math.min(...limits);
@@ -40,11 +41,11 @@ export function cgroupLimit(root = '/'): number {
 
 /** Returns the default of MAX_DATA_BYTES for a host with this much memory. */
 export function capacityOfHost(memory = hostMemory()): number {
-  const share = Math.floor((memory - RESERVED_BYTES) * DATA_SHARE);
-  return Math.min(CAPACITY_MAX, Math.max(CAPACITY_MIN, share));
+  const dataBytes = Math.floor((memory - RESERVED_BYTES) * DATA_FRACTION);
+  return Math.min(CAPACITY_MAX, Math.max(CAPACITY_MIN, dataBytes));
 }
 
 /** Returns how much memory a host needs for this capacity. It is the inverse of `capacityOfHost`. */
 export function memoryFor(capacity: number): number {
-  return capacity / DATA_SHARE + RESERVED_BYTES;
+  return capacity / DATA_FRACTION + RESERVED_BYTES;
 }

@@ -9,6 +9,7 @@ import { openSources } from '../sources/sources.js';
 
 /** Returns DATA_DIR from `environment` or from `.env` in `directory` as an absolute path, or null if it is not set. */
 export function dataDirectorySetting(environment: Environment, directory: string): string | null {
+  // `any` tolerates unknown names in .env.
   const sources = openSources(NODE_SETTINGS, [], environment, directory, 'any');
   const given = sources.given(NODE_SETTINGS.dataDirectory.name);
   return given === undefined ? null : resolve(directory, given.text);

@@ -10,7 +10,6 @@ export interface Machine {
   readonly addresses: readonly string[];
 }
 
-/** Returns the current name and addresses of this machine. */
 export function thisMachine(): Machine {
   return { name: hostname(), addresses: readAddresses().filter((each) => !isLoopback(each)) };
 }
@@ -64,6 +63,7 @@ export function readSystemFile(path: string): string {
 /** Returns whether a process with this id exists on this machine. */
 export function isAlive(processId: number): boolean {
   try {
+    // Signal 0 is not delivered. It only tests that the process exists.
     process.kill(processId, 0);
     return true;
   } catch (error) {

@@ -8,10 +8,7 @@ import { isLoopback } from '../../tls/index.js';
 import { formatAddresses, isOwnHost, type Machine } from './machine.js';
 import { DEFAULT_PORT, type NodeAddress } from '../node-list.js';
 
-/**
- * Returns the entry with this id or, without an id, the entry with an address of this machine. Returns undefined if that does
- * not select exactly one.
- */
+/** Returns the entry with this id or, without an id, the entry of this machine. Returns undefined if none can be chosen. */
 export function findOwnEntry(
   nodes: readonly NodeAddress[],
   id: number | null,
@@ -19,7 +16,7 @@ export function findOwnEntry(
 ): NodeAddress | undefined {
   if (id !== null) return nodes.find((node) => node.id === id);
   const localNodes = nodes.filter(({ host }) => isOwnHost(machine, host));
-  // The default list has three nodes on this machine. The id of the first is its port.
+  // The default NODES has three local nodes whose ids equal their ports. Choose the first of them.
   return localNodes.length === 1
     ? localNodes[0]
     : localNodes.find((node) => node.id === DEFAULT_PORT);

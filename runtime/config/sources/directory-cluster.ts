@@ -49,6 +49,7 @@ export function registerProxies(dataRoot: string, running: RunningProxies): () =
   return () => {
     rmSync(file, { force: true });
     removeIfEmpty(directory);
+    // Remove `dataRoot` too, but only if `mkdirSync` above had to create it.
     if (firstCreated !== undefined && firstCreated !== directory) removeIfEmpty(dataRoot);
   };
 }

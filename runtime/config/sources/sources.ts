@@ -69,7 +69,7 @@ function findVariables(variables: Environment, source: string, setting: string) 
   });
 }
 
-/** Reads `--name value` and `--name=value`. A boolean flag needs no value. */
+/** Reads `--name value` and `--name=value`. A boolean flag, whose parser turns the text `true` into true, needs no value. */
 function readFlags(
   table: SettingTable,
   argv: readonly string[],

@@ -1,7 +1,6 @@
 /**
- * Calls the Admin service of a node (admin.proto). An operator may send a request to any node or proxy, but only the
- * leader can transfer the leadership or change the members. So nodes and proxies forward such requests with these
- * functions.
+ * Calls the Admin service of a node (admin.proto). Only the leader can transfer the leadership or change the members, so other
+ * nodes and proxies forward such requests with these functions.
  */
 import {
   connectivityState,
@@ -156,7 +155,7 @@ function noLeaderError(message: string): UnaryError {
   return unaryError({ code: 'no-leader', outcome: 'not-done', message });
 }
 
-/** An error of the leader itself is returned unchanged. An error of gRPC gets the leader's address added. */
+/** Keeps an error that the leader itself sent, which has the outcome trailer. Adds the leader's address to a transport error. */
 function explainError(error: ServiceError, address: string, isUnreachable: boolean): UnaryError {
   const { code, details, metadata } = error;
   const message = `the request to the leader at ${address} failed: ${details}`;

@@ -8,6 +8,7 @@ import type { ClusterHealth } from '../../../proto/generated/relevo/v1/status.js
 
 /** Nodes report every 100 ms. After this time without a report, the last one may be out of date. */
 const SILENT_MS = 1_000;
+const NO_LEADER = 0;
 
 /** What a node reported, before its health is evaluated. */
 export type ReportedNode = Omit<NodeView, 'problem' | 'problemText' | 'counts'>;
@@ -44,6 +45,7 @@ export function evaluateHealth(reports: readonly ReportedNode[]): EvaluatedClust
       ...node,
       problem: displayed?.code ?? '',
       problemText: displayed?.message ?? '',
+      // Only a healthy voter counts towards the majority.
       counts: problem === null && node.state?.role !== NodeRole.NODE_ROLE_LEARNER,
     };
   });
@@ -78,10 +80,7 @@ export function healthText({
   return `available: ${counted}; one more failure stops writes`;
 }
 
-/**
- * Whether a node has stopped taking part in Raft. It then still reports its last role and leader, which may be out of
- * date.
- */
+/** Returns true if a node has stopped taking part in Raft. The role and the leader that it reports may then be out of date. */
 export function isHalted({ problem }: Pick<NodeState, 'problem'>): boolean {
   return problem === 'disk-full' || problem === 'failed' || problem === 'unreadable-entry';
 }
@@ -89,12 +88,12 @@ export function isHalted({ problem }: Pick<NodeState, 'problem'>): boolean {
 function findLeadership(reports: readonly ReportedNode[]): Leadership | null {
   const following = reports
     .filter((node) => (checkConnection(node) ?? reportedProblem(node)) === null)
-    .flatMap(({ state }) => (state !== undefined && state.leader !== 0 ? [state] : []));
+    .flatMap(({ state }) => (state !== undefined && state.leader !== NO_LEADER ? [state] : []));
   const term = Math.max(0, ...following.map((state) => state.term));
   const newest = following.filter((state) => state.term === term);
   const [first] = newest;
   if (first === undefined) return null;
-  // If one node answered for all, the states of the others come from it and lack the number of voters (0).
+  // `voters` is 0 in a state that one node reports for another. If no state has the number, assume that all nodes vote.
   const voters = Math.max(...newest.map((state) => state.voters)) || reports.length;
   return { leader: first.leader, term, voters };
 }
@@ -118,10 +117,7 @@ function reportedProblem({ state }: ReportedNode): Problem | null {
   return { code: state.problem, message: state.problemText };
 }
 
-/**
- * Reports that the node's data differs from another node's. Until a majority decides which is wrong, the node still
- * serves and counts.
- */
+/** Reports that the node's data differs from another node's. The node stays healthy until a majority finds its data wrong. */
 function checkStateDifference(node: ReportedNode): Problem | null {
   const message = checkConnection(node) === null ? node.state?.stateDifference : undefined;
   return message === undefined ? null : { code: 'state-differs', message };
@@ -129,7 +125,7 @@ function checkStateDifference(node: ReportedNode): Problem | null {
 
 /** Reports a node that knows no leader, or follows another one than the rest. */
 function checkLeader({ state }: ReportedNode, leadership: Leadership | null): Problem | null {
-  if (state === undefined || state.leader === 0 || leadership === null) {
+  if (state === undefined || state.leader === NO_LEADER || leadership === null) {
     return {
       code: 'no-leader',
       message:

@@ -45,7 +45,7 @@ export function isPartitioned(view: ClusterView): boolean {
 export function mayNodeBeRestarting({ nodes, connectionProblems }: ClusterView): boolean {
   const misconfigurations = (connectionProblems?.problems ?? []).filter((each) => each.isMistake);
   return nodes.some((view) => {
-    // `silentMs` is the time since the node's last message. It is 0 for a node that has never responded.
+    // `silentMs` is the time since the node's last message. A proxy reports 0 for a node that has never responded.
     const hasStopped = view.connected ? view.problem === 'silent' : view.silentMs > 0;
     return hasStopped && !misconfigurations.some(({ node }) => node === idOf(view));
   });

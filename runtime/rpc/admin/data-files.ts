@@ -1,7 +1,6 @@
 /**
- * Lists and reads the files of a data directory for the dashboard, through a node or through the program that started
- * it. The path comes from the network. So only names like those of the storage are allowed, and password hashes are
- * hidden.
+ * Lists and reads the files of a data directory for the dashboard. The path comes from the network, so only the file names that
+ * the storage uses are allowed. Password hashes (verifiers) are redacted.
  */
 import { constants } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
@@ -9,7 +8,7 @@ import { join } from 'node:path';
 import { VERIFIER_CONTEXT_LENGTH, withoutVerifiers } from '../../../core/text/hidden-verifiers.js';
 import type { DataFile, ReadFileResponse } from '../../../proto/generated/relevo/v1/observe.js';
 
-/** The maximum size of one piece. */
+/** The maximum size of a piece, which is the part of a file that one ReadFile call returns. */
 export const PIECE_BYTES_MAX = 256 * 1024;
 const FILES_MAX = 1_000;
 const SUBDIRECTORIES = ['', 'log', 'data', 'quarantine'] as const;
@@ -39,6 +38,7 @@ export async function listDataFiles(directory: string): Promise<DataFile[]> {
       found.push({
         path,
         bytes: status.size,
+        // The log index in the name of a snapshot, or 0 for other files.
         stateIndex: Number(SNAPSHOT_PATH.exec(path)?.[1] ?? 0),
       });
     }
@@ -91,7 +91,7 @@ export async function readDataFile(
     if (!status.isFile()) return null;
     const lengthMax = length === 0 ? PIECE_BYTES_MAX : Math.min(length, PIECE_BYTES_MAX);
     const wanted = Math.max(0, Math.min(lengthMax, status.size - offset));
-    // The piece may begin within a hash.
+    // The piece may begin inside a password hash. So also read some bytes before it, to recognise and redact that hash.
     const before = Math.min(offset, VERIFIER_CONTEXT_LENGTH);
     const buffer = Buffer.alloc(before + wanted);
     const { bytesRead } = await file.read(buffer, 0, buffer.length, offset - before);

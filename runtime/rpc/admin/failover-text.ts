@@ -42,13 +42,14 @@ function explainAdaptive(nodes: readonly NodeTimeout[]): Explanation[] {
     .sort((left, right) => right.timeout.ms - left.timeout.ms);
   if (slowest === undefined) return [];
   const { name, timeout } = slowest;
-  // One pause of the leader counts at each follower.
+  // A wrong suspicion is a timeout although the leader was alive. All followers count the same one, so do not add them up.
   const wrong = Math.max(...nodes.map((node) => node.timeout.wrongSuspicions));
   const suspicions = `${wrong} wrong ${wrong === 1 ? 'suspicion' : 'suspicions'}`;
   const summary = `timeout: ${timeoutText(timeout)} at ${name}, adapts to the network; ${suspicions}`;
   return [{ summary, details: timeoutReasons(timeout) }];
 }
 
+/** `fixedMsMin` is the lower bound of a configured timeout, or 0 if the node adapts its timeout to the network. */
 const isAdaptive = ({ fixedMsMin }: LeaderTimeout): boolean => fixedMsMin === 0;
 
 /** Formats a timeout, for example as `135 ms`, or `1,000 to 2,000 ms`. */

@@ -13,18 +13,15 @@ import { callerOf, metadataOf } from '../caller.js';
 
 /** This timeout is long enough to hash the largest store. */
 const HASH_MS_MAX = 300_000;
-/** The node gets this share of the caller's timeout. So there is time left to report that the node did not answer. */
-const TIMEOUT_SHARE = 0.9;
+/** The node gets this fraction of the caller's timeout. So there is time left to report that the node did not answer. */
+const TIMEOUT_FRACTION = 0.9;
 /** Limits the concurrent calls, because each opens a connection before the node has checked the rights of the caller. */
 export const FORWARDED_MAX = 32;
 
 /** The calls that this process is forwarding. */
 let callsInFlight = 0;
 
-/**
- * Forwards the call to `address` (`host:port`), and refuses it if that is empty. The node checks the rights of the
- * caller.
- */
+/** Forwards the call to `address` (`host:port`, or empty if unknown). The target node checks the caller's permissions. */
 export function forwardHashKeys(
   call: ServerUnaryCall<HashKeysRequest, HashKeysResponse>,
   { address, identity }: Pick<ForwardOptions, 'address' | 'identity'>,
@@ -41,7 +38,7 @@ export function forwardHashKeys(
     return;
   }
   const leftMs = Math.min(Number(call.getDeadline()) - Date.now(), HASH_MS_MAX);
-  const options = { deadline: Date.now() + Math.max(1, leftMs * TIMEOUT_SHARE) };
+  const options = { deadline: Date.now() + Math.max(1, leftMs * TIMEOUT_FRACTION) };
   const metadata = metadataOf(callerOf(call));
   metadata.set(FORWARDED_KEY, 'yes');
   const client = adminClient(address, identity);
@@ -49,6 +46,7 @@ export function forwardHashKeys(
     callsInFlight -= 1;
     client.close();
     if (error === null) callback(null, response);
+    // An error with this trailer comes from the node itself. Any other error comes from the transport.
     else if (error.metadata.get(OUTCOME_TRAILER).length > 0) callback(error);
     else {
       const isLate = error.code === status.DEADLINE_EXCEEDED;

@@ -32,7 +32,7 @@ export class NodeObserver {
     this.#client = openClient(ObserverClient, address, clientTlsOptions(identity, address));
   }
 
-  /** Opens a stream of reports. The first one has the complete state. */
+  /** Streams reports, the first with the complete state. With `logCells` 0, the node chooses how many log entries they show. */
   observe(): ClientReadableStream<NodeReport> {
     return this.#client.observe({ logCells: 0 }, metadataOf({ token: this.#token }));
   }
@@ -45,10 +45,7 @@ export class NodeObserver {
     return this.#call((...rest) => this.#client.readFile(request, ...rest));
   }
 
-  /**
-   * Injects a fault for `lastsMs`, or for one minute if that is 0. Resolves to descriptions of all faults that are then
-   * active.
-   */
+  /** Injects a fault for `lastsMs`, or for one minute if that is 0. Resolves to descriptions of all active faults. */
   async inflict(fault: InflictRequest['fault'], lastsMs = 0): Promise<readonly string[]> {
     const { faults } = await this.#call<{ readonly faults: readonly string[] }>((...rest) =>
       this.#client.inflict({ fault, lastsMs }, ...rest),

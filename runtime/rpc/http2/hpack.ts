@@ -44,10 +44,7 @@ export class HeaderDecoder<Head> {
   #at = 0;
   #end = 0;
 
-  /**
-   * `interpret` converts the fields of a block to the result of `decode`. Equal blocks may share one result, so do not
-   * change it.
-   */
+  /** `interpret` converts the fields of a block to the result of `decode`. Results are cached, so callers must not modify them. */
   constructor(listBytesMax: number, interpret: (fields: readonly Field[]) => Head) {
     this.#listBytesMax = listBytesMax;
     this.#interpret = interpret;
@@ -62,6 +59,7 @@ export class HeaderDecoder<Head> {
     this.#bytes = NO_BYTES;
     if (fields === null) return null;
     const head = this.#interpret(fields);
+    // A block that changed the dynamic table has replaced `#cache`. Such a block must be decoded again each time.
     if (cache === this.#cache && end - start <= CACHED_BYTES_MAX) {
       if (cache.length === CACHED_BLOCKS_MAX) cache.shift();
       cache.push({ block: new Uint8Array(bytes.subarray(start, end)), head });
@@ -84,7 +82,7 @@ export class HeaderDecoder<Head> {
           ? this.#lookUp(this.#readInteger(7))
           : this.#readLiteral(first >= LITERAL_WITH_INDEXING);
       listBytes += sizeOf(field);
-      // The rest is still decoded, because it may change the table.
+      // Fields above the limit are dropped, but still decoded, because they may change the dynamic table.
       if (listBytes <= this.#listBytesMax) fields.push(field);
       else if (listBytes > EXCESS_FACTOR_MAX * this.#listBytesMax) {
         throw new ConnectionError(
@@ -97,6 +95,7 @@ export class HeaderDecoder<Head> {
   }
 
   #lookUp(index: number): Field {
+    // Indexes begin at 1 in the static table, and continue with the newest field of the dynamic table.
     const age = index - STATIC_TABLE.length;
     const field = age > 0 ? this.#table.at(-age) : STATIC_TABLE[index - 1];
     if (field === undefined) throw malformed(`no field has the index ${index}`);

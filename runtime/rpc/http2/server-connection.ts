@@ -50,7 +50,7 @@ export interface ServerLimits extends Http2Limits, SessionLimits {
 
 export interface ServerEvents extends ServerContext {
   /** May change the metadata of a call before its handler sees it. */
-  checkCaller(metadata: Metadata): void;
+  sanitizeMetadata(metadata: Metadata): void;
   /** Takes a request that is not gRPC. Without this handler, it gets the status 415. */
   readonly http?: ((exchange: HttpExchange) => void) | undefined;
   /** Reports that `sendAway` has asked the client to use another server. */
@@ -116,7 +116,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
       const head = readRequest(fields);
       // One byte of a block may stand for a field of 4 KiB (CVE-2016-6581), so each 256 decoded bytes count as a frame.
       this.charge(head.bytes >> 8);
-      events.checkCaller(head.metadata);
+      events.sanitizeMetadata(head.metadata);
       return head;
     });
     this.#stalled = new StalledStreams(events);

@@ -24,7 +24,7 @@ const GREETING_BYTES_MAX = 64 * 1024;
 /** `decodedBytes` counts about 4 KiB for a forwarded request that has all its fields. So a full batch of them passes. */
 const DECODED_BATCH_BYTES_MAX = BATCH_ITEMS_MAX * 4 * 1024;
 
-/** Encodes the first message of the node that opens a stream. */
+/** Encodes the greeting, the handshake message with which a node opens a stream. */
 export const encodePeerGreeting = (greeting: PeerGreeting): Buffer =>
   encode(PeerMessages, { greeting, messages: [] });
 
@@ -44,6 +44,7 @@ export function encodeEnvelopes(
 
 /** Decodes PeerMessages. Bytes in the result are views of `batch`. Throws MalformedMessage or TooComplex. */
 export function decodeBatch(batch: Buffer): PeerMessages {
+  // The result is not needed: this call throws if decoding would take too much memory.
   decodedBytes(shapeOfType('relevo.v1.PeerMessages'), batch, DECODED_BATCH_BYTES_MAX);
   const { greeting, items: messages } = decodeItems(PeerMessage, batch);
   if (greeting === null) return { messages };

@@ -48,8 +48,8 @@ export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): st
 }
 
 /**
- * Whether two lists give the same ids to the same addresses in another order. Two hosts can then be the same node, and
- * a third would give its vote to both. Other differences are normal after a change of members, which uses a new id.
+ * Returns true if two lists have the same ids and addresses, but arranged differently. Two hosts could then use the same node
+ * id, and both get the vote for that id. Other differences are normal after a membership change.
  */
 function isReordered(theirList: string, ourList: string): boolean {
   const sorted = (list: string): string => list.split(/[=,]/).sort().join();

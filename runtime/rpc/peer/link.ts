@@ -158,10 +158,10 @@ export class PeerLink {
     const { identity, names, greetingTimeoutMs } = this.#options;
     const addresses = this.#addresses();
     const lastIndex = addresses.indexOf(this.#lastAddress);
-    // After a loss, the address that worked shows best what has happened to the peer.
+    // Begin with the address that worked last, and move to the next address after each failure.
     const address = addresses[(Math.max(0, lastIndex) + this.#failureCount) % addresses.length];
     if (address === undefined) {
-      // The peer has to connect first, and its greeting then has its address.
+      // No address is known yet. This node learns one when the peer connects to it.
       this.#failureCount += 1;
       this.#redialAfter(backoffMs(this.#failureCount, this.#options));
       return;
@@ -236,6 +236,7 @@ export class PeerLink {
     this.#lastFailure = { message, isRejection, count: this.#failureCount };
   }
 
+  /** Emits `lost` if a broken stream has not been reported yet. Otherwise it does nothing. */
   #reportLoss(redialRefused: boolean, newIncarnation: boolean): void {
     const message = this.#lossMessage;
     if (message === null) return;
@@ -265,7 +266,7 @@ export class PeerLink {
   }
 }
 
-/** True if the end shows what happened to the peer. A timeout counts too, because it already took long. */
+/** Returns true if another quick reconnect is useless: the port is closed, the peer rejects us, or the attempt timed out. */
 function isConclusive({ refused, rejected, code }: StreamEnd): boolean {
   return refused || rejected || code === DEADLINE_EXCEEDED;
 }

@@ -1,6 +1,6 @@
 /**
  * The Peer service, through which a node receives Raft's messages. Each peer opens one stream, and begins it with a
- * greeting. The service verifies that greeting and the peer's certificate before it passes any message to the node.
+ * handshake message (greeting). The service verifies it and the peer's certificate before it passes any message to the node.
  */
 import { type Server, status } from '@grpc/grpc-js';
 import type { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
@@ -25,9 +25,7 @@ export interface PeerServerHandler {
   greeting(): PeerGreeting;
   /** Returns null to accept the peer, else the reason: a sentence that names both values and the remedy. */
   refusal(greeting: PeerGreeting): string | null;
-  /**
-   * Like `refusal`, but checks that the peer is a member. A peer that is rejected here stops, or waits until it is added.
-   */
+  /** Returns an error message if the peer is not a member, or else null. Such a peer stops, or waits until it is added. */
   exclusion(greeting: PeerGreeting): string | null;
   opened(greeting: PeerGreeting): void;
   /** Receives messages in the order in which the peer sent them. Their bytes are views of one received message. */
@@ -43,8 +41,8 @@ export interface PeerServerHandler {
 export interface PeerServerOptions {
   readonly greetingTimeoutMs?: number;
   /**
-   * Returns the node id in the certificate of the caller at this `host:port` (see `CertificateNames`). It is absent
-   * without TLS.
+   * Returns the node id in the certificate of the caller at this `host:port`: `any` for a node's certificate without an id, and
+   * null if the caller is not a node. This option is absent without TLS.
    */
   readonly certifiedNode?: (peer: string) => number | 'any' | null;
 }

@@ -8,7 +8,7 @@
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
 import type { Method, Services } from '../http2/server-call.js';
 import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
-import { checkCaller } from '../caller.js';
+import { sanitizeMetadata } from '../caller.js';
 import { PREFACE } from './protocol-detection.js';
 import { callerInterceptor, errorInterceptor, type Explain } from './interceptors.js';
 import { callerNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
@@ -167,7 +167,7 @@ export class GrpcServer extends Server {
       const names = callerNames(socket);
       const connection = new ServerConnection(socket, limits, services, {
         ...port,
-        checkCaller: (metadata) => checkCaller(metadata, names, acceptsForwarded),
+        sanitizeMetadata: (metadata) => sanitizeMetadata(metadata, names, acceptsForwarded),
         http: this.#createHttpHandler(socket),
         sentAway: () => reconnectDelay.add(socket),
       });

@@ -11,7 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import type { CertificateNames } from '../../tls/index.js';
 import { OUTCOME_TRAILER, type UnaryError } from '../errors.js';
-import { checkCaller } from '../caller.js';
+import { sanitizeMetadata } from '../caller.js';
 
 /** Returns a clearer error for a unary request that gRPC has refused as too large or malformed, or null to keep the error. */
 export type Explain = (refusal: {
@@ -59,7 +59,7 @@ function hasOutcome({ metadata }: PartialStatus): boolean {
 }
 
 /**
- * Creates the interceptor that applies `checkCaller`, so that a client cannot claim another identity. `findNames` returns
+ * Creates the interceptor that applies `sanitizeMetadata`, so that a client cannot claim another identity. `findNames` returns
  * the names in the certificate of the caller at a `host:port`, or undefined without TLS.
  */
 export function callerInterceptor(
@@ -72,7 +72,7 @@ export function callerInterceptor(
     call.start = (listener) => {
       start({
         onReceiveMetadata: (metadata) => {
-          checkCaller(metadata, findNames(call.getPeer()), acceptsForwarded);
+          sanitizeMetadata(metadata, findNames(call.getPeer()), acceptsForwarded);
           listener.onReceiveMetadata(metadata);
         },
         onReceiveMessage: (message) => listener.onReceiveMessage(message),

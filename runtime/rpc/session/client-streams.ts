@@ -15,7 +15,7 @@ import {
 import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 import { hostOf } from '../caller.js';
 import { encodeState } from './codec.js';
-import { sealEnvelopes, type Sender } from './envelope.js';
+import { sanitizeCallers, type Sender } from './envelope.js';
 import {
   serveSession,
   type ServeLimits,
@@ -37,10 +37,7 @@ export interface ClientEvents extends Pick<SessionHandler, 'versions' | 'welcome
   opened?(connection: number, address: string): void;
   requests(connection: number, requests: Request[], isProxy: boolean, address: string): void;
   closed(connection: number): void;
-  /**
-   * How far to trust a caller that claims to be a proxy. With TLS, such a claim with a client's certificate is already
-   * refused.
-   */
+  /** How far to trust a caller that claims to be a proxy. With TLS, the server has already verified that claim. */
   readonly proxies: Sender;
 }
 
@@ -85,7 +82,7 @@ export class ClientStreams {
         if (stream === undefined) return;
         this.#countInFlight(stream, requests);
         const { sender, caller } = stream;
-        sealEnvelopes(requests, sender, caller);
+        sanitizeCallers(requests, sender, caller);
         events.requests(connection.id, requests, sender !== 'client', hostOf(connection.address));
         // This check comes last, because a client at its limit may still send a ping, which is answered at once.
         if (stream.inFlight > stream.requestsMax) this.#pause(stream);
@@ -107,6 +104,7 @@ export class ClientStreams {
     const stream = this.#streams.get(connection);
     if (stream === undefined) return;
     stream.connection.send(replies);
+    // A reply without `more` is the last one for its request. It ends either a watch or a request that counts as in flight.
     for (const { id, more } of replies)
       if (!more && !stream.watches.delete(id)) stream.inFlight -= 1;
     if (stream.connection.pendingBytes > UNREAD_BYTES_MAX) this.#pause(stream);

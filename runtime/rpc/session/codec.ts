@@ -58,7 +58,7 @@ export function encodeReplies(replies: readonly Reply[], emit: (batch: Buffer) =
   encodeBatches(proto.Reply, replies.map(sendable), emit);
 }
 
-/** Like `encodeReplies`, for a caller that has set `takesSameData` in its greeting. A long payload is not copied. */
+/** Like `encodeReplies`, but sends a repeated payload only once, and a long one without a copy. The receiver must opt in. */
 export function encodeSharedReplies(
   unchecked: readonly Reply[],
   emit: (batch: EncodedMessage) => void,
@@ -70,6 +70,7 @@ export function encodeSharedReplies(
   replies.forEach((reply, at) => {
     const { payload } = reply;
     if (payload.length < LONG_PAYLOAD_BYTES) return;
+    // A payload that a neighbour shares stays in the batch, where it can be deduplicated.
     if (payload === replies[at - 1]?.payload || payload === replies[at + 1]?.payload) return;
     emitUpTo(at);
     // The payload is the last field of a Reply, so it can follow the other bytes as it is.
@@ -85,6 +86,7 @@ function omitSameCaller(request: proto.Request, previous: proto.Request): proto.
   return isSame ? { ...request, caller: undefined, sameCaller: true } : request;
 }
 
+/** Deduplicates a streamed reply, such as one event for many watches. `position` says where the stream would resume. */
 function omitSameData(reply: proto.Reply, previous: proto.Reply): proto.Reply {
   const isSame =
     reply.more && reply.payload === previous.payload && reply.position === previous.position;

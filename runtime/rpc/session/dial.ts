@@ -1,7 +1,6 @@
 /**
- * Opens a session stream, which is one gRPC call that carries batches of requests and replies. The client library opens
- * one to a proxy or node, and a proxy opens one to each node. The caller sends a `Greeting` first, and the server answers
- * with a `Welcome`.
+ * Opens a session stream: one gRPC call that carries batches of requests and replies. The client library opens one to a proxy
+ * or node, and a proxy to each node. In the handshake, the caller sends a `Greeting` and the server a `Welcome`.
  */
 import { status } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../tls/index.js';
@@ -107,6 +106,7 @@ export function dialSession(
         stream.lose({ code: status.FAILED_PRECONDITION, details: problem });
         return;
       }
+      // A proxy has no node id, and sends 0.
       stream.greeted(welcome.nodeId === 0 ? 'proxy' : 'node', welcome.name);
       requestBytesMax = welcome.requestBytesMax ?? requestBytesMax;
       events.connected(welcome);
@@ -124,12 +124,14 @@ export function dialSession(
       ended: (reason) => events.lost(streamEnd(address, reason)),
     },
   );
+  // `takesSameData` allows the server to send a payload only once if consecutive replies share it.
   stream.push(encodeGreeting({ ...greeting, takesSameData: true }));
   return stream;
 }
 
 /** Returns an error if the other side chose a protocol version that this side did not offer, else null. */
 function checkProtocol({ protocol, name, release }: Welcome, ours: Greeting): string | null {
+  // `formatMax` is the storage format, which is irrelevant for a session.
   const versions = { release, protocolMin: protocol, protocolMax: protocol, formatMax: 0 };
   return protocolProblem(
     { who: name, versions },

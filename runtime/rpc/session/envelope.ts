@@ -8,14 +8,14 @@ import { boundedToken } from '../caller.js';
 
 /**
  * The identity of the other end of a stream.
- * - `client`: only its token is taken from it.
+ * - `client`: only its login token is kept. The address and the certificate come from the connection.
  * - `proxy`: it has presented the certificate of a proxy or node, and may act for its clients.
  * - `plaintext-proxy`: without TLS, it only says that it is a proxy. None of its clients can have a certificate.
  */
 export type Sender = 'client' | 'proxy' | 'plaintext-proxy';
 
 /** Overwrites the callers of the requests in place. `connection` has the address and the certificate of the sender itself. */
-export function sealEnvelopes(
+export function sanitizeCallers(
   requests: readonly Request[],
   sender: Sender,
   connection: Caller,
@@ -25,9 +25,11 @@ export function sealEnvelopes(
   let verified: Caller | undefined;
   for (const request of requests) {
     const { caller = ANONYMOUS } = request;
+    // Consecutive requests often share one caller object, which is then verified only once.
     if (caller !== claimed) verified = verifyCaller(caller, sender, connection);
     claimed = caller;
     request.caller = verified;
+    // Only a proxy may mark a request as part of the proxy's own session.
     if (sender === 'client') request.inProxySession = undefined;
   }
 }

@@ -1,12 +1,12 @@
 /**
- * Checks each reply before the session codec encodes it. A reply that its receiver can't read would end the whole stream, with the requests of
- * all other clients in it.
+ * Checks each reply before the session codec encodes it. An unreadable reply would end the whole stream, and the stream of a
+ * proxy carries the requests of many clients.
  */
 import { failure, Outcome, type Reply } from '../../../core/session/frames.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 
-/** Longer error texts are cut to this many characters. A normal one has a few hundred. */
+/** Longer error texts are truncated to this many characters. A normal one has a few hundred. */
 const TEXT_LENGTH_MAX = 2_000;
 /** The limit for the data of a reply. It leaves 1 KiB of the message for the other fields. */
 const DATA_BYTES_MAX = SERVER_MESSAGE_BYTES_MAX - 1_024;
@@ -15,7 +15,7 @@ const UTF8_BYTES_PER_UNIT = 3;
 
 const isUint32 = (value: number): boolean => value >>> 0 === value;
 
-/** Returns the reply itself, the same with a shorter text, or an error for its request. */
+/** Returns the reply, with a long error text truncated. Returns an error reply if it is too large or has an invalid number. */
 export function sendable(reply: Reply): Reply {
   const { id, payload, position, message, number, servedBy, leader, session } = reply;
   if (message.length > TEXT_LENGTH_MAX)

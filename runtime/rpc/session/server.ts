@@ -126,7 +126,7 @@ function serveCall(
   /** How many requests may be in flight, as Welcome says. It also limits the requests of one message. */
   let requestsMax = 0;
   let encode: typeof encodeSharedReplies = encodeReplies;
-  /** One message may be larger than the limit, and must not end the connection. */
+  /** The largest message so far. It is added to the limit, so that a single large reply does not end the connection. */
   let largestBytes = 0;
   const connection: SessionConnection = answerStream(call, greetingTimeoutMs, {
     encode: (replies, push) => {

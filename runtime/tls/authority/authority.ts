@@ -27,6 +27,8 @@ export interface Subject {
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 /** Certificates are valid from a little earlier, for hosts whose clocks are slow. */
 const BACKDATED_MS = 5 * 60_000;
+const CRITICAL = true;
+const EXTRACTABLE = true;
 export const DAY_MS = 86_400_000;
 
 x509.cryptoProvider.set(webcrypto);
@@ -53,10 +55,10 @@ export class Authority {
       keys,
       signingAlgorithm: ALGORITHM,
       extensions: [
-        new x509.BasicConstraintsExtension(true, 0, true),
+        new x509.BasicConstraintsExtension(/* ca */ true, /* pathLength */ 0, CRITICAL),
         new x509.KeyUsagesExtension(
           x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign,
-          true,
+          CRITICAL,
         ),
         await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
       ],
@@ -67,7 +69,9 @@ export class Authority {
   /** Loads an authority from the value of `keyAndCertificate`. Throws if the certificate or key is invalid. */
   static async load({ certificate, key }: KeyAndCertificate): Promise<Authority> {
     const der = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
-    const privateKey = await webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, true, ['sign']);
+    const privateKey = await webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, EXTRACTABLE, [
+      'sign',
+    ]);
     return new Authority(new x509.X509Certificate(certificate), privateKey);
   }
 
@@ -101,9 +105,9 @@ async function buildExtensions(
     purpose === 'server' ? x509.ExtendedKeyUsage.serverAuth : x509.ExtendedKeyUsage.clientAuth,
   );
   return [
-    new x509.BasicConstraintsExtension(false, undefined, true),
-    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-    new x509.ExtendedKeyUsageExtension(usages, false),
+    new x509.BasicConstraintsExtension(/* ca */ false, /* pathLength */ undefined, CRITICAL),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, CRITICAL),
+    new x509.ExtendedKeyUsageExtension(usages, /* critical */ false),
     ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
     await x509.SubjectKeyIdentifierExtension.create(publicKey),
     await x509.AuthorityKeyIdentifierExtension.create(authority),
@@ -123,7 +127,7 @@ function randomSerialNumber(): string {
 }
 
 async function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
-  return await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
+  return await webcrypto.subtle.generateKey(ALGORITHM, EXTRACTABLE, ['sign', 'verify']);
 }
 
 function toPem(certificate: x509.X509Certificate, key: webcrypto.CryptoKey): KeyAndCertificate {

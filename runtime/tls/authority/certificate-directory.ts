@@ -110,22 +110,22 @@ export class CertificateDirectory {
   }
 
   /**
-   * Takes one step of the rotation of both authorities. Returns what happened to each certificate, like `ensure`.
-   * Throws OutOfOrder, and changes nothing, if another step must come first. Copy the new files to every host before
-   * the next step.
+   * Takes one step of the rotation of both authorities: `trust` adds the new ones, `issue` signs all certificates with them,
+   * and `drop` removes the old ones. Returns the same as `ensure`. Throws OutOfOrder, and changes nothing, if another step must
+   * come first. Copy the new files to every host before the next step.
    */
   async rotate(step: RotationStep): Promise<readonly Certificate[]> {
-    const reached = readLastStep(this.#directory);
-    checkStepOrder(step, reached);
-    if (step === 'drop' && reached !== null) this.#checkAllReissued();
+    const lastStep = readLastStep(this.#directory);
+    checkStepOrder(step, lastStep);
+    if (step === 'drop' && lastStep !== null) this.#checkAllReissued();
     // The rotation is already complete.
-    if (step === 'drop' && reached === null) return this.ensure(this.listProcesses());
+    if (step === 'drop' && lastStep === null) return this.ensure(this.listProcesses());
     this.#checkAuthoritiesExist();
     for (const name of AUTHORITIES) {
       const path = nextAuthorityPath(name);
       if (step === 'trust' && this.#read(path) === null) await this.#createAuthority(name, path);
     }
-    if (step !== reached) {
+    if (step !== lastStep) {
       this.#writeFiles(rotationFile(step));
     }
     if (step !== 'drop') return this.ensure(this.listProcesses());

@@ -3,7 +3,7 @@
  * Each has its own port and limits, so that a flood of clients cannot keep the peers out.
  */
 import type { NodeConfig } from '../../../runtime/config/index.js';
-import { shareOpenFiles, type SharedFiles } from '../../../runtime/lifecycle/index.js';
+import { budgetDescriptors, type DescriptorBudget } from '../../../runtime/lifecycle/index.js';
 import { createPeerServer, PEER_PORT_LIMITS } from '../../../runtime/rpc/peer/index.js';
 import {
   clientPortOptions,
@@ -24,8 +24,8 @@ export interface GrpcServers {
 export type Identities = Readonly<Record<keyof NodeProfiles, TlsIdentity | null>>;
 
 /** The maximum number of connections of each port. Throws `StartRefused` if the process may not open enough files. */
-export function connectionLimits(config: NodeConfig): SharedFiles {
-  return shareOpenFiles({ clients: config, peers: PEER_PORT_LIMITS, http: HTTP_CONNECTIONS });
+export function connectionLimits(config: NodeConfig): DescriptorBudget {
+  return budgetDescriptors({ clients: config, peers: PEER_PORT_LIMITS, http: HTTP_CONNECTIONS });
 }
 
 /** Creates both servers. They have no services yet, and do not listen. */

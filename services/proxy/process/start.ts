@@ -15,8 +15,8 @@ import {
   loadIdentities,
   NO_CONNECTIONS,
   chooseHttpIdentity,
-  shareOpenFiles,
-  type SharedFiles,
+  budgetDescriptors,
+  type DescriptorBudget,
 } from '../../../runtime/lifecycle/index.js';
 import { healthText, type ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
@@ -108,7 +108,7 @@ export class RunningProxy {
   /** The proxy presents the certificate `server` to clients, and `client` to nodes. Each is null without TLS. */
   readonly #identities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
   /** How many connections each port accepts. */
-  readonly #limits: SharedFiles;
+  readonly #limits: DescriptorBudget;
   readonly #server: GrpcServer;
   readonly #router: Router;
   readonly #events: EventLoop<RouterEvent>;
@@ -141,7 +141,7 @@ export class RunningProxy {
     const reportLog = new ReportLog(log, this.#nodeName);
     this.#log = reportLog.line;
     this.#identities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
-    this.#limits = shareOpenFiles({
+    this.#limits = budgetDescriptors({
       clients: config,
       peers: NO_CONNECTIONS,
       http: HTTP_CONNECTIONS,

@@ -112,7 +112,7 @@ export function serveInMemory(
       requests: { memory: new RequestMemory(), shapeOf: () => undefined },
     },
     {
-      checkCaller: () => undefined,
+      sanitizeMetadata: () => undefined,
       reportAbuse: () => undefined,
       memory: new ConnectionMemory(),
       isShortOfMemory: () => true,

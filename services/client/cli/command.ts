@@ -21,10 +21,7 @@ export interface Command<Args = unknown[], Options = object> {
   readonly example?: readonly [line: string, does: string];
   /** What completion offers for the first argument, if anything. */
   readonly completes?: 'key' | 'node';
-  /**
-   * Set for a command that needs a leader and ends with its answer. It fails before its timeout if the cluster has no
-   * majority.
-   */
+  /** Makes the command fail before its timeout if the cluster has no majority. It suits short commands. */
   readonly failsFast?: true;
   /** The names of the nodes, if the program that owns the prompt knows them better than the proxy. */
   nodes?(): readonly string[];

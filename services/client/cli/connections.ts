@@ -9,7 +9,7 @@ import type { StatusReader, CliEnvironment } from './environment.js';
 
 const CLIENT_NAME = 'relevo';
 const CLOSE_TIMEOUT_MS = 1_000;
-const WAIT_NOTE_MS = 1_000;
+const WAIT_MESSAGE_DELAY_MS = 1_000;
 
 export class Connections {
   readonly #cli: CliEnvironment;
@@ -38,7 +38,7 @@ export class Connections {
     };
     const client = this.#cli.connect(endpoints, options);
     this.#clients.set(name, client);
-    this.#noteWaiting(endpoints.join(','), client);
+    this.#reportSlowConnect(endpoints.join(','), client);
     // The next command tries to connect again.
     client.catch(() => this.#clients.delete(name));
     return client;
@@ -55,21 +55,18 @@ export class Connections {
   }
 
   /** Tells a person what the command is waiting for. A script needs no message; it waits for the timeout. */
-  #noteWaiting(name: string, client: Promise<RelevoClient>): void {
+  #reportSlowConnect(name: string, client: Promise<RelevoClient>): void {
     const { stderr } = this.#cli;
     if (!stderr.isTerminal) return;
     const timer = setTimeout(
       () => stderr.write(`waiting for ${name} (press Ctrl+C to stop) ...\n`),
-      WAIT_NOTE_MS,
+      WAIT_MESSAGE_DELAY_MS,
     );
     const stop = (): void => clearTimeout(timer);
     client.then(stop, stop);
   }
 
-  /**
-   * Closes the sessions. Must not be called after an unknown outcome, because the request id is valid only while its
-   * session lives.
-   */
+  /** Closes the sessions. Do not call it after an unknown outcome: a retry of that write needs its session. */
   async close(): Promise<void> {
     for (const status of this.#statusClients.values()) status.close();
     const clients = [...this.#clients.values()];

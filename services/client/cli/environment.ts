@@ -16,7 +16,7 @@ export interface Output {
   readonly columns: number;
   /** Waits until the output is on the disk, if it is a file. */
   sync?(): void;
-  /** When the output can't be written any more, the program ends at once. After this call, `listener` is called instead. */
+  /** Sets what happens when a write fails. It replaces the default, which for standard output ends the program. */
   whenClosed?(listener: () => void): void;
 }
 

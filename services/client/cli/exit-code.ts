@@ -1,7 +1,4 @@
-/**
- * Defines the exit codes of `relevo`, and maps errors to them. Scripts rely on the codes to decide whether a retry is
- * safe.
- */
+/** Defines the exit codes of `relevo` and maps errors to them. They tell a script whether a retry is safe. */
 import { ConfigError } from '../../../runtime/config/index.js';
 import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
 import { RelevoError } from '../index.js';
@@ -38,9 +35,7 @@ export const ExitCode = {
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
-/**
- * Returns the exit code of `relevo cluster` and `relevo doctor` for this health. Codes 5 to 7 have no other meaning.
- */
+/** Returns the exit code of `relevo cluster` and `relevo doctor`. A healthy node has an empty `problem`. */
 export function exitCodeForHealth({ nodes, health }: EvaluatedCluster): ExitCode {
   if (!health.serves) return ExitCode.notServing;
   if (nodes.every(({ problem }) => problem === '')) return ExitCode.ok;

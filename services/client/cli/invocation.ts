@@ -48,9 +48,7 @@ export class Invocation {
     return this.#monitor(this.#connections.client(this.settings, this.signal));
   }
 
-  /**
-   * Reads the state of every node, as the proxy (or node) that answers knows it. The timeout applies to each endpoint.
-   */
+  /** Reads the state of every node, as the answering proxy or node knows it. The timeout applies to each endpoint. */
   status(timeoutMs = this.settings.timeoutMs): Promise<ClusterView> {
     return this.#monitor(this.#callAdmin((status) => status.read(timeoutMs)));
   }
@@ -85,7 +83,7 @@ export class Invocation {
   async #login(): Promise<string | undefined> {
     if (this.settings.user === null) return undefined;
     const client = await this.client();
-    // At the prompt, the login may have expired. Any call then logs in again.
+    // At the prompt, the token may have expired. This call is made only because it renews such a token.
     await client.auth.status();
     return client.token;
   }

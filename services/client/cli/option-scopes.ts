@@ -32,6 +32,7 @@ export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: str
  */
 export function refuseUnusedOptions(options: Options, command = '', action = ''): void {
   for (const { flag, owner = command, usedBy } of OPTION_SCOPES) {
+    // Commander stores `--request-id` as `requestId`.
     const name = flag.slice(2).replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
     if (owner !== command || options[name] === undefined) continue;
     if (usedBy.split(', ').some((each) => each === command || each === `${command} ${action}`))

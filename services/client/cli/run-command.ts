@@ -140,7 +140,7 @@ function addCommand(program: Parser, command: Command): Parser {
   parser.showHelpAfterError(`(see: help ${command.name})`);
   if (command.aliases !== undefined) parser.aliases([...command.aliases]);
   command.options?.(parser);
-  // Commander would keep only the last value: `del --prefix a --prefix b`.
+  // For `del --prefix a --prefix b`, commander would keep only b. `required` marks an option that takes a value.
   for (const option of parser.options.filter(({ required }) => required)) {
     const event = `option:${option.name()}`;
     let count = 0;
@@ -175,6 +175,7 @@ function reportError(
   const exit = exitCodeForError(error);
   if (exit === null || !(error instanceof Error)) throw error;
   const cancelled = signal.aborted && error instanceof RelevoError;
+  // After Ctrl+C, the user needs a message only if a write may have happened.
   if (!cancelled || exit === ExitCode.unknown) {
     cli.stderr.write(`relevo: ${printable(error.message)}\n`);
     if (error instanceof RelevoError)
@@ -219,7 +220,7 @@ function formatRetryAdvice(
     .map(shellQuote)
     .join(' ');
   const input = words.includes('-') ? ' (with the same standard input)' : '';
-  // With escapes, the printed command would write something else.
+  // The command is not printed if it may hold a password, or if escaping it for the terminal would change its data.
   const instruction =
     mayHavePassword(words.join(' ')) || printable(retryArguments) !== retryArguments
       ? `Run the same command with --request-id ${requestId}${input}, so that it happens only once.`

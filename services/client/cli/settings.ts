@@ -89,10 +89,7 @@ export function loadSettings(options: Options, cli: CliEnvironment): Settings {
   };
 }
 
-/**
- * Turns parsed options back into arguments for a loader of `runtime/config`. `flags` maps each option to the loader's
- * flag.
- */
+/** Turns parsed options back into arguments for a loader of `runtime/config`. `flags` has the flag of each option. */
 export function toArgv(options: Options, flags: Readonly<Record<string, string>>): string[] {
   return Object.entries(flags).flatMap(([name, flag]) => {
     const value = options[name];

@@ -25,48 +25,44 @@ export class Dialer {
   readonly #ports: SessionPorts;
   #phase: Phase = 'idle';
   #redialAt = 0;
-  #nodeId = 0;
+  /** A proxy reports the node id 0. */
+  #peerNodeId = 0;
   #lastFailure = '';
   #replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
-  #endpoint = 0;
+  #endpointIndex = 0;
   /** Measures the current dial. It is null if there is no other endpoint to fail over to. */
-  #dialTime: Stopwatch | null = null;
-  /** How long the last successful dial took. */
+  #dialStopwatch: Stopwatch | null = null;
   #lastDialMs = 0;
   /** Dials that were too slow since the last connection. */
   #slowDials = 0;
-  /** When the client last left a peer that was cut off from the cluster. */
   #leftIsolatedPeerAt = -Infinity;
   /** Attempts that failed since the last connection. */
   #failures = 0;
   /** The state of a random number generator (xorshift32); never 0. */
-  #random: number;
+  #randomState: number;
 
   constructor(config: SessionConfig, ports: SessionPorts) {
     this.#config = config;
     this.#ports = ports;
-    this.#random = config.seed >>> 0 || 1;
+    this.#randomState = config.seed >>> 0 || 1;
   }
 
   get phase(): Phase {
     return this.#phase;
   }
 
-  /**
-   * How long a peer may leave all calls unanswered. It doubles with each peer that times out, because some calls take
-   * long everywhere.
-   */
+  /** How long a peer may leave all calls unanswered. It doubles after each timeout: the call itself may be slow. */
   get replyTimeoutMs(): number {
     return this.#replyTimeoutMs;
   }
 
   get peerIsNode(): boolean {
-    return this.#nodeId !== 0;
+    return this.#peerNodeId !== 0;
   }
 
-  /** The time to dial again or to call `isTooSlow`, or Infinity if neither is due. */
+  /** The time to dial again or to call `checkDialTimeout`, or Infinity if neither is due. */
   get dueAt(): number {
-    if (this.#phase === 'dialing') return this.#dialTime?.nextStepAt ?? Infinity;
+    if (this.#phase === 'dialing') return this.#dialStopwatch?.nextStepAt ?? Infinity;
     return this.#phase === 'pausing' ? this.#redialAt : Infinity;
   }
 
@@ -88,8 +84,8 @@ export class Dialer {
   }
 
   /**
-   * Decides whether to leave a peer that has lost contact with the cluster. It returns false if the client has just
-   * left another such peer, because then the whole cluster may be down.
+   * Records a failover from a peer that has lost contact with the cluster, and returns true. Shortly after another such
+   * failover it only returns false, because the whole cluster may be down.
    */
   tryLeaveIsolatedPeer(now: number): boolean {
     if (now < this.#leftIsolatedPeerAt + REPLY_TIMEOUT_MS_MIN) return false;
@@ -97,13 +93,13 @@ export class Dialer {
     return true;
   }
 
-  /** Whether the dial should be given up for the next endpoint. */
-  isTooSlow(now: number): boolean {
-    if (this.#dialTime === null) return false;
-    this.#dialTime.step(now);
+  /** Advances the stopwatch. If the dial has timed out, counts it as slow and returns true. */
+  checkDialTimeout(now: number): boolean {
+    if (this.#dialStopwatch === null) return false;
+    this.#dialStopwatch.step(now);
     const rounds = Math.floor(this.#slowDials / this.#config.endpoints);
     const limitMs = Math.max(DIAL_TIMEOUT_MS_MIN * 2 ** rounds, 2 * this.#lastDialMs);
-    if (!this.#dialTime.hasReached(limitMs)) return false;
+    if (!this.#dialStopwatch.hasReached(limitMs)) return false;
     this.#slowDials += 1;
     return true;
   }
@@ -115,16 +111,16 @@ export class Dialer {
 
   dial(now: number): void {
     this.#phase = 'dialing';
-    this.#dialTime = this.#config.endpoints > 1 ? new Stopwatch(now) : null;
-    this.#ports.dial(this.#endpoint);
+    this.#dialStopwatch = this.#config.endpoints > 1 ? new Stopwatch(now) : null;
+    this.#ports.dial(this.#endpointIndex);
   }
 
   onConnected({ nodeId }: Welcome): void {
     this.#phase = 'up';
-    this.#nodeId = nodeId;
+    this.#peerNodeId = nodeId;
     this.#failures = 0;
     this.#slowDials = 0;
-    this.#lastDialMs = this.#dialTime?.elapsedMs ?? 0;
+    this.#lastDialMs = this.#dialStopwatch?.elapsedMs ?? 0;
   }
 
   /** The next endpoint is dialled at `dueAt`, after at least `pauseMs`. */
@@ -147,21 +143,22 @@ export class Dialer {
   /** Moves to the next endpoint, and returns the pause before the next dial, in milliseconds. */
   #advanceEndpoint(wasConnected: boolean): number {
     const { endpoints } = this.#config;
-    this.#endpoint = (this.#endpoint + 1) % endpoints;
+    this.#endpointIndex = (this.#endpointIndex + 1) % endpoints;
     if (wasConnected) return 0;
     this.#failures += 1;
     if (this.#failures < endpoints) return 0;
+    // A round is one failed attempt at each endpoint. The first round is followed by the shortest backoff.
     const round = Math.floor(this.#failures / endpoints) - 1;
     const fraction = (this.#nextRandom() % JITTER_STEPS) / JITTER_STEPS;
     return backoffMs(this.#config, round) * (1 - JITTER + 2 * JITTER * fraction);
   }
 
   #nextRandom(): number {
-    let x = this.#random;
+    let x = this.#randomState;
     x ^= x << 13;
     x ^= x >>> 17;
     x ^= x << 5;
-    this.#random = x >>> 0;
-    return this.#random;
+    this.#randomState = x >>> 0;
+    return this.#randomState;
   }
 }

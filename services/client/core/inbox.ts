@@ -15,7 +15,7 @@ export class Inbox<Message> {
     return this.#success;
   }
 
-  /** Queues a message. Returns true if the reader was idle; it must then call `next`. */
+  /** Queues a message. Returns true if the reader was idle; the caller must then call `next`. */
   add(message: Message): boolean {
     this.#waiting.push(message);
     const wasIdle = !this.#isReading;
@@ -23,18 +23,14 @@ export class Inbox<Message> {
     return wasIdle;
   }
 
-  /**
-   * Returns the next message. After undefined, the reader is idle, and the caller must deliver `success` if it is set.
-   */
+  /** Returns the next message, or undefined: the reader is then idle, and the caller must deliver any `success`. */
   next(): Message | undefined {
     const message = this.#waiting.shift();
     if (message === undefined) this.clear();
     return message;
   }
 
-  /**
-   * Keeps a successful result back while the reader is busy. Returns false if the caller must deliver the result now.
-   */
+  /** Holds a successful result back while the reader is busy. Returns false if the caller must deliver it now. */
   deferResult(settlement: Settlement): boolean {
     if (!this.#isReading || settlement.outcome !== 'ok') return false;
     this.#success = settlement;

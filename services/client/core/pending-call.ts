@@ -1,7 +1,7 @@
 /**
  * The state of one call inside `ClientSession`, from its start to its result and across all retries. This file also
- * builds the request for each attempt, and does the flow control of long answers: the client grants credit, and the
- * server sends one message for each unit.
+ * builds the request for each attempt, and does the flow control of long answers, which consist of several messages.
+ * The client grants credit: the number of further messages that the server may send.
  */
 import {
   NO_BYTES,
@@ -34,11 +34,11 @@ export class PendingCall implements OutgoingCall {
   /** The session and the sequence number are 0 until the write is numbered. */
   session: number;
   sequence: number;
-  /** The caller supplies this for a write of another session, whose numbers are not known here. */
+  /** Only for a retried write of another session: the lowest sequence number whose answer that session needs. */
   readonly lowestAwaited: number;
   attempts = 0;
   sentAt = 0;
-  /** Its id on the connection; 0 while it is not in flight. */
+  /** The id of the current attempt on the connection; 0 while the call is not in flight. */
   id = 0;
   /** An earlier attempt got no answer, or the answer was "unknown". */
   mayHaveHappened: boolean;
@@ -52,7 +52,7 @@ export class PendingCall implements OutgoingCall {
   credit = 0;
   /** Messages that the caller has not finished with. */
   unread = 0;
-  // `OutgoingCalls` uses the next six fields; see `OutgoingCall`.
+  // `OutgoingCall` documents the next six fields, which serve the flow control and the resumption of an answer.
   begun = false;
   isServed = false;
   heldCredit = 0;
@@ -126,6 +126,7 @@ const MESSAGES_MAX = 8;
 /** Builds the request for the next attempt, and resets the credit of the call. `OutgoingCalls` fills in the id. */
 export function buildRequest(call: PendingCall, lowestAwaited: number, now: number): Request {
   const isWrite = call.kind === RequestKind.write;
+  // A write has only a result and no messages before it, so it needs no credit.
   call.credit = isWrite ? 0 : Math.max(1, MESSAGES_MAX - call.unread);
   return {
     id: 0,
@@ -154,7 +155,7 @@ function serverTimeoutMs(remainingMs: number): number {
     1,
     Math.ceil(remainingMs - Math.min(TIMEOUT_MARGIN_MS_MAX, remainingMs / 10)),
   );
-  // No server waits longer, and the field has only 32 bits.
+  // A snapshot has the longest timeout of all calls. The limit also keeps the value within its 32 bits.
   return Math.min(timeoutMs, SNAPSHOT_MS_MAX);
 }
 
@@ -173,9 +174,7 @@ export function mayBeApplied(call: PendingCall): boolean {
   return call.kind === RequestKind.write && (call.id !== 0 || call.mayHaveHappened);
 }
 
-/**
- * Keeps a message. Number 0 starts the answer, or starts it again. Returns false if a message before this one is missing.
- */
+/** Records a message and uses one credit. Number 0 (re)starts the answer. Returns false if a message was skipped. */
 export function recordMessage(call: PendingCall, { number, payload }: Reply): boolean {
   if (!call.isWatch) {
     if (number === 0 || call.messages === null) call.messages = [];
@@ -187,9 +186,7 @@ export function recordMessage(call: PendingCall, { number, payload }: Reply): bo
   return true;
 }
 
-/**
- * Adds credit and returns the amount. It waits until half of the limit is free, so that few requests are sent for it.
- */
+/** Adds credit and returns the amount. To save requests, it adds 0 until half of `MESSAGES_MAX` is free. */
 export function replenishCredit(call: PendingCall): number {
   const free = MESSAGES_MAX - call.unread - call.credit;
   if (free < MESSAGES_MAX / 2) return 0;

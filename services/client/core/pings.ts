@@ -15,8 +15,8 @@ const DELAY_FACTOR = 3;
 const DELAY_HALF_LIFE_MS = 10_000;
 /** A ping waits behind the requests before it. This is the speed of a link of 100 Mbit/s. */
 const BYTES_PER_MS = 12_500;
-/** When a peer still answers after this many timeouts, the network is not just slow, and the backoff ends. */
-const TIMEOUTS_UNTIL_TRUSTED = 4;
+/** The backoff ends when a connection has worked for this many times the length of the timeout. */
+const BACKOFF_RESET_TIMEOUTS = 4;
 
 export class Pings {
   #connectedAt = 0;
@@ -48,9 +48,9 @@ export class Pings {
       this.#delayMs = stopwatch.elapsedMs;
       this.#delayAt = now;
     }
-    const trustedAt =
-      this.#connectedAt + TIMEOUTS_UNTIL_TRUSTED * TIMEOUT_MS_MIN * this.#backoffFactor;
-    if (now >= trustedAt) this.#backoffFactor = 1;
+    const backoffResetAt =
+      this.#connectedAt + BACKOFF_RESET_TIMEOUTS * TIMEOUT_MS_MIN * this.#backoffFactor;
+    if (now >= backoffResetAt) this.#backoffFactor = 1;
     this.restart(now);
   }
 
@@ -58,10 +58,7 @@ export class Pings {
     return this.#ping !== null;
   }
 
-  /**
-   * Returns when to send a ping, or when to call `isOverdue` if one is awaited. `hasCalls` is false if only watches are
-   * open.
-   */
+  /** Returns when the next ping or `checkTimeout` is due. `hasCalls` is false if only watches are open. */
   dueAt(hasCalls: boolean): number {
     const quietMs = hasCalls ? CALLS_QUIET_MS : WATCHES_QUIET_MS;
     return this.#ping?.stopwatch.nextStepAt ?? this.#quietSince + quietMs;
@@ -74,8 +71,8 @@ export class Pings {
     this.#ping = { stopwatch: new Stopwatch(now), timeoutMs };
   }
 
-  /** Whether the peer should be given up. The next one then gets more time. */
-  isOverdue(now: number): boolean {
+  /** Advances the stopwatch. If the ping has timed out, doubles the timeout for the next peer and returns true. */
+  checkTimeout(now: number): boolean {
     if (this.#ping === null) return false;
     const { stopwatch, timeoutMs } = this.#ping;
     stopwatch.step(now);
@@ -84,6 +81,7 @@ export class Pings {
     return true;
   }
 
+  /** The longest delay decays over time, so that one slow answer does not lengthen the timeout forever. */
   #recentDelayMs(now: number): number {
     return this.#delayMs / 2 ** Math.floor((now - this.#delayAt) / DELAY_HALF_LIFE_MS);
   }

@@ -25,10 +25,7 @@ export function shouldRetry(reply: Reply, answeredByNode: boolean): boolean {
   }
 }
 
-/**
- * Whether to retry a watch. A watch that has begun is retried after any "not done"; a new one fails if the server is
- * overloaded.
- */
+/** A watch is retried after any "not done". Only a watch without any message yet fails at an overloaded server. */
 export function shouldRetryWatch(
   { isWatch, begun }: PendingCall,
   { outcome, code }: Reply,
@@ -53,19 +50,18 @@ export function outcomeWithoutReply(call: PendingCall): FailureOutcome {
   return mayBeApplied(call) ? 'unknown' : 'not-done';
 }
 
-/**
- * Returns the error message for a call that is given up. `connection` is a sentence about the state of the connection.
- */
-export function describeGivingUp(call: PendingCall, reason: string, connection: string): string {
+/** The error message for a call that is given up. `connectionStatus` is a whole sentence. */
+export function describeGivingUp(
+  call: PendingCall,
+  reason: string,
+  connectionStatus: string,
+): string {
   return outcomeWithoutReply(call) === 'unknown'
-    ? `${reason}; it was sent and may have happened: repeat it under its request id. ${connection}`
-    : `${reason}; nothing happened: try again. ${connection}`;
+    ? `${reason}; it was sent and may have happened: repeat it under its request id. ${connectionStatus}`
+    : `${reason}; nothing happened: try again. ${connectionStatus}`;
 }
 
-/**
- * Returns the error message for writes that waited for a session in vain. They were never sent, even if the outcome of
- * the opening is unknown.
- */
+/** The error message for writes whose session could not be opened. They were never sent, so nothing happened. */
 export function describeOpenFailure({ outcome, message }: Reply): string {
   return outcome === Outcome.unknown
     ? 'no session could be opened in time; nothing happened: try again'

@@ -1,7 +1,7 @@
 /**
  * Holds the calls of `ClientSession` that are not in flight, and decides the order in which they are sent. Retries go
- * first. New writes follow as soon as there is a session to number them in, and then reads. The queue also sends the
- * requests that open, keep alive and close the session.
+ * first. New writes follow as soon as a session is open and gives them sequence numbers. Reads come last. The queue
+ * also sends the requests that open, keep alive and close the session.
  */
 import { RequestKind } from '../../../core/session/frames.js';
 import type { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
@@ -9,9 +9,10 @@ import { buildRequest, createSessionRequest, type PendingCall } from './pending-
 import type { SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';
 
-/** Cancelled calls stay in the queue until they hold this much. Each counts with its payload and `CALL_BYTES`. */
+/** Cancelled calls stay in the queue until their payloads and their overhead exceed this size. */
 const CANCELLED_BYTES_MAX = 4 * 1024 * 1024;
-const CALL_BYTES = 1024;
+const CALL_OVERHEAD_BYTES = 1024;
+const NO_SESSION = 0;
 
 export class SendQueue {
   readonly #timeoutMs: number;
@@ -64,7 +65,7 @@ export class SendQueue {
 
   /** Queues a write again, which then gets a new number. */
   renumber(call: PendingCall): void {
-    call.session = 0;
+    call.session = NO_SESSION;
     call.sequence = 0;
     this.#writes.push(call);
     this.#writes.sort(byArrival);
@@ -114,6 +115,7 @@ export class SendQueue {
     session: number,
     now: number,
   ): PendingCall {
+    // A client's session belongs to its user. A proxy shares its session among all users, so it names none.
     const caller = this.#isProxy ? undefined : this.#session.caller;
     const call = createSessionRequest(
       purpose,
@@ -122,16 +124,13 @@ export class SendQueue {
       this.nextOrder(),
     );
     if (this.#isProxy) call.inProxySession = true;
-    this.#start(call, 0, now);
+    this.#start(call, /* lowestAwaited */ 0, now);
     return call;
   }
 
-  /**
-   * Counts a queued call that was cancelled. Such calls are removed in batches, because each removal scans the whole
-   * queue.
-   */
+  /** Counts a cancelled call. Such calls are removed in batches, because each removal scans the whole queue. */
   onCancelled(call: PendingCall): void {
-    this.#cancelledBytes += CALL_BYTES + call.bytes;
+    this.#cancelledBytes += CALL_OVERHEAD_BYTES + call.bytes;
     if (this.#cancelledBytes > CANCELLED_BYTES_MAX) this.dropSettled();
   }
 
@@ -148,9 +147,10 @@ export class SendQueue {
     const session = this.#session;
     session.caller = call.caller;
     if (this.#isProxy) call.inProxySession = true;
-    if (session.id !== 0) return this.#outgoing.hasRoom(call.bytes) && session.assignSequence(call);
+    if (session.id !== NO_SESSION)
+      return this.#outgoing.hasRoom(call.bytes) && session.assignSequence(call);
     if (session.needsOpening(now) && this.#outgoing.hasRoom(0)) {
-      session.onOpenSent(this.sendSessionRequest('open', 0, now));
+      session.onOpenSent(this.sendSessionRequest('open', NO_SESSION, now));
     }
     return false;
   }

@@ -1,7 +1,7 @@
 /**
- * The contract of `ClientSession`: its configuration, the events that drive it, the ports through which it acts, and
- * the results of calls. `library/calls.ts` implements the ports with a real connection, and the simulator with its own
- * network.
+ * The contract of `ClientSession`: its configuration, the events that drive it, its ports (the callbacks that do its
+ * I/O), and the results of calls. `library/calls.ts` implements the ports with a real connection, and the simulator
+ * with its own network.
  */
 import type { Caller, Reply, Request, Welcome } from '../../../core/session/frames.js';
 
@@ -10,10 +10,7 @@ export interface SessionConfig {
   readonly endpoints: number;
   /** The timeout of calls that have none of their own. */
   readonly timeoutMs: number;
-  /**
-   * How far the newest write may be ahead of the oldest unanswered one, in sequence numbers. The server has the same
-   * limit.
-   */
+  /** The most sequence numbers between the oldest unanswered write and the newest one, as on the server. */
   readonly windowMax: number;
   /** How many calls may be pending at once. */
   readonly callsMax: number;
@@ -49,7 +46,6 @@ export interface RequestId {
 /** This id marks a write that is sent once, without a session. */
 export const ONCE: RequestId = Object.freeze({ session: 0, sequence: 0 });
 
-/** What a call sends. */
 export interface EncodedRequest {
   /** A `RequestKind`. */
   readonly kind: number;
@@ -63,7 +59,7 @@ export interface NewCall extends EncodedRequest {
   /** A unique id from the caller. `settle` uses it. */
   readonly callId: number;
   readonly caller?: Caller | undefined;
-  /** The call continues after the message that had this position. */
+  /** A resume token from a message of an earlier call. The answer continues after that message. */
   readonly position?: Uint8Array | undefined;
   /** With 0, the call gets the configured timeout. */
   readonly timeoutMs: number;
@@ -101,9 +97,7 @@ export type SessionEvent =
   /** A long message is arriving slowly. */
   | { readonly type: 'receiving' }
   | { readonly type: 'replies'; readonly replies: readonly Reply[] }
-  /**
-   * Accepts no more calls, waits for the pending ones, ends the session, closes the connection, and calls `closed()`.
-   */
+  /** Refuses new calls, waits for the pending ones, ends the session and the connection, and calls `closed()`. */
   | { readonly type: 'close' }
   /** Settles all pending calls like a timeout, and closes the connection. */
   | { readonly type: 'abort' };
@@ -116,7 +110,8 @@ export interface SessionPorts {
   send(requests: Request[]): void;
   /**
    * A message of a long answer, but not the last one. Number 0 starts the answer, or starts it again: all earlier
-   * messages must be discarded. The event `taken` must follow for each message. Only a few come before it.
+   * messages must be discarded. The event `taken` must follow for each message. Without it, flow control stops the
+   * answer after a few messages.
    */
   message?(callId: number, number: number, payload: Uint8Array, position: Uint8Array): void;
   /** Delivers the result of a call, exactly once. */
@@ -138,7 +133,7 @@ export type Settlement =
       readonly messages: readonly Uint8Array[];
       readonly servedBy: number;
       readonly linearizable: boolean;
-      /** The write was applied, but data that it has read is missing in `payload`. */
+      /** The request succeeded, but `payload` lacks the pairs that it read: they are too large, or it was a retry. */
       readonly readGone: boolean;
       /** The id of a write, or null for a read. */
       readonly requestId: RequestId | null;

@@ -59,8 +59,10 @@ const CLOSE_TIMEOUT_MS = 1_000;
  * event loop.
  */
 const EVENT_GAP_MS_MAX = 250;
-/** The ids of calls begin at 1. */
+/** The id of a ping on the connection. The ids of calls begin at 1. */
 const PING_ID = 0;
+/** The `id` of a call that is not in flight. */
+const NOT_IN_FLIGHT = 0;
 const NO_MESSAGES: readonly Uint8Array[] = Object.freeze([]);
 
 export { SESSION_RULES, type SessionRules } from './session-rules.js';
@@ -74,7 +76,7 @@ export class ClientSession {
   readonly #pings = new Pings();
   /** The calls in flight. A settled call stays there until its answer arrives, because it still uses the limits. */
   readonly #outgoing = new OutgoingCalls<PendingCall>();
-  readonly #writes: WriteSession;
+  readonly #writeSession: WriteSession;
   readonly #queue: SendQueue;
   /** The calls that are not settled, by the caller's id. */
   readonly #calls = new IdMap<PendingCall>();
@@ -95,8 +97,8 @@ export class ClientSession {
     this.#ports = ports;
     this.#rules = rules;
     this.#dialer = new Dialer(config, ports);
-    this.#writes = new WriteSession(config.windowMax, config.sessionTimeoutMs, rules);
-    this.#queue = new SendQueue(config, this.#outgoing, this.#writes);
+    this.#writeSession = new WriteSession(config.windowMax, config.sessionTimeoutMs, rules);
+    this.#queue = new SendQueue(config, this.#outgoing, this.#writeSession);
   }
 
   /** Handles one event. `now` is the time in milliseconds, from any monotonic clock. */
@@ -111,7 +113,7 @@ export class ClientSession {
         this.#checkPeer(now);
         break;
       case 'woke':
-        this.#renew(now);
+        this.#resetAfterIdle(now);
         break;
       case 'connect':
         if (this.#dialer.phase === 'idle') this.#dialer.dial(now);
@@ -124,14 +126,14 @@ export class ClientSession {
         break;
       case 'ask-progress': {
         const watch = this.#calls.get(event.callId);
-        // A credit of 0 requests a progress message. A watch that is not in flight gets one anyway when it starts.
-        if (watch !== undefined && watch.id !== 0) this.#outgoing.grant(watch.id, 0);
+        // Granting 0 messages requests a progress message. A watch that is not in flight gets one when it starts.
+        if (watch !== undefined && watch.id !== NOT_IN_FLIGHT) this.#outgoing.grant(watch.id, 0);
         break;
       }
       case 'cancel': {
         const call = this.#calls.get(event.callId);
         if (call !== undefined) this.#giveUp(call, 'cancelled', 'the call was cancelled');
-        if (call?.id === 0) this.#queue.onCancelled(call);
+        if (call?.id === NOT_IN_FLIGHT) this.#queue.onCancelled(call);
         break;
       }
       case 'connected':
@@ -189,9 +191,9 @@ export class ClientSession {
     } else if (
       this.#config.isProxy === true &&
       call.session !== 0 &&
-      call.session === this.#writes.id
+      call.session === this.#writeSession.id
     ) {
-      // Only this class numbers the writes of a proxy's session. The numbers of others would disturb it.
+      // A user must not supply a request id in the proxy's own session: it could collide with one assigned here.
       this.#settle(call, NOT_YOUR_SESSION);
     } else if (this.#calls.size >= this.#config.callsMax) {
       const text = `${this.#calls.size} calls are pending, the limit; await some first`;
@@ -210,9 +212,9 @@ export class ClientSession {
     this.#grantCredit(call);
   }
 
-  /** Allows more messages if the caller has finished with enough of them. */
+  /** Grants credit, the number of further messages that the peer may send, once the caller has consumed enough. */
   #grantCredit(call: PendingCall): void {
-    const credit = call.id === 0 ? 0 : replenishCredit(call);
+    const credit = call.id === NOT_IN_FLIGHT ? 0 : replenishCredit(call);
     if (credit > 0) this.#outgoing.grant(call.id, credit);
   }
 
@@ -220,7 +222,7 @@ export class ClientSession {
     this.#pings.onConnected(now);
     this.#dialer.onConnected(welcome);
     this.#outgoing.connected(welcome);
-    this.#writes.setIdleTimeout(welcome.sessionTimeoutMs);
+    this.#writeSession.setIdleTimeout(welcome.sessionTimeoutMs);
     // All postponed calls are tried immediately.
     this.#queue.requeueDue(Infinity);
   }
@@ -229,9 +231,9 @@ export class ClientSession {
     this.#dialer.onLost(reason, now, pauseMs);
     const retries: PendingCall[] = [];
     for (const call of this.#outgoing.takeAll().sort((a, b) => a.order - b.order)) {
-      call.id = 0;
+      call.id = NOT_IN_FLIGHT;
       call.mayHaveHappened = true;
-      if (call.purpose !== 'call') this.#writes.drop(call);
+      if (call.purpose !== 'call') this.#writeSession.drop(call);
       else if (call.settled) continue;
       else if (isUnsafeToRetry(call)) this.#fail(call, 'unknown', 'connection-lost', reason);
       else if (call.kind !== RequestKind.write) retries.push(call);
@@ -257,28 +259,29 @@ export class ClientSession {
   }
 
   #receiveReplies(replies: readonly Reply[], now: number): void {
-    let hasResult = false;
+    let hasCallReply = false;
     let hasQuorum = false;
     for (const reply of replies) {
       if (reply.id === PING_ID) {
         this.#receivePong(reply, now);
         continue;
       }
-      hasResult = true;
+      hasCallReply = true;
       hasQuorum ||= provesQuorum(this.#outgoing.open.get(reply.id), reply);
       this.#receiveReply(reply, now);
     }
-    if (hasResult) {
+    if (hasCallReply) {
       this.#outgoing.quietSince = now;
       this.#dialer.resetReplyTimeout();
     }
     // A proxy without a majority still sends other replies. They must not postpone the next ping.
-    if (hasQuorum || (hasResult && this.#pings.isAwaited)) this.#pings.onReply(now);
+    if (hasQuorum || (hasCallReply && this.#pings.isAwaited)) this.#pings.onReply(now);
     if (this.#pendingFailover !== null) this.#failOver(now);
   }
 
   #receivePong({ outcome, message }: Reply, now: number): void {
     this.#pings.onReply(now);
+    // A peer answers a ping with "not done" if it has lost contact with the cluster.
     if (outcome === Outcome.notDone && this.#dialer.tryLeaveIsolatedPeer(now))
       this.#pendingFailover = { reason: message, pauseMs: 0 };
   }
@@ -288,7 +291,7 @@ export class ClientSession {
     if (call === undefined) return;
     if (reply.more) {
       if (call.settled) {
-        // It was given up before it had a message, and could not be cancelled then.
+        // The caller has given up. The peer may ignore a cancellation before its first message, so it is sent now.
         if (call.isWatch || !call.isServed) this.#outgoing.cancel(reply.id);
         call.isServed = true;
       } else if (call.purpose === 'call') {
@@ -298,7 +301,7 @@ export class ClientSession {
       return;
     }
     this.#outgoing.end(reply.id, call);
-    call.id = 0;
+    call.id = NOT_IN_FLIGHT;
     switch (call.purpose) {
       case 'call':
         this.#receiveResult(call, reply, now);
@@ -307,7 +310,7 @@ export class ClientSession {
         this.#receiveOpenReply(call, reply, now);
         break;
       case 'keep-alive':
-        this.#writes.onKeepAliveReply(call, reply, now);
+        this.#writeSession.onKeepAliveReply(call, reply, now);
         break;
       case 'close':
         this.#finish();
@@ -329,11 +332,12 @@ export class ClientSession {
 
   #receiveResult(call: PendingCall, reply: Reply, now: number): void {
     const expired = reply.code === 'session-expired';
-    if (expired) this.#writes.forget(call.session);
+    if (expired) this.#writeSession.forget(call.session);
     if (reply.outcome === Outcome.unknown) call.mayHaveHappened = true;
     if (call.settled) {
-      const known = reply.outcome === Outcome.ok || reply.outcome === Outcome.refused;
-      if (known) this.#writes.release(call, false);
+      // This is a late answer to a call that was given up. If it is definite, the server need not keep it.
+      const isOutcomeKnown = reply.outcome === Outcome.ok || reply.outcome === Outcome.refused;
+      if (isOutcomeKnown) this.#writeSession.release(call, /* succeeded */ false);
     } else if (reply.outcome === Outcome.ok) {
       this.#succeed(call, reply);
     } else if (
@@ -367,21 +371,21 @@ export class ClientSession {
       readGone,
       requestId,
     });
-    this.#writes.release(call, true);
+    this.#writeSession.release(call, /* succeeded */ true);
   }
 
   #fail(call: PendingCall, outcome: FailureOutcome, code: string, message: string): void {
     const unknown = outcome === 'unknown';
     this.#settle(call, { outcome, code, message, requestId: unknown ? getRequestId(call) : null });
     // Nobody can repeat a write of a proxy's session, so its number must not hold back the answers of other users.
-    if (unknown && call.inProxySession !== true) this.#writes.abandon(call);
-    else this.#writes.release(call, false);
+    if (unknown && call.inProxySession !== true) this.#writeSession.abandon(call);
+    else this.#writeSession.release(call, /* succeeded */ false);
   }
 
   /** Settles a call without an answer: "unknown" for a write that was sent, else "not done". */
   #giveUp(call: PendingCall, code: string, reason: string): void {
     const outcome = outcomeWithoutReply(call);
-    if (call.begun && call.id !== 0) this.#outgoing.cancel(call.id);
+    if (call.begun && call.id !== NOT_IN_FLIGHT) this.#outgoing.cancel(call.id);
     this.#fail(call, outcome, code, describeGivingUp(call, reason, this.#dialer.status));
   }
 
@@ -400,6 +404,7 @@ export class ClientSession {
   }
 
   #classifyFailure(call: PendingCall, reply: Reply): FailureOutcome {
+    // A refusal for a missing login does not tell whether an earlier attempt was applied.
     const isAmbiguous = call.mayHaveHappened && hidesEarlierAttempt(call, reply);
     if (reply.outcome === Outcome.refused) return isAmbiguous ? 'unknown' : 'refused';
     if (reply.outcome === Outcome.unknown) return 'unknown';
@@ -434,16 +439,13 @@ export class ClientSession {
       : Infinity;
   }
 
-  /**
-   * Leaves a peer that answers no dial or no ping. This runs only at a tick, because then the sockets have just been
-   * read.
-   */
+  /** Fails over if a dial or ping has timed out. It runs only at a tick, when the sockets have just been read. */
   #checkPeer(now: number): void {
-    const isSilent =
+    const hasTimedOut =
       this.#dialer.phase === 'dialing'
-        ? this.#dialer.isTooSlow(now)
-        : this.#pingAt() < Infinity && this.#pings.isOverdue(now);
-    if (isSilent) this.#disconnect(NO_ANSWER, now);
+        ? this.#dialer.checkDialTimeout(now)
+        : this.#pingAt() < Infinity && this.#pings.checkTimeout(now);
+    if (hasTimedOut) this.#disconnect(NO_ANSWER, now);
   }
 
   #ping(now: number): void {
@@ -456,10 +458,7 @@ export class ClientSession {
     this.#onLost(reason, now, pauseMs);
   }
 
-  /**
-   * Returns when to fail over from a peer that answers only pings. It is Infinity if nothing is in flight, or if there
-   * is no other peer.
-   */
+  /** Returns when to leave a peer that answers only pings; Infinity if no call waits or there is no other peer. */
   #replyDeadline(): number {
     const { unanswered, quietSince } = this.#outgoing;
     const { phase, replyTimeoutMs } = this.#dialer;
@@ -482,13 +481,14 @@ export class ClientSession {
 
   #receiveOpenReply(opening: PendingCall, reply: Reply, now: number): void {
     if (reply.outcome === Outcome.ok) {
-      this.#writes.onOpened(reply.session, opening);
+      this.#writeSession.onOpened(reply.session, opening);
     } else if (shouldRetry(reply, this.#dialer.peerIsNode)) {
-      this.#writes.onOpenFailed(now + this.#config.retryMsMin);
+      this.#writeSession.onOpenFailed(now + this.#config.retryMsMin);
       this.#considerFailover(reply);
     } else {
-      this.#writes.onOpenFailed();
+      this.#writeSession.onOpenFailed();
       for (const call of this.#queue.writes) {
+        // A write that arrived after this request was sent waits for the next attempt to open a session.
         if (call.settled || call.order > opening.order) continue;
         if (needsLogin(reply)) this.#fail(call, 'refused', reply.code, reply.message);
         else this.#fail(call, 'not-done', reply.code, describeOpenFailure(reply));
@@ -501,15 +501,15 @@ export class ClientSession {
    * are replaced before anything else is sent. If requests are in flight, the connection stays, and they wait for their
    * answers.
    */
-  #renew(now: number): void {
-    this.#writes.forget(this.#writes.id);
+  #resetAfterIdle(now: number): void {
+    this.#writeSession.forget(this.#writeSession.id);
     if (this.#dialer.phase !== 'up' || this.#outgoing.unanswered > 0) return;
     this.#disconnect('the connection was idle for too long', now);
   }
 
   #sendWaiting(now: number): void {
     const dialer = this.#dialer;
-    if (this.#writes.mayHaveExpired(now)) this.#renew(now);
+    if (this.#writeSession.mayHaveExpired(now)) this.#resetAfterIdle(now);
     const needsConnection = this.#state === 'open' || this.#calls.size > 0;
     if (dialer.phase === 'pausing' && needsConnection && now >= dialer.dueAt) dialer.dial(now);
     if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
@@ -532,12 +532,9 @@ export class ClientSession {
     this.#earliestDeadline = Math.max(earliest, now + SWEEP_MS);
   }
 
-  /**
-   * Closes the session, unless it has writes with an unknown outcome. It is then left to expire, because these writes
-   * may still be repeated.
-   */
+  /** Closes the session, unless a write has an unknown outcome: the caller needs the session to retry that write. */
   #closeSession(now: number): void {
-    const { id, hasAbandoned } = this.#writes;
+    const { id, hasAbandoned } = this.#writeSession;
     if (this.#dialer.phase !== 'up' || id === 0 || hasAbandoned) {
       this.#finish();
       return;

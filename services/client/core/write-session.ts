@@ -1,7 +1,7 @@
 /**
  * Tracks for `ClientSession` its session in the replicated state (Raft dissertation, section 6.3) and the sequence
  * numbers of its writes, by which the nodes deduplicate retries. The session is opened for the first write, kept alive,
- * and forgotten when it has expired.
+ * and forgotten when it has expired. The window is the range of sequence numbers whose answers the server must keep.
  */
 import { Outcome, RequestKind, type Caller, type Reply } from '../../../core/session/frames.js';
 import type { PendingCall } from './pending-call.js';
@@ -18,6 +18,7 @@ export class WriteSession {
   #nextSequence = 1;
   /** No answer below this sequence number is needed any more. It never exceeds `#nextSequence`. */
   #lowestAwaited = 1;
+  /** The sequence numbers of the writes that have no answer yet. */
   #awaited = new Set<number>();
   /**
    * Writes that were given up with an unknown outcome. The server keeps their answers, so that the caller can repeat
@@ -100,9 +101,7 @@ export class WriteSession {
     return this.id !== 0 && !this.#rules.outlivesSilence(now - this.#aliveAt, this.#timeoutMs);
   }
 
-  /**
-   * The connection of this request is lost. It does not matter whether it arrived: a session that nobody uses expires.
-   */
+  /** Forgets an open or keep-alive request whose connection was lost. A session that it has opened just expires. */
   drop(call: PendingCall): void {
     if (this.#openRequest === call) this.#openRequest = null;
     if (this.#keepAlive === call) this.#keepAlive = null;
@@ -111,8 +110,8 @@ export class WriteSession {
   onKeepAliveReply(call: PendingCall, reply: Reply, now: number): void {
     this.#keepAlive = null;
     if (reply.code === 'session-expired') this.forget(call.session);
-    else if (reply.outcome === Outcome.ok) this.#proveAlive(call);
-    // Backdating the activity makes the retry due after a twelfth of the timeout.
+    else if (reply.outcome === Outcome.ok) this.#recordAlive(call);
+    // The next keep-alive is due 1/3 of the timeout after the last activity, so this retries after 1/3 - 1/4 = 1/12.
     else this.#lastActivity = now - this.#timeoutMs / 4;
   }
 
@@ -137,10 +136,7 @@ export class WriteSession {
     return true;
   }
 
-  /**
-   * The lowest number whose answer this write's session may still need. The numbers of another session are not known
-   * here, so the caller says it.
-   */
+  /** The lower end of the window to send with a write; 0 for a read. A write of another session brings its own. */
   lowestAwaited(call: PendingCall): number {
     if (call.kind !== RequestKind.write) return 0;
     const lowest = call.session === this.id ? this.#lowestAwaited : call.lowestAwaited;
@@ -150,7 +146,7 @@ export class WriteSession {
   /** Frees the number of a write that was answered or never sent. A success also proves that the session was alive. */
   release(call: PendingCall, succeeded: boolean): void {
     if (call.sequence === 0 || call.session !== this.id) return;
-    if (succeeded) this.#proveAlive(call);
+    if (succeeded) this.#recordAlive(call);
     this.#awaited.delete(call.sequence);
     this.#abandoned.delete(call.sequence);
     this.#advanceWindow();
@@ -164,7 +160,7 @@ export class WriteSession {
   }
 
   /** A request of the session succeeded, so the session was alive when the request was sent. */
-  #proveAlive({ session, sentAt }: PendingCall): void {
+  #recordAlive({ session, sentAt }: PendingCall): void {
     if (session === this.id && sentAt > this.#aliveAt) this.#aliveAt = sentAt;
   }
 

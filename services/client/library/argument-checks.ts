@@ -12,9 +12,7 @@ import { nearest } from '../../../runtime/text/nearest.js';
  */
 export interface Check<Value, Names = keyof NonNullable<Value>> {
   (value: unknown): string | null;
-  /**
-   * This is never set. It makes the compiler accept the check only for exactly this type, with exactly these fields.
-   */
+  /** A phantom field, never set. With it, the compiler accepts the check only for exactly this type and its fields. */
   readonly type?: (value: Value, names: Names) => [Value, Names];
 }
 
@@ -59,9 +57,7 @@ export function listOf<Item>(check: Check<Item>): Check<readonly Item[]> {
   };
 }
 
-/**
- * Accepts an object with these fields and no others. `checkCombination` runs after each field has passed its own check.
- */
+/** Accepts an object with these fields and no others. `checkCombination` runs after the checks of the fields. */
 export function object<Type>(
   fields: Checks<Type>,
   checkCombination?: (value: Type) => string | null,
@@ -150,7 +146,7 @@ function suggestName(given: string, names: readonly string[]): string {
       (name) => word.startsWith(normalize(name)) || (word && normalize(name).startsWith(word)),
     );
   if (found === undefined) return '';
-  // A caller who only renames `ttlMs` would get a thousand times the time.
+  // The hint names the unit, because a caller who wrote `ttlMs` must also convert the value.
   return `; did you mean ${found}${found === 'ttl' ? ', in seconds' : ''}?`;
 }
 
@@ -173,6 +169,7 @@ export const asyncMethod = signature(true);
 /** The signature of any other method. */
 export const syncMethod = signature(false);
 
+/** Maps each method of `Owner` to the signature that matches its parameters and its result. */
 type Signatures<Owner> = {
   readonly [
     Name in keyof Owner & string as Owner[Name] extends (...args: never) => unknown ? Name : never
@@ -198,6 +195,7 @@ export function checkArguments<Owner>(owner: Owner, signatures: NoInfer<Signatur
       if (expected.isAsync) return Promise.reject(error);
       throw error;
     };
+    // The wrapper reports the same number of parameters as the original method.
     methods[name] = Object.defineProperty(checked, 'length', { value: method.length });
   }
   return owner;

@@ -36,16 +36,13 @@ export function callMethod<Name extends NodeMethodName>(
   return callAndRead(calls, name, request, options, (done) => decodeResult(name, done), settings);
 }
 
-/**
- * Like `callMethod`, but `read` builds the result. `put` and `get` use it, because an `async` function would add a
- * fifth to their allocations.
- */
+/** Like `callMethod`, but `convert` builds the result. This saves `put` and `get` the allocations of an `await`. */
 export function callAndRead<Name extends NodeMethodName, Result>(
   calls: Calls,
   name: Name,
   request: NoInfer<NewRequest<Name>>,
   options: TxnOptions,
-  read: (done: Done) => Result,
+  convert: (done: Done) => Result,
   settings?: Partial<CallSettings>,
 ): Promise<Result> {
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
@@ -53,7 +50,7 @@ export function callAndRead<Name extends NodeMethodName, Result>(
   return calls.call(
     encoded,
     settings === undefined ? defaults : { ...defaults, ...settings },
-    read,
+    convert,
   );
 }
 
@@ -72,15 +69,17 @@ export async function callWithPairs<Name extends PairsMethod>(
   const send = (kind: RequestKind): Promise<Done> =>
     calls.call({ ...encoded, kind }, toCallSettings(kind, options), (done) => done);
   let done = await send(encoded.kind).catch((error: unknown) => {
-    // A node spreads very large compares over several steps only for a write, so the read is retried as one.
+    // A node refuses a read-only transaction with very large compares, but can run it in steps as a write.
     if (!isWrite && hasCode(error, 'response-too-large')) return send(RequestKind.write);
     throw error;
   });
+  // `readGone` means that the node has left the pairs out.
   if (done.readGone) {
     const completion = completeResponse(name, encoded.payload, done, createReader(calls, options));
     // A write is done already, so a failed read must not make it fail.
     const payload = await (isWrite ? completion.catch(() => null) : completion);
     if (payload !== null) done = { ...done, payload, readGone: false };
+    // The pairs can no longer be read at that revision. A read has no effect, so it starts again.
     else if (!isWrite) return callWithPairs(calls, name, request, options);
   }
   return decodeResult(name, done);

@@ -42,7 +42,7 @@ export interface CancelSignal {
 
 /** The promise of a pending call, and what is needed to settle it. */
 interface Waiter {
-  readonly read: (done: Done) => unknown;
+  readonly convert: (done: Done) => unknown;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
   readonly signal: CancelSignal | undefined;
@@ -60,8 +60,8 @@ class Reader extends Inbox<Parameters<MessageReader>> {
 }
 
 /**
- * Receives one message of a long answer. If `isFirst` is true, all earlier messages must be discarded. With `position`,
- * another call can resume after this message. A returned promise applies backpressure: the next message waits for it.
+ * Receives one message of a long answer. If `isFirst` is true, all earlier messages must be discarded. `position` is a
+ * token to resume after this message. A returned promise applies backpressure: the next message waits for it.
  */
 export type MessageReader = (
   payload: Uint8Array,
@@ -80,7 +80,7 @@ export interface CallSettings {
   readonly onMessage?: MessageReader;
   /** The identity for which the call is made. The default is the user of this client. */
   readonly caller?: Caller;
-  /** The call continues after the message that had this position. */
+  /** A resume token from a message of an earlier call. The answer continues after that message. */
   readonly position?: Uint8Array | undefined;
 }
 
@@ -179,29 +179,26 @@ export class Calls {
     return this.#peer;
   }
 
-  /**
-   * Sends a request, and resolves with what `read` makes of the reply. Rejects with a RelevoError, or with the error
-   * that `read` throws.
-   */
+  /** Sends a request and resolves with `convert(reply)`. Rejects with a RelevoError, or with what `convert` throws. */
   call<Result>(
     request: EncodedRequest,
     settings: CallSettings,
-    read: (done: Done) => Result,
+    convert: (done: Done) => Result,
   ): Promise<Result> {
     const { login } = this;
     if (login === null || settings.caller !== undefined) {
-      return this.#call(request, settings, read);
+      return this.#call(request, settings, convert);
     }
     return login.withToken((token, retryId) => {
       const overrides = { caller: { token }, requestId: retryId ?? settings.requestId };
-      return this.#call(request, Object.assign({}, settings, overrides), read);
+      return this.#call(request, Object.assign({}, settings, overrides), convert);
     }, LOGINS_PER_CALL_MAX);
   }
 
   #call<Result>(
     request: EncodedRequest,
     settings: CallSettings,
-    read: (done: Done) => Result,
+    convert: (done: Done) => Result,
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller, position } = settings;
     checkTimeout(timeoutMs);
@@ -225,7 +222,7 @@ export class Calls {
     // This comes last, so that a call is not sent if its settings throw.
     if (this.#newCalls.push(call) === 1) process.nextTick(this.#startCalls);
     return new Promise<Result>((resolve, reject) => {
-      this.#waiters.set(callId, { read, resolve, reject, signal, onAbort, reader });
+      this.#waiters.set(callId, { convert, resolve, reject, signal, onAbort, reader });
     });
   }
 
@@ -262,6 +259,7 @@ export class Calls {
       return onMessage(message, isFirst, after);
     };
     const open = (identity: Caller): Promise<Done> => {
+      // `#call` below assigns this id. `askProgress` needs it.
       callId = this.#lastCallId + 1;
       const settings = {
         ...DEFAULT_CALL,
@@ -281,14 +279,12 @@ export class Calls {
       ended:
         login === null
           ? open(caller ?? ANONYMOUS)
-          : login.withToken((token) => open({ token }), Infinity),
+          : login.withToken((token) => open({ token }), /* loginsMax */ Infinity),
       askProgress: () => this.#handle({ type: 'ask-progress', callId }),
     };
   }
 
-  /**
-   * Waits for the pending calls, ends the session, and closes the connection. Gives up what is left after `timeoutMs`.
-   */
+  /** Waits for the pending calls, and ends the session and the connection. Aborts after `timeoutMs`. */
   close(timeoutMs: number): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {
@@ -354,7 +350,7 @@ export class Calls {
 
   /** Gives the caller its messages, one after the other. An error that it throws ends the call. */
   async #deliverMessages(callId: number, waiter: Waiter, reader: Reader): Promise<void> {
-    // The session is still handling the event that brought the message.
+    // This waits until the session has finished the event that brought the message.
     await Promise.resolve();
     try {
       for (let message = reader.next(); message !== undefined; message = reader.next()) {
@@ -380,7 +376,7 @@ export class Calls {
       return;
     }
     try {
-      waiter.resolve(waiter.read(settlement) as never);
+      waiter.resolve(waiter.convert(settlement) as never);
     } catch (error) {
       waiter.reject(error);
     }
@@ -410,7 +406,7 @@ export class Calls {
     clearTimeout(this.#timer);
     this.#timerAt = deadline;
     const waitMs = Math.min(TIMER_MS_MAX, Math.max(0, Math.ceil(deadline - performance.now())));
-    // The tick waits until the sockets were read. In a busy program, timers that set each other keep Node from reading them.
+    // `setImmediate` lets Node read the sockets first. Otherwise a reply that has arrived could count as a timeout.
     this.#timer = setTimeout(() => setImmediate(this.#tick), waitMs);
   }
 
@@ -421,6 +417,7 @@ export class Calls {
   };
 
   #dial(endpoint: string): void {
+    // The handlers ignore late events of a link that was closed or replaced.
     const link: Link = this.#transport.dial(endpoint, {
       connected: (welcome) => {
         if (this.#link === link) this.#handleConnected(endpoint, welcome);

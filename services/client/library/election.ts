@@ -57,10 +57,7 @@ export class Election {
     return Object.assign(ownership, checkArguments({ proclaim }, LEADERSHIP_SIGNATURES));
   }
 
-  /**
-   * Reads the key and the value of the leader, or null if there is no candidate. Its `createRevision` is the fencing
-   * revision.
-   */
+  /** Reads the leader's pair, or null if there is none. Its `createRevision` is the leader's fencing token. */
   async leader(options: CallOptions = {}): Promise<Pair | null> {
     const { pairs } = await this.#keys.range(selectCandidates(this.name), {
       ...options,
@@ -77,15 +74,16 @@ export class Election {
     const { signal = new AbortController().signal } = options;
     const candidates = selectCandidates(this.name);
     try {
-      for (let lastVersion = ''; ;) {
+      for (let lastFingerprint = ''; ;) {
         const { pairs, revision } = await this.#keys.range(candidates, { ...OLDEST, signal });
         const [leader = null] = pairs;
-        const version = leader === null ? 'nobody' : `${leader.lease} ${leader.modRevision}`;
+        const fingerprint = leader === null ? 'nobody' : `${leader.lease} ${leader.modRevision}`;
         const selector = leader === null ? candidates : { key: leader.key };
-        // The caller may keep a result for long, even across a restore of the cluster. So a watch follows only a fresh read.
-        if (version !== lastVersion) yield leader;
+        // After a yield the loop reads again before it watches: the caller may have paused for so long that `revision`
+        // is no longer valid, for example across a restore of the cluster.
+        if (fingerprint !== lastFingerprint) yield leader;
         else await waitForChange(this.#keys, selector, revision, signal);
-        lastVersion = version;
+        lastFingerprint = fingerprint;
       }
     } catch (error) {
       if (!signal.aborted) throw error;

@@ -45,6 +45,7 @@ export async function readHistory(
       const code = timeout.aborted ? 'timeout' : 'cancelled';
       throw new RelevoError(code, 'not-done', 'the history was not read to its end');
     } catch (error) {
+      // `oldestRevision` is set only if a compaction has ended the watch.
       if (watch.oldestRevision === null) throw error;
       from = watch.oldestRevision;
     } finally {
@@ -78,7 +79,7 @@ async function readUntil(
   };
   for await (const { revision, changes, isPartial } of watch) {
     for (const change of changes) {
-      // A compaction keeps the pair that existed at its revision.
+      // The put that wrote the oldest remaining value is compacted, so it is rebuilt from the previous pair.
       const { previous } = change;
       if (isCompacted && count === 0 && previous !== null) {
         keep({ kind: 'put', pair: previous, previous: null });
@@ -86,6 +87,7 @@ async function readUntil(
       keep(change);
     }
     if (revision < current.revision || isPartial) continue;
+    // The key has not changed since the compaction, so its current value is its whole history.
     if (isCompacted && count === 0 && current.pair !== null) {
       keep({ kind: 'put', pair: current.pair, previous: null });
     }

@@ -15,21 +15,22 @@ import type { Done } from './results.js';
 export type Read = (request: EncodedRequest) => Promise<Uint8Array>;
 
 /**
- * Completes an outline, which is a response without its pairs. Resolves with the encoded response, or with null if the
- * pairs were compacted more than some seconds ago or the caller may no longer see them. Rejects with the error of a
- * read.
+ * Reads the pairs that are missing in `partial`, and resolves with the complete encoded response. Resolves with null if
+ * the node no longer holds the pairs, or the caller may no longer see them. Rejects with the error of a read.
  */
 export async function completeResponse(
   name: PairsMethod,
   request: Uint8Array,
-  outline: Pick<Done, 'payload' | 'linearizable'>,
+  partial: Pick<Done, 'payload' | 'linearizable'>,
   read: Read,
 ): Promise<Uint8Array | null> {
-  const kind = outline.linearizable ? RequestKind.read : RequestKind.staleRead;
-  const reads = withPairs(name, request, outline.payload, !outline.linearizable);
+  const kind = partial.linearizable ? RequestKind.read : RequestKind.staleRead;
+  // This generator yields each range request that it needs, and takes the response through `next`.
+  const reads = withPairs(name, request, partial.payload, !partial.linearizable);
   try {
     let next = reads.next();
     while (next.done !== true) {
+      // Unlike Range, HeldRange can still read a revision for some seconds after its compaction.
       const method = METHODS.HeldRange.number;
       next = reads.next(await read({ kind, method, payload: next.value }));
     }

@@ -60,9 +60,7 @@ export class LeaseCalls {
     return (await callMethod(this.#calls, 'LeaseRevoke', request, options)).written;
   }
 
-  /**
-   * Renews the lease, and returns its time to live in seconds. Rejects with the code `lease-not-found` if it has ended.
-   */
+  /** Renews the lease and returns its time to live in seconds. Rejects with `lease-not-found` if it has ended. */
   async keepAliveOnce(lease: LeaseId, options: CallOptions = {}): Promise<number> {
     const request = { ID: normalizeLeaseId(lease) };
     const { response } = await callMethod(this.#calls, 'LeaseKeepAlive', request, options);
@@ -98,13 +96,14 @@ export class LeaseCalls {
         const ttlMs = (await this.keepAliveOnce(lease, { timeoutMs, signal })) * 1_000;
         // The server renewed the lease after `sentAt`, so this is a safe lower bound.
         aliveUntil = sentAt + ttlMs;
-        // After a slow answer, a whole pause could outlast the lease, and its loss would be reported late.
+        // The pause also counts from `sentAt`. Otherwise, after a slow answer, the lease could expire during it.
         pauseMs = Math.max(0, sentAt + ttlMs / KEEP_ALIVES_PER_TTL - performance.now());
       } catch (error) {
         if (isStopped()) break;
         if (!(error instanceof RelevoError)) throw error;
-        const hasExpired = performance.now() + RETRY_MS >= aliveUntil;
-        if (hasExpired || error.outcome === 'refused' || error.code === 'closed') return error;
+        const expiresBeforeRetry = performance.now() + RETRY_MS >= aliveUntil;
+        if (expiresBeforeRetry || error.outcome === 'refused' || error.code === 'closed')
+          return error;
       }
       // Even a timer of 0 ms costs a turn of the event loop, which a busy program makes long.
       if (pauseMs > 0) await pause(pauseMs, signal);
@@ -121,6 +120,7 @@ export class LeaseCalls {
     // The keys come first, so that a lease that ends meanwhile is not shown with some of them.
     const found = options.keys ? await keysOfLease(ID, createReader(this.#calls, options)) : [];
     const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', { ID }, options);
+    // etcd's API reports a lease that has ended with a TTL of -1.
     if (response.TTL < 0) return null;
     const keys = found.map((key) => new Uint8Array(key));
     return { lease: response.ID, ttl: response.TTL, grantedTtl: response.grantedTTL, keys };
@@ -139,10 +139,7 @@ export class LeaseCalls {
   }
 }
 
-/**
- * Sleeps until the signal is aborted at the latest. A very long time is cut to what a timer can wait, because an early
- * keep-alive does no harm.
- */
+/** Sleeps for `ms`, or until the signal is aborted. The cap on `ms` is safe: an early keep-alive does no harm. */
 function pause(ms: number, signal: AbortSignal): Promise<void> {
   return sleep(Math.min(ms, TIMER_MS_MAX), undefined, { signal }).catch(() => undefined);
 }

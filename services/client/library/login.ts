@@ -36,10 +36,7 @@ export class Login implements UserLogin {
     this.#calls = calls;
   }
 
-  /**
-   * Gets a new token. Concurrent callers share one request. Rejects with the code `login-failed` if the name or the
-   * password is wrong.
-   */
+  /** Gets a new token. Concurrent callers share one request. Rejects with `login-failed` for wrong credentials. */
   renew(): Promise<void> {
     this.#pendingRenewal ??= logIn(this.#calls, this.#user)
       .then((token) => void (this.token = token))
@@ -65,6 +62,7 @@ export class Login implements UserLogin {
         // Another call may have renewed the token meanwhile.
         if (this.token !== token) continue;
         await this.renew().catch((failure: unknown) => {
+          // A failed login must not hide that the write may have happened.
           throw isUnknown ? error : failure;
         });
       }

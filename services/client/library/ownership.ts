@@ -54,7 +54,7 @@ const WITHDRAW_TIMEOUT_MS = 1_000;
 /** Enters as a candidate, and resolves when all older candidates are gone. */
 export async function acquire(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
   const candidate = await Candidate.enter(candidacy, options);
-  await candidate.waitForTurn(true);
+  await candidate.waitForTurn(/* shouldWait */ true);
   return candidate;
 }
 
@@ -64,7 +64,7 @@ export async function tryAcquire(
   options: LockOptions,
 ): Promise<Candidate | null> {
   const candidate = await Candidate.enter(candidacy, options);
-  return (await candidate.waitForTurn(false)) ? candidate : null;
+  return (await candidate.waitForTurn(/* shouldWait */ false)) ? candidate : null;
 }
 
 /** Selects the keys of all candidates. Throws a `TypeError` for an invalid name. */
@@ -74,10 +74,7 @@ export function selectCandidates(name: string): { readonly prefix: string } {
   throw new TypeError('the name of a lock or an election has to be text, and not empty');
 }
 
-/**
- * Resolves when a selected key has changed after `revision`, when that revision is compacted, or when the signal is
- * aborted.
- */
+/** Resolves when a selected key changes after `revision`, that revision is compacted, or the signal is aborted. */
 export async function waitForChange(
   keys: Pick<Keys, 'watch'>,
   selector: KeySelector,
@@ -104,6 +101,7 @@ class Candidate implements Ownership {
   readonly #limits: WaitLimits;
   readonly #keepAlive: KeptAlive;
   readonly #lost = new AbortController();
+  /** The revision that created this candidate's key; 0 until `enter` has written the key. */
   #revision = 0;
 
   private constructor(candidacy: Candidacy, limits: WaitLimits, lease: LeaseId, leftMs: number) {
@@ -113,7 +111,7 @@ class Candidate implements Ownership {
     this.#limits = limits;
     this.#keepAlive = candidacy.leases.keepAlive(lease, leftMs);
     void this.#keepAlive.ended.then(
-      (error) => error && this.#lose(`its lease is lost: ${error.message}`),
+      (error) => error && this.#markLost(`its lease is lost: ${error.message}`),
     );
   }
 
@@ -167,15 +165,15 @@ class Candidate implements Ownership {
 
   /** @internal */
   async waitForTurn(shouldWait: boolean): Promise<boolean> {
-    const isFirst = await this.#withdrawOnError(() => this.#becomeOldest(shouldWait));
-    if (isFirst)
-      this.#watchOwnKey().catch((error: unknown) => this.#lose((error as Error).message));
+    const isOldest = await this.#withdrawOnError(() => this.#becomeOldest(shouldWait));
+    if (isOldest)
+      this.#watchOwnKey().catch((error: unknown) => this.#markLost((error as Error).message));
     else await this.release(this.#limits.options());
-    return isFirst;
+    return isOldest;
   }
 
   async release(options: CallOptions = {}): Promise<void> {
-    this.#lose('it was released');
+    this.#markLost('it was released');
     try {
       await this.#candidacy.leases.revoke(this.lease, options);
     } catch (error) {
@@ -188,8 +186,8 @@ class Candidate implements Ownership {
   }
 
   /**
-   * Waits for the direct predecessor only, so that a release does not wake thousands of candidates. Returns whether
-   * this one is the oldest.
+   * Returns whether this candidate is the oldest. With `shouldWait`, it first waits until all older ones are gone. It
+   * watches only its direct predecessor, so that a release does not wake thousands of candidates.
    */
   async #becomeOldest(shouldWait: boolean): Promise<boolean> {
     const { keys, name } = this.#candidacy;
@@ -201,8 +199,9 @@ class Candidate implements Ownership {
         ...view,
         maxCreateRevision: this.#revision,
       });
+      // The range goes backwards from this candidate's revision, so its own key comes first.
       const [own, predecessor] = pairs;
-      if (own?.keyText !== this.key) this.#lose('its key was deleted');
+      if (own?.keyText !== this.key) this.#markLost('its key was deleted');
       this.signal.throwIfAborted();
       if (predecessor === undefined || !shouldWait) return predecessor === undefined;
       await waitForChange(keys, { key: predecessor.key }, revision, options.signal);
@@ -216,7 +215,7 @@ class Candidate implements Ownership {
     for (let revision = this.#revision; !signal.aborted;) {
       await waitForChange(keys, { key }, revision, signal);
       const read = await keys.range({ key }, { keysOnly: true, signal });
-      if (read.pairs[0]?.createRevision !== this.#revision) this.#lose('its key was deleted');
+      if (read.pairs[0]?.createRevision !== this.#revision) this.#markLost('its key was deleted');
       revision = read.revision;
     }
   }
@@ -231,7 +230,7 @@ class Candidate implements Ownership {
     }
   }
 
-  #lose(reason: string): void {
+  #markLost(reason: string): void {
     this.#keepAlive.stop();
     const message = `this client does not own ${this.#candidacy.name}: ${reason}`;
     this.#lost.abort(new RelevoError('not-owner', 'refused', message));

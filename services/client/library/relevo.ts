@@ -84,6 +84,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 
   private constructor(calls: Calls) {
     super();
+    // JavaScript callers can call a private constructor.
     if (!(calls instanceof Calls)) {
       throw new TypeError('instead of new Relevo(), write await Relevo.connect(endpoints)');
     }
@@ -234,10 +235,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return readHistory(this.#calls, key, () => this.getWithMeta(key, callOptions), options);
   }
 
-  /**
-   * Returns a view of the keys with this prefix. It shares the connection of this client, and is not a security
-   * boundary.
-   */
+  /** Returns a view of the keys with this prefix. It shares this connection, and is not a security boundary. */
   namespace(prefix: Data): Namespace {
     return new Namespace(this, prefix);
   }
@@ -277,8 +275,6 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 }
 
-/**
- * `put` and `get` are not `async`, which saves allocations, so they turn a thrown error into a rejection themselves.
- */
+/** `put` and `get` are not `async`, to save allocations, so they must turn exceptions into rejections. */
 const rejectWith = (error: unknown): Promise<never> =>
   Promise.reject(error instanceof Error ? error : new Error(String(error)));

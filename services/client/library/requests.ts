@@ -1,6 +1,6 @@
 /**
- * Turns the arguments of the library's methods into etcd's requests, which are the only wire model. The arguments have
- * already passed the checks of `signatures.ts`. `results.ts` does the same for the responses.
+ * Turns the arguments of the library's methods into etcd's requests, which Relevo also uses on the wire. The arguments
+ * have already passed the checks of `signatures.ts`. `results.ts` does the same for the responses.
  */
 import type { NewRequest } from '../../../core/api/methods.js';
 import { int64Of, type Encodable } from '../../../core/protobuf/index.js';
@@ -27,7 +27,7 @@ import type {
 /** As the end of a range, this means no upper bound. As a key, it is the smallest possible one. */
 const ZERO_BYTE = new Uint8Array(1);
 
-/** Returns `data` for a bytes field of a request. ASCII text needs no copy, because it is a byte string already. */
+/** Returns `data` for a bytes field. The encoder writes one byte per character, so ASCII text needs no conversion. */
 export function toWireBytes(data: Data): Uint8Array | string {
   return typeof data !== 'string' || Buffer.byteLength(data) === data.length
     ? data
@@ -123,6 +123,7 @@ export function txnRequest({ compares = [], success = [], failure = [] }: Txn): 
 function toRequestOp(operation: TxnOperation): Encodable<RequestOp<Uint8Array>> {
   switch (operation.kind) {
     case 'put':
+      // An operation holds both its keys and its options, so it is also passed as the options.
       return { requestPut: putRequest(operation.key, operation.value, operation) };
     case 'range':
       return { requestRange: rangeRequest(operation, operation) };

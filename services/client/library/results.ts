@@ -1,7 +1,4 @@
-/**
- * Turns etcd's responses into the results of the library's methods (`types.ts`). It is the counterpart of
- * `requests.ts`.
- */
+/** Turns etcd's responses into the results of the library's methods (`types.ts`); the reverse of `requests.ts`. */
 import { escapeControl } from '../../../core/text/safe-text.js';
 import { decodeViews, MalformedMessage, type MessageType } from '../../../core/protobuf/index.js';
 import {
@@ -45,8 +42,8 @@ export function formatRequestId(id: RequestId | null): string {
 export function parseRequestId(text: string): RequestId {
   const [, session = '', sequence = ''] = /^(\d{1,16}):(\d{1,16})$/.exec(text) ?? [];
   const id = { session: Number(session), sequence: Number(sequence) };
-  const isCount = (each: number): boolean => Number.isSafeInteger(each) && each > 0;
-  if (isCount(id.session) && isCount(id.sequence)) return id;
+  const isPositiveInteger = (each: number): boolean => Number.isSafeInteger(each) && each > 0;
+  if (isPositiveInteger(id.session) && isPositiveInteger(id.sequence)) return id;
   throw new TypeError(
     `the request id '${escapeControl(text)}' is not session:sequence, such as 42:7`,
   );
@@ -179,6 +176,7 @@ export function toWritten(done: Done, response: WithHeader): Written {
     linearizable: done.linearizable,
     requestId: formatRequestId(done.requestId),
   };
+  // `readGone` means that the response lacks the pairs that the write has read.
   return done.readGone ? { ...written, readGone: true } : written;
 }
 

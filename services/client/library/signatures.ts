@@ -115,6 +115,7 @@ function withSelector<Type extends Api.KeySelector>(
     const { key, end, prefix, all } = given as Record<SelectorField, unknown>;
     const selectorCount =
       Number('key' in given) + Number('prefix' in given) + Number('all' in given);
+    // `end` is valid only together with `key`.
     const start = end === undefined ? (key ?? prefix ?? all) : key;
     return selectorCount === 1 && start !== undefined ? null : missingSelectorText();
   });
@@ -126,10 +127,10 @@ const SELECTOR = withSelector<Api.KeySelector>({});
 const KEY_OR_SELECTOR: Check<Api.Data | Api.KeySelector> = (value) =>
   isData(value) ? null : SELECTOR(value);
 
-const RESULT = oneOf('equal', 'not-equal', 'greater', 'less');
+const COMPARE_RESULT = oneOf('equal', 'not-equal', 'greater', 'less');
 const NUMBER_COMPARE = withSelector<Extract<Api.Compare, { number: number }>>({
   target: oneOf('version', 'create', 'mod', 'lease'),
-  result: RESULT,
+  result: COMPARE_RESULT,
   number: numeric('a whole number', Number.isSafeInteger),
 });
 const COMPARE = variants<Api.Compare, 'target'>('target', {
@@ -138,18 +139,19 @@ const COMPARE = variants<Api.Compare, 'target'>('target', {
   mod: NUMBER_COMPARE,
   lease: withSelector<Extract<Api.Compare, { target: 'lease' }>>({
     target: oneOf('lease'),
-    result: RESULT,
+    result: COMPARE_RESULT,
     number: LEASE,
   }),
   value: withSelector<Extract<Api.Compare, { target: 'value' }>>({
     target: oneOf('value'),
-    result: RESULT,
+    result: COMPARE_RESULT,
     value: DATA,
   }),
 });
 
 type Operation<Kind> = Extract<Api.TxnOperation, { kind: Kind }>;
 
+// Transactions nest, so the arrow function delays the use of `OPERATION` until it is defined.
 const BRANCH = optional(listOf<Api.TxnOperation>((value) => OPERATION(value)));
 const TXN_FIELDS = { compares: optional(listOf(COMPARE)), success: BRANCH, failure: BRANCH };
 const OPERATION: Check<Api.TxnOperation> = variants<Api.TxnOperation, 'kind'>('kind', {
@@ -167,10 +169,15 @@ const PATH: Check<string> = (value) =>
   isText(value) && !isPem(value)
     ? null
     : ' has to be a path as text, and not the content of a file';
-const FILE: Check<string | null | undefined> = (value) =>
+const OPTIONAL_PATH: Check<string | null | undefined> = (value) =>
   value === undefined || value === null ? null : PATH(value);
 const TLS_FIELDS = object<{ directory?: string } & Exclude<Api.TlsFiles, { directory: string }>>(
-  { directory: optional(PATH), authority: FILE, certificate: FILE, key: FILE },
+  {
+    directory: optional(PATH),
+    authority: OPTIONAL_PATH,
+    certificate: OPTIONAL_PATH,
+    key: OPTIONAL_PATH,
+  },
   (tls) => {
     const { directory, authority, certificate, key } = tls;
     if (

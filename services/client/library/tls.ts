@@ -12,17 +12,17 @@ import {
 import { RelevoError } from './error.js';
 import type { ConnectOptions, TlsFiles } from './types.js';
 
-type Security = Pick<ConnectOptions, 'tls' | 'plaintext'>;
+type TlsOptions = Pick<ConnectOptions, 'tls' | 'plaintext'>;
 
 /**
- * Returns the TLS identity for these endpoints, or null for plaintext. Throws a RelevoError if plaintext is not
- * allowed, or a TlsProblem that names a wrong file.
+ * Returns the TLS identity (certificate, key and trusted authorities) for these endpoints, or null for plaintext.
+ * Throws a RelevoError if plaintext is not allowed, or a TlsProblem that names a wrong file.
  */
 export function chooseIdentity(
   endpoints: readonly string[],
-  security: Security,
+  options: TlsOptions,
 ): TlsIdentity | null {
-  const { tls, plaintext = false } = security;
+  const { tls, plaintext = false } = options;
   if (tls !== undefined) return loadIdentity(toTlsProfile(tls));
   const remote = endpoints.find((endpoint) => !isLoopback(endpoint.replace(/:\d+$/, '')));
   if (plaintext || remote === undefined) return null;

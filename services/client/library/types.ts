@@ -144,9 +144,7 @@ export interface WatchOptions {
 export interface Changes {
   /** You have all changes up to this revision. Continue with the next one if your program starts again. */
   readonly revision: number;
-  /**
-   * The list is empty in the first message, and in a progress message that comes every few seconds if nothing changes.
-   */
+  /** The list is empty in the first message, and in the progress messages of an idle watch (every few seconds). */
   readonly changes: readonly Change[];
   /** More changes of the same revision follow. That happens only after a large deletion. */
   readonly isPartial: boolean;

@@ -30,10 +30,7 @@ interface ReceivedMessage {
 }
 
 export class Watch implements Watcher {
-  /**
-   * If the watch has ended because its next change is compacted, this is the oldest revision at which a new one can
-   * begin.
-   */
+  /** If a compaction has ended the watch: the oldest revision at which a new one can begin. Otherwise null. */
   oldestRevision: number | null = null;
   readonly #call: OpenWatch;
   readonly #stop = new AbortController();
@@ -42,6 +39,7 @@ export class Watch implements Watcher {
   #current: ReceivedMessage | null = null;
   /** This is null while the watch runs. Afterwards, `error` is null if the caller has stopped it. */
   #end: { readonly error: Error | null } | null = null;
+  /** Resumes a call of `next` that waits for a message. */
   #wake: () => void = () => undefined;
 
   /** Begins at once. Throws a `TypeError` for a wrong selector. */
@@ -55,6 +53,7 @@ export class Watch implements Watcher {
         this.#wake();
       });
     this.#call = calls.watch(encodeWatch(selector, options), stopSignal, onMessage);
+    // The server ends a watch with a result only if its next change is compacted.
     this.#call.ended
       .then(({ payload }) => {
         this.oldestRevision = decodeResponse(WatchResponse, payload).compactRevision;

@@ -19,7 +19,6 @@ import {
 import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
 
-/** How many bytes are read at once. */
 const CHUNK_BYTES = 1024 * 1024;
 
 export class BackupReader {
@@ -33,7 +32,10 @@ export class BackupReader {
     this.#progress = progress;
   }
 
-  /** Throws a UsageError if the file is incomplete, or if its state is not valid. */
+  /**
+   * Verifies the file, and throws a UsageError if it is incomplete or invalid. `header` is its first line. `head`
+   * describes the restored state without its keys: the revision, the counts, the leases and the users.
+   */
   check(): { readonly header: BackupHeader; readonly head: RestoredHead } {
     const check = new BackupCheck();
     const reader = backupReader(check);
@@ -80,6 +82,7 @@ export class BackupReader {
   /** Ends one pass over the file and returns its header. Throws a UsageError if the file is damaged or was replaced. */
   #finishPass(reader: LineFileReader<BackupHeader>): BackupHeader {
     const result = reader.end();
+    // A string describes the damage.
     if (typeof result === 'string')
       throw new UsageError(`${this.#file}: ${result}; use another backup`);
     this.#crc ??= result.crc;

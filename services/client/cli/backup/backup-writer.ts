@@ -59,7 +59,8 @@ export class BackupStream implements BackupOutput {
 export class BackupWriter {
   readonly #output: BackupOutput;
   readonly #clusterId: string;
-  #lines: LineFileWriter | null = null;
+  /** Encodes the lines and collects them into chunks. It is null before `begin`. */
+  #encoder: LineFileWriter | null = null;
   #hash = createHash('sha256');
   keys = 0;
   /** Whether any key that was passed to `add` has a lease. */
@@ -73,13 +74,13 @@ export class BackupWriter {
 
   /** Starts the backup, or starts it again. */
   begin(revision: number): void {
-    if (this.#lines !== null) this.#output.restart();
+    if (this.#encoder !== null) this.#output.restart();
     this.#hash = createHash('sha256');
     this.keys = 0;
     this.bytes = 0;
     const takenAt = new Date().toISOString();
-    this.#lines = backupWriter({ clusterId: this.#clusterId, takenAt });
-    this.#write(this.#lines.add(backupHead(revision, null)));
+    this.#encoder = backupWriter({ clusterId: this.#clusterId, takenAt });
+    this.#write(this.#encoder.add(backupHead(revision, null)));
   }
 
   add(pairs: readonly Pair[]): void {
@@ -90,24 +91,22 @@ export class BackupWriter {
   /** Adds keys that are already encoded as lines. */
   addLines(lines: Iterable<string>): void {
     for (const line of lines) {
-      this.#write(this.#lines?.add(line));
+      this.#write(this.#encoder?.add(line));
       this.keys += 1;
     }
   }
 
   /** Adds the leases, users and roles. Call it after the last key. */
   addTables(tables: BackupTables): void {
-    for (const line of tableLines(tables)) this.#write(this.#lines?.add(line));
+    for (const line of tableLines(tables)) this.#write(this.#encoder?.add(line));
   }
 
-  /**
-   * Commits the backup, and returns its SHA-256 in hexadecimal. Throws a UsageError unless it has exactly `keys` keys.
-   */
+  /** Commits the backup and returns its SHA-256 in hexadecimal. Throws a UsageError for a wrong number of keys. */
   end(keys: number): string {
-    if (this.#lines === null || this.keys !== keys) {
+    if (this.#encoder === null || this.keys !== keys) {
       throw new UsageError(`received ${this.keys} keys instead of ${keys}; take another backup`);
     }
-    this.#write(this.#lines.end());
+    this.#write(this.#encoder.end());
     this.#output.commit();
     return this.#hash.digest('hex');
   }

@@ -10,8 +10,7 @@ import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
 import { tryRead } from './backup-reader.js';
 
-/** How many bytes are hashed at once. */
-const CHUNK_BYTES = 1024 * 1024;
+const HASH_CHUNK_BYTES = 1024 * 1024;
 
 /** All methods throw a UsageError if the file can't be read, is damaged, or changes meanwhile. */
 export class EtcdSnapshotFile {
@@ -24,7 +23,7 @@ export class EtcdSnapshotFile {
   /** Opens the file. Returns null if it is not an etcd database. */
   static open(path: string, progress: Progress): EtcdSnapshotFile | null {
     const snapshot = new EtcdSnapshotFile(path, progress);
-    if (isDatabase(snapshot.#bytes(snapshot.#statsAtOpen.size))) return snapshot;
+    if (isDatabase(snapshot.#createReader(snapshot.#statsAtOpen.size))) return snapshot;
     snapshot.close();
     return null;
   }
@@ -41,7 +40,7 @@ export class EtcdSnapshotFile {
     const { size } = this.#statsAtOpen;
     if (!skipsHash) this.#checkHash();
     try {
-      return new EtcdImport(this.#bytes(hasChecksum(size) ? size - CHECKSUM_BYTES : size));
+      return new EtcdImport(this.#createReader(hasChecksum(size) ? size - CHECKSUM_BYTES : size));
     } catch (error) {
       throw this.#explainError(error);
     }
@@ -70,14 +69,14 @@ export class EtcdSnapshotFile {
     }
     const end = this.#statsAtOpen.size - CHECKSUM_BYTES;
     const hash = createHash('sha256');
-    for (let at = 0; at < end; at += CHUNK_BYTES) {
-      hash.update(this.#read(at, Math.min(CHUNK_BYTES, end - at)));
+    for (let at = 0; at < end; at += HASH_CHUNK_BYTES) {
+      hash.update(this.#read(at, Math.min(HASH_CHUNK_BYTES, end - at)));
     }
     if (hash.digest().equals(this.#read(end, CHECKSUM_BYTES))) return;
     throw this.#explainError(new DatabaseDamaged('its SHA-256 does not match its contents'));
   }
 
-  #bytes(size: number): FileBytes {
+  #createReader(size: number): FileBytes {
     return { size, read: (offset, length) => this.#read(offset, length) };
   }
 

@@ -16,7 +16,7 @@ import type { Printer } from '../output/printer.js';
 const MIB = 1024 * 1024;
 /** The suggested quota leaves this much room for new data. */
 const HEADROOM_FACTOR = 1.5;
-/** The last write of a full cluster goes beyond its quota. Its backup must still fit the same hosts. */
+/** The data may exceed the quota by this factor, because the last write of a full cluster goes beyond the quota. */
 const QUOTA_TOLERANCE = 1.02;
 
 type Size = Pick<EtcdImport['counts'], 'memory' | 'historyMemory' | 'pairBytesMax'>;
@@ -39,6 +39,7 @@ export function checkSize(size: Size, limits: Limits, print: Printer): void {
   if (needed < quota) return;
   const suggestedQuota = needed * HEADROOM_FACTOR;
   const history = historyMemory > 0 ? `, of which ${toMib(historyMemory)} MiB are history` : '';
+  // The default quota grows with the host's memory up to a ceiling, which is `capacityOfHost(Infinity)`.
   const remedy =
     limits.dataBytesMax === null && suggestedQuota <= capacityOfHost(Infinity)
       ? `Use hosts with ${toMib(memoryFor(suggestedQuota))} MiB of memory`
@@ -59,7 +60,7 @@ export function listOmissions(
     !keepsRevisions &&
       oldVersions > 0 &&
       `${oldVersions} old versions are left out, because the revisions are raised. If the source is stopped, --keep-revisions keeps them`,
-    keepsRevisions && historyNote(state, limits),
+    keepsRevisions && historyWarning(state, limits),
     keepsRevisions &&
       replacedChanges > 0 &&
       `${replacedChanges} changes are left out of the history, because the same revision changed their key again`,
@@ -70,10 +71,14 @@ export function listOmissions(
     state.alarms.length > 0 &&
       `etcd had the alarms ${state.alarms.join(', ')}, which are not restored. After CORRUPT, check the data`,
   ];
-  return [...notes.filter((note) => note !== false), ...passwordNotes(state)];
+  return [...notes.filter((note) => note !== false), ...passwordWarnings(state)];
 }
 
-function historyNote({ revision, compacted, counts }: EtcdImport, limits: Limits): string | false {
+/** Warns if the history exceeds its limits or half of the free quota. Returns false if it fits. */
+function historyWarning(
+  { revision, compacted, counts }: EtcdImport,
+  limits: Limits,
+): string | false {
   const bytesMax = Math.min(limits.historyBytes, (quotaBytes(limits) - counts.memory) / 2);
   const isLong = limits.historyRevisions > 0 && revision - compacted > limits.historyRevisions;
   return (
@@ -83,7 +88,7 @@ function historyNote({ revision, compacted, counts }: EtcdImport, limits: Limits
   );
 }
 
-function passwordNotes({ auth }: EtcdImport): string[] {
+function passwordWarnings({ auth }: EtcdImport): string[] {
   return [...auth.tables.users]
     .filter(([, { verifier }]) => verifier !== '' && parseCost(verifier) === null)
     .map(

@@ -54,6 +54,7 @@ export function readSurvivor(directory: string, progress: Progress): Survivor {
   const inspection = inspectDirectory(directory);
   const { identity, entries, base, snapshots } = inspection;
   if (identity === null) throw new UsageError(`${directory}: no node has used this directory`);
+  // The snapshots are sorted newest first. The log begins after the index `base`, so a snapshot must reach it.
   const newest = snapshots.find(({ fault }) => fault === null);
   if ((newest?.index ?? 0) < base) {
     throw new UsageError(
@@ -88,7 +89,7 @@ const KEYLESS_COMMANDS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(
   'begin-epoch',
 ]);
 
-/** Whether the data file has all keys, because the entries after it changed none. */
+/** Whether the snapshot has all keys, because the entries after it changed none. */
 function isUpToDate({ index }: SnapshotFile, { entries }: Inspection): boolean {
   return entries.every((entry) => {
     if (entry.index <= index || entry.kind !== 'command') return true;

@@ -10,7 +10,7 @@ import {
   type Versions,
 } from '../../../../core/session/versions.js';
 
-/** A member of etcd has no versions of our protocol, nor has a node that has not reported its state. */
+/** `protocolMax` is 0 for a member of etcd, and for a node that has not reported its state. */
 const hasVersions = (state: NodeState): boolean => state.protocolMax > 0;
 
 /** Describes the first two nodes that are not compatible, with the remedy. Returns null if all are compatible. */
@@ -25,10 +25,7 @@ export function findVersionConflict(all: readonly NodeState[]): string | null {
   return null;
 }
 
-/**
- * Explains why a node with the versions `newcomer` could not join these nodes, or returns null if it could. `who` names
- * it in the message.
- */
+/** Explains why a node named `who` with the versions `newcomer` could not join, or returns null if it could. */
 export function findUpgradeConflict(
   newcomer: Versions,
   who: string,

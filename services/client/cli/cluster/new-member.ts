@@ -26,8 +26,12 @@ export interface NewMember {
  * Reads the arguments `NAME HOST[:PORT]`, `ID=HOST[:PORT]` or `ID`. If a learner has this name and address, the result is
  * that learner. Throws a `UsageError`, also if another member has the name or the address.
  */
-export function resolveNewMember(list: MemberList, first: string, second: string): NewMember {
-  const requested = parseArguments(list, first, second);
+export function resolveNewMember(
+  list: MemberList,
+  nameOrId: string,
+  addressArgument: string,
+): NewMember {
+  const requested = parseArguments(list, nameOrId, addressArgument);
   const { name, address } = requested;
   const existing = list.members.find(
     (each) => (name !== '' && each.name === name) || (address !== '' && each.address === address),
@@ -37,6 +41,7 @@ export function resolveNewMember(list: MemberList, first: string, second: string
     throw new PreconditionFailed(`node ${requested.id} is already a member; choose another id`);
   }
   const isSameNode = name === '' ? existing.id === requested.id : existing.name === name;
+  // The operator has repeated an earlier `member add`, which is not an error.
   if (existing.learner && isSameNode && existing.address === address)
     return { ...requested, id: existing.id };
   const duplicate = existing.address === address ? `address ${address}` : `name ${name}`;
@@ -45,18 +50,22 @@ export function resolveNewMember(list: MemberList, first: string, second: string
   );
 }
 
-function parseArguments({ nextId }: MemberList, first: string, second: string): NewMember {
-  const [, id, address] = /^(\d{1,10})(?:=(.+))?$/.exec(first) ?? [];
-  if (id !== undefined && (address === undefined || second === '')) {
-    const given = address ?? second;
+function parseArguments(
+  { nextId }: MemberList,
+  nameOrId: string,
+  addressArgument: string,
+): NewMember {
+  const [, id, address] = /^(\d{1,10})(?:=(.+))?$/.exec(nameOrId) ?? [];
+  if (id !== undefined && (address === undefined || addressArgument === '')) {
+    const given = address ?? addressArgument;
     return { id: Number(id), name: '', address: given === '' ? '' : normalizeAddress(given) };
   }
   const example = 'expected a name and an address, as in: member add dee 10.0.0.4';
-  if (second === '') throw new UsageError(example);
-  if (nodeName.parse(first) === null || /^[\d.]+$/.test(first)) {
-    throw new UsageError(`"${first}" is not a name; ${example}`);
+  if (addressArgument === '') throw new UsageError(example);
+  if (nodeName.parse(nameOrId) === null || /^[\d.]+$/.test(nameOrId)) {
+    throw new UsageError(`"${nameOrId}" is not a name; ${example}`);
   }
-  return { id: nextId, name: first, address: normalizeAddress(second) };
+  return { id: nextId, name: nameOrId, address: normalizeAddress(addressArgument) };
 }
 
 function normalizeAddress(text: string): string {
@@ -65,10 +74,7 @@ function normalizeAddress(text: string): string {
   throw new UsageError(`"${text}" is not an address; expected HOST, or HOST:PORT`);
 }
 
-/**
- * Returns the numbered steps that start the new node and make it a voter. It assumes that the nodes use TLS if this
- * client does.
- */
+/** Returns the steps that start the new node and make it a voter. They use TLS if this client does. */
 export function joinInstructions(
   invocation: Invocation,
   list: MemberList,
@@ -88,7 +94,7 @@ export function joinInstructions(
     ...(hasTls ? ['TLS_DIR=NODE_CERTS'] : []),
     ...(hasTls || isLocal ? [] : ['PLAINTEXT=all']),
   ].map(indent);
-  const security = hasTls ? '--certificates NODE_CERTS' : '--plaintext';
+  const tlsFlag = hasTls ? '--certificates NODE_CERTS' : '--plaintext';
   const certificate = [
     "Create its certificate beside the cluster's others, and copy the new directory (NODE_CERTS below) to its host:",
     indent(`${invocation.cli.command} certs DIRECTORY --nodes ${id}=${name || 'NAME'}@${host}`),
@@ -97,7 +103,7 @@ export function joinInstructions(
     ? ['Start a follower with an empty data directory, and these settings:', ...settings]
     : [
         'Start it on its host, with an empty data directory:',
-        indent(`sudo bash install.sh follower ${nodes} --join ${security}`),
+        indent(`sudo bash install.sh follower ${nodes} --join ${tlsFlag}`),
         '   Or start a follower by hand, with these lines in its .env:',
         ...settings,
       ];

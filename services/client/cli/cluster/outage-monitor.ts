@@ -20,10 +20,7 @@ import { ExitCode, Interrupted } from '../exit-code.js';
 import type { Settings } from '../settings.js';
 import { StatusUnavailable } from './status-client.js';
 
-/**
- * This is longer than a failover, and gives the nodes time to diagnose their connections. The error still comes within
- * 10 s.
- */
+/** The first check waits longer than a failover takes, but the user still gets the error within 10 s. */
 const FIRST_CHECK_MS = 5_000;
 const CHECK_TIMEOUT_MS = 2_000;
 const CHECK_INTERVAL_MS = 1_000;
@@ -47,7 +44,7 @@ export class OutageMonitor {
     this.#failsFast = failsFast && settings.consistency !== 'stale';
   }
 
-  /** Runs the command. Its signal is aborted with `interrupt`, or if waiting is useless: then it rejects with the cause. */
+  /** Runs the command. `interrupt` aborts it. An outage aborts it too, and the error then names the cause. */
   async run(
     interrupt: AbortSignal,
     command: (signal: AbortSignal) => Promise<ExitCode>,
@@ -84,11 +81,12 @@ export class OutageMonitor {
   async #monitor(): Promise<void> {
     const { signal } = this.#monitorAbort;
     const { timeoutMs, isTimeoutGiven } = this.#settings;
-    const firstMs = Math.min(FIRST_CHECK_MS, timeoutMs - CHECK_TIMEOUT_MS - CHECK_INTERVAL_MS);
-    if (firstMs < CHECK_INTERVAL_MS) return;
-    await pause(firstMs, undefined, { signal });
+    // The first check must end before the command times out. A very short timeout leaves no time for it.
+    const firstCheckMs = Math.min(FIRST_CHECK_MS, timeoutMs - CHECK_TIMEOUT_MS - CHECK_INTERVAL_MS);
+    if (firstCheckMs < CHECK_INTERVAL_MS) return;
+    await pause(firstCheckMs, undefined, { signal });
     while (this.#isConnecting || this.#failsFast) {
-      const cause = await this.#check(() => this.#isConnecting);
+      const cause = await this.#findOutage(() => this.#isConnecting);
       signal.throwIfAborted();
       if (cause === null) await pause(CHECK_INTERVAL_MS, undefined, { signal });
       else if (isTimeoutGiven || cause.mayBeTransient) {
@@ -106,12 +104,12 @@ export class OutageMonitor {
    * Returns the outage if it affects all endpoints, and otherwise null. An unreachable endpoint counts only while the
    * command is connecting, because later it may be a proxy that restarts.
    */
-  async #check(isConnecting: () => boolean): Promise<Outage | null> {
+  async #findOutage(isConnecting: () => boolean): Promise<Outage | null> {
     const causes = await Promise.all(
       this.#settings.endpoints.map(async (endpoint) => {
         const outage = await diagnoseEndpoint(endpoint, this.#settings, this.#cli);
-        const counts = isConnecting() || (this.#failsFast && outage?.kind === 'no-quorum');
-        return counts ? outage : null;
+        const isRelevant = isConnecting() || (this.#failsFast && outage?.kind === 'no-quorum');
+        return isRelevant ? outage : null;
       }),
     );
     const found = causes.filter((cause) => cause !== null);
@@ -124,7 +122,7 @@ export class OutageMonitor {
   async #explainError(error: unknown): Promise<unknown> {
     if (this.#cause === null) {
       if (findGrpcError(error)?.code !== status.UNAVAILABLE || !this.#hasStarted) return error;
-      const cause = await this.#check(() => true);
+      const cause = await this.#findOutage(() => true);
       return cause === null ? error : new StatusUnavailable(cause.text);
     }
     if (error instanceof Interrupted) return new StatusUnavailable(this.#cause);
@@ -154,7 +152,7 @@ async function diagnoseEndpoint(
   cli: CliEnvironment,
 ): Promise<Diagnosis | null> {
   const { host, port } = parseEndpoint(endpoint) ?? { host: endpoint, port: 0 };
-  const probed = probeCause({ kind: 'proxy', host, port, otherPort: null });
+  const portProbe = probeCause({ kind: 'proxy', host, port, otherPort: null });
   const reader = cli.openStatus([endpoint], tls, clusterId);
   try {
     const view = await reader.read(CHECK_TIMEOUT_MS);
@@ -167,9 +165,9 @@ async function diagnoseEndpoint(
     const failure = findGrpcError(error);
     if (failure === null) return null;
     const end = streamEnd(endpoint, failure);
-    // With an open port, these two mean a proxy that is busy, or that has just started.
+    // If the probe found the port open, a timeout means a busy proxy, and a refusal one that has just started.
     const isTransient = failure.code === status.DEADLINE_EXCEEDED || end.refused;
-    const text = (await probed)?.text ?? (isTransient ? null : end.message);
+    const text = (await portProbe)?.text ?? (isTransient ? null : end.message);
     if (text === null) return null;
     return { kind: 'unreachable', text: `cannot connect: ${text}`, mayBeTransient: end.refused };
   } finally {

@@ -11,29 +11,26 @@ export interface QuotaUsage {
   readonly remedy: string;
 }
 
-/** From this share of the quota on, room is low. The alert `RelevoDataNearLimit` has the same threshold. */
-const LOW_SHARE = 0.8;
+/** The state is `low` from this used fraction of the quota on, as in the alert `RelevoDataNearLimit`. */
+const WARNING_RATIO = 0.8;
 const MIB = 1024 * 1024;
 const REMEDY = 'delete keys that you do not need, or give every node more memory';
 
-/**
- * Reports the fullest node, because the others may not have applied everything yet. Returns null if no node reports a
- * quota.
- */
+/** Reports the fullest node, because the others may lag. Returns null if no node reports a quota. */
 export function describeQuotaUsage({ nodes }: ClusterView): QuotaUsage | null {
   const [fullest] = nodes
     .flatMap(({ state }) => (state !== undefined && state.dataLimitBytes > 0 ? [state] : []))
-    .sort((a, b) => usedShare(b) - usedShare(a));
+    .sort((a, b) => usedRatio(b) - usedRatio(a));
   if (fullest === undefined) return null;
   const { dataBytes, dataLimitBytes } = fullest;
-  const share = usedShare(fullest);
-  const text = `${formatMib(dataBytes)} of ${formatMib(dataLimitBytes)} MiB (${Math.floor(share * 100)} %)`;
-  if (share < LOW_SHARE) return { state: 'enough', text, remedy: '' };
-  if (share < 1) return { state: 'low', text, remedy: REMEDY };
+  const ratio = usedRatio(fullest);
+  const text = `${formatMib(dataBytes)} of ${formatMib(dataLimitBytes)} MiB (${Math.floor(ratio * 100)} %)`;
+  if (ratio < WARNING_RATIO) return { state: 'enough', text, remedy: '' };
+  if (ratio < 1) return { state: 'low', text, remedy: REMEDY };
   return { state: 'refused', text: `${text}; writes that add data are refused`, remedy: REMEDY };
 }
 
-const usedShare = (state: NodeState): number => state.dataBytes / state.dataLimitBytes;
+const usedRatio = (state: NodeState): number => state.dataBytes / state.dataLimitBytes;
 
 const formatMib = (bytes: number): string =>
   bytes < 10 * MIB ? (bytes / MIB).toFixed(1) : String(Math.round(bytes / MIB));

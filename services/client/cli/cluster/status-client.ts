@@ -107,13 +107,14 @@ export class StatusClient {
    * token. Rejects like `read`, or with `AdminRefused` or `AdminUnknown`.
    */
   transfer(to: number, timeoutMs: number, token?: string): Promise<TransferLeadershipResponse> {
-    return this.#callAtMostOnce(timeoutMs, (client, options, done) =>
+    return this.#sendChange(timeoutMs, (client, options, done) =>
       client.transferLeadership({ to }, metadataOf({ token }), options, done),
     );
   }
 
   /** Lists the members as the leader knows them. */
   async members(timeoutMs: number): Promise<MemberList> {
+    // `read` throws if the endpoint belongs to another cluster.
     if (this.#clusterId !== null) await this.read(timeoutMs);
     return this.#callWithFailover(timeoutMs, (client, options, done) =>
       client.listMembers({}, new Metadata(), options, done),
@@ -122,7 +123,7 @@ export class StatusClient {
 
   /** Resolves with the new members when the change is committed. Rejects like `transfer`. */
   changeMember(change: MemberChange, timeoutMs: number, token?: string): Promise<MemberList> {
-    return this.#callAtMostOnce(timeoutMs, (client, options, done) =>
+    return this.#sendChange(timeoutMs, (client, options, done) =>
       client.changeMember(change, metadataOf({ token }), options, done),
     );
   }
@@ -139,11 +140,9 @@ export class StatusClient {
     this.#identity?.close();
   }
 
-  /**
-   * Sends a request that changes the cluster. After a timeout it does not fail over, because the change could happen
-   * twice.
-   */
-  async #callAtMostOnce<Response>(timeoutMs: number, call: UnaryCall<Response>): Promise<Response> {
+  /** Sends a change of the cluster. After a timeout it does not fail over, because the change could happen twice. */
+  async #sendChange<Response>(timeoutMs: number, call: UnaryCall<Response>): Promise<Response> {
+    // `read` throws if the endpoint belongs to another cluster.
     if (this.#clusterId !== null) await this.read(timeoutMs);
     return this.#callWithFailover(timeoutMs, (client, options, done) =>
       call(client, options, (error, response) => {
@@ -154,9 +153,7 @@ export class StatusClient {
     );
   }
 
-  /**
-   * Tries the endpoints in turn until one answers. An endpoint that is slow to connect moves to the end of the order.
-   */
+  /** Tries the endpoints in turn until one answers. An endpoint that is slow to connect is tried last. */
   async #callWithFailover<Response>(
     timeoutMs: number,
     call: UnaryCall<Response>,
@@ -165,18 +162,19 @@ export class StatusClient {
     const count = this.#clients.length;
     const clients = [...this.#clients.entries()];
     const order = [...clients.slice(this.#preferred), ...clients.slice(0, this.#preferred)];
-    for (const [tried, [position, client]] of order.entries()) {
+    for (const [tried, [index, client]] of order.entries()) {
+      // The loop also visits the slow endpoints that it appends. At that second visit they get the whole timeout.
       const mayWait = count === 1 || tried >= count;
       if (!mayWait && (await isSlowToConnect(client, timeoutMs))) {
-        order.push([position, client]);
+        order.push([index, client]);
         continue;
       }
       try {
         const response = await promisify(call)(client, { deadline: Date.now() + timeoutMs });
-        this.#preferred = position;
+        this.#preferred = index;
         return escapeStrings(response);
       } catch (error) {
-        // This is an answer, and another endpoint would give the same one.
+        // No failover in these cases: a change could happen twice, or the next endpoint would refuse too.
         if (error instanceof AdminUnknown) throw error;
         const outcome = readOutcome(error);
         if (outcome === 'unknown') throw new AdminUnknown(describeError(error), { cause: error });

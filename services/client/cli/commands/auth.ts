@@ -98,7 +98,7 @@ async function enable({ invocation, auth }: ActionContext, argument?: string): P
 }
 
 async function addUser(context: ActionContext, name: string, argument?: string): Promise<void> {
-  // In etcdctl, this gives the user a password. Here the password would become a part of the name.
+  // etcdctl accepts NAME:PASSWORD. Here the password would become a part of the name.
   if (name.includes(':') && argument === undefined) {
     throw new UsageError('expected user add NAME PASSWORD, with a space and not a colon');
   }
@@ -165,6 +165,7 @@ async function showRoles({ invocation, auth }: ActionContext): Promise<true> {
 
 function formatRange({ key, end }: Permission): string {
   if (end === null) return formatBytes(key);
+  // As in etcd, a single zero byte means no upper bound.
   return end.length === 1 && end[0] === 0
     ? `from ${formatBytes(key)} on`
     : `${formatBytes(key)} to ${formatBytes(end)}`;

@@ -18,7 +18,7 @@ import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { Progress } from '../output/progress.js';
 import { refuseExisting, type Command } from '../command.js';
 
-/** The limit for the whole backup. `copyKeys` gives up earlier if no data arrives. */
+/** The limit for the whole backup, unless the user's timeout is longer. `copyKeys` gives up if no data arrives. */
 const TIMEOUT_MS = 3_600_000;
 const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
@@ -43,6 +43,7 @@ export const backup: Command<[string], { force?: true }> = {
     let sha256: string;
     const abandonAndExit = (signal: NodeJS.Signals): void => {
       output.abandon();
+      // `once` has removed this listener, so the repeated signal ends the process.
       process.kill(process.pid, signal);
     };
     for (const signal of TERMINATION_SIGNALS) process.once(signal, abandonAndExit);

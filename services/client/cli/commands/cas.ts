@@ -54,10 +54,7 @@ export const cas: Command<[string, string[]], CasOptions> = {
   },
 };
 
-/**
- * Returns the condition and the new value. Throws a UsageError unless the arguments have one of the three forms of
- * `USAGE`.
- */
+/** Returns the condition and the new value. Throws a UsageError unless the arguments have a form of `USAGE`. */
 async function parseCondition(
   invocation: Invocation,
   key: Data,
@@ -65,22 +62,27 @@ async function parseCondition(
   { absent = false, rev: revision }: CasOptions,
 ): Promise<{ compare: Compare; value: Data }> {
   const omitsOldValue = absent || revision !== undefined;
-  const [first = '', second = first] = values;
+  // The values are OLD NEW, or only NEW.
+  const [oldArgument = '', newArgument = oldArgument] = values;
   if (values.length !== (omitsOldValue ? 1 : 2) || (absent && revision !== undefined)) {
     throw new UsageError(USAGE);
   }
-  if (!omitsOldValue && first === '-' && second === '-') {
+  if (!omitsOldValue && oldArgument === '-' && newArgument === '-') {
     throw new UsageError('only one of OLD and NEW can come from standard input');
   }
-  const value = await invocation.value(second);
+  const value = await invocation.value(newArgument);
   const result = 'equal';
   if (absent) return { value, compare: { key, result, target: 'version', number: 0 } };
   if (revision !== undefined) {
     return { value, compare: { key, result, target: 'mod', number: revision } };
   }
-  return { value, compare: { key, result, target: 'value', value: await invocation.value(first) } };
+  return {
+    value,
+    compare: { key, result, target: 'value', value: await invocation.value(oldArgument) },
+  };
 }
 
+/** Prints the current value. `result.readGone` means that the cluster could not return that value. */
 function reportMismatch({ print }: Invocation, name: string, result: TxnResult): ExitCode {
   const [read] = result.results;
   const pair: Pair | undefined = read?.kind === 'range' ? read.pairs[0] : undefined;

@@ -137,10 +137,7 @@ function printCertificates(
   print.line(hint);
 }
 
-/**
- * Adds the given processes to those that already have certificates. A given one replaces a known one of the same kind
- * and name.
- */
+/** Adds `given` to the processes that have certificates, and replaces those of the same kind and name. */
 function mergeProcesses(store: CertificateDirectory, given: readonly Process[]): Process[] {
   const all = [...store.listProcesses(given), ...given];
   const ids = all.flatMap(({ nodeId }) => (nodeId === undefined ? [] : [nodeId]));

@@ -109,6 +109,7 @@ function formatRows(response: ClusterView): readonly (readonly string[])[] {
 
 function formatRow(view: NodeView, committed: number): readonly string[] {
   const { state, address } = view;
+  // The incarnation identifies one run of a node's process. It is empty unless the node itself has reported.
   if (state === undefined || state.incarnation === '') return formatPartialRow(view);
   const role = isHalted(state) ? 'halted' : (roleLabel(state.role) ?? 'unknown');
   return [
@@ -153,10 +154,7 @@ function formatPartialRow(view: NodeView): readonly string[] {
 
 const healthyText = ({ problem }: NodeView): string => (problem === '' ? 'yes' : 'no');
 
-/**
- * The last reported role of a silent or unreachable node may be outdated, so its cell shows how long it has not
- * answered.
- */
+/** For a silent or unreachable node, shows the time since its last answer: its role may be outdated. */
 function formatRoleCell({ connected, silentMs, problem }: NodeView, role: string): string {
   const seconds = (silentMs / 1_000).toFixed(silentMs < 10_000 ? 1 : 0);
   if (!connected) return silentMs === 0 ? 'unreachable' : `unreachable ${seconds} s`;
@@ -179,25 +177,25 @@ function viewJson(view: NodeView): unknown {
 }
 
 /** On a narrow terminal, the least important columns are left out, so that no line is wrapped. */
-function printTable(print: Printer, rows: readonly (readonly string[])[], columns: number): void {
+function printTable(print: Printer, rows: readonly (readonly string[])[], width: number): void {
   const hidden: string[] = [];
   for (;;) {
     const visible = COLUMNS.flatMap((name, at) => (hidden.includes(name) ? [] : [at]));
     const cells = (row: readonly string[]): string[] => visible.map((at) => row[at] ?? '');
     const lines = formatTable(cells(COLUMNS), rows.map(cells));
     const next = OPTIONAL_COLUMNS[hidden.length];
-    if (next === undefined || lines.every((line) => line.length < columns)) {
+    if (next === undefined || lines.every((line) => line.length < width)) {
       print.table(cells(COLUMNS), rows.map(cells));
-      if (hidden.length > 0) print.line(print.colors.dim(describeHiddenColumns(hidden, columns)));
+      if (hidden.length > 0) print.line(print.colors.dim(describeHiddenColumns(hidden, width)));
       return;
     }
     hidden.push(next);
   }
 }
 
-function describeHiddenColumns(names: readonly string[], columns: number): string {
+function describeHiddenColumns(names: readonly string[], width: number): string {
   const all = `not shown: ${names.join(', ')}`;
-  if (all.length < columns) return all;
+  if (all.length < width) return all;
   return `not shown: ${names.slice(0, 2).join(', ')} and ${names.length - 2} more (see -o json)`;
 }
 

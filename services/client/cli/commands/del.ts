@@ -28,10 +28,7 @@ export const del: Command<[string?], { prefix?: string }> = {
   },
 };
 
-/**
- * Returns the keys to delete, and their name for messages. Throws a UsageError unless there is either a key or a
- * prefix.
- */
+/** Returns the keys to delete, and their name for messages. Exactly one of `key` and `prefix` must be given. */
 function parseSelector(
   invocation: Invocation,
   key: string | undefined,

@@ -95,7 +95,7 @@ interface Host {
   /** Only a node has a data directory. */
   readonly dataDirectory: string | null;
   /** Warnings about settings that are ignored or look wrong. */
-  readonly remarks: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 interface DoctorReport {
@@ -115,7 +115,7 @@ async function runChecks(invocation: Invocation, role: HostRole): Promise<Doctor
   const view = answers === null ? null : combineAnswers(host, answers);
   const findings = [
     checkNodeVersion(),
-    ...host.remarks.map((remark) => warnFinding('settings', remark, '')),
+    ...host.warnings.map((warning) => warnFinding('settings', warning, '')),
     ...checkCertificates(profiles),
     ...(dataDirectory === null ? [] : checkDisk(dataDirectory)),
     ...reachability.flat(),
@@ -182,7 +182,7 @@ function loadHost({ cli, settings }: Invocation, role: HostRole): Host {
       profiles: { client: tls },
       expected: null,
       dataDirectory: null,
-      remarks: [],
+      warnings: [],
     };
   }
   const load = role === 'node' ? loadNodeConfig : loadProxyConfig;
@@ -195,9 +195,10 @@ function loadHost({ cli, settings }: Invocation, role: HostRole): Host {
     // Accept any cluster here, because a wrong cluster is reported as a finding of its own.
     clusterId: null,
     profiles: tryLoadProfiles(() =>
+      // Only a proxy has the setting `backend`. It is null if the proxy serves Relevo's nodes and not etcd.
       'backend' in config ? proxyProfiles(config, config.backend === null) : nodeProfiles(config),
     ),
-    remarks: config.warnings,
+    warnings: config.warnings,
     dataDirectory: 'dataDirectory' in config ? config.dataDirectory : null,
   };
 }

@@ -1,6 +1,4 @@
-/**
- * `relevo history` shows the changes of one key that are not compacted yet, so that a user can find an earlier value.
- */
+/** `relevo history` shows the changes of one key that are not compacted yet, to find an earlier value. */
 import type { Change, KeyHistory } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';

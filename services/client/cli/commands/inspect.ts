@@ -112,6 +112,7 @@ function printDirectories(
     for (const directory of directories) printDirectory(invocation, directory, options);
     if (comparison !== null) printComparison(print, comparison);
   }
+  // The verdict `refused` means that a node would refuse to start with this directory.
   const isDamaged = directories.some(({ inspection }) => inspection.verdict.code === 'refused');
   const hasDifferences = comparison !== null && comparison.differences.length > 0;
   return isDamaged || hasDifferences ? ExitCode.negative : ExitCode.ok;
@@ -156,6 +157,7 @@ function identityRows({ identity, vote }: Inspection): readonly Row[] {
 }
 
 function logRows(inspection: Inspection): readonly Row[] {
+  // The log begins after the index `base`, and is synced up to `confirmed`. `bad` is its first invalid line.
   const { entries, base, committed, confirmed, segments, bad } = inspection;
   const last = entries.at(-1)?.index ?? base;
   const rows: Row[] = [

@@ -20,6 +20,8 @@ const DEFAULT_WAIT_MS = 600_000;
 const RETRY_INTERVAL_MS = 200;
 const CHANGE_TIMEOUT_MS = 5_000;
 const PROGRESS_INTERVAL_MS = 5_000;
+/** With this target of a transfer, the leader chooses its successor. */
+const ANY_NODE = 0;
 
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;
 const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
@@ -134,7 +136,7 @@ async function removeMember(invocation: Invocation, id: number): Promise<MemberL
     const down = status.nodes.filter(
       (node) => !node.connected && others.includes(node.state?.nodeId ?? 0),
     );
-    if (2 * down.length < others.length) await invocation.transfer(0);
+    if (2 * down.length < others.length) await invocation.transfer(ANY_NODE);
   }
   return changeWithRetry(invocation, { type: REMOVE, id, address: '' });
 }
@@ -165,24 +167,25 @@ async function promoteMember(
     const found = current.members.find((each) => each.id === id);
     if (found === undefined) throw new UsageError(`node ${id} is not a member; add it first`);
     if (!found.learner) return current;
-    const result = await invocation
+    const membersOrReason = await invocation
       .changeMember({ type: PROMOTE, id, address: '' })
       .catch(describeRetryableError);
-    if (typeof result !== 'string') return result;
+    if (typeof membersOrReason !== 'string') return membersOrReason;
     if (invocation.signal.aborted) throw new Interrupted();
     if (invocation.cli.now() >= deadline) {
       throw new PreconditionFailed(
-        `${result}. Node ${id} is still a learner; check that it runs, and try again`,
+        `${membersOrReason}. Node ${id} is still a learner; check that it runs, and try again`,
       );
     }
     if (invocation.cli.now() >= nextProgressAt) {
       nextProgressAt += PROGRESS_INTERVAL_MS;
-      invocation.print.note(`waiting: ${result}`);
+      invocation.print.note(`waiting: ${membersOrReason}`);
     }
     await pause(RETRY_INTERVAL_MS);
   }
 }
 
+/** Returns the message of an error that a retry may solve, with `node 7` for `#7`. Rethrows any other error. */
 function describeRetryableError(error: unknown): string {
   if (error instanceof StatusUnavailable) return error.message.replace(/#(\d+)/g, 'node $1');
   throw error;

@@ -17,10 +17,7 @@ import type { Command } from '../command.js';
 const WRITES_PER_SECOND = 20;
 const WRITES_PER_SECOND_MAX = 1_000;
 const REDRAW_MS = 100;
-/**
- * These signals end a probe like Ctrl+C, so that it removes its keys. They come from `timeout` and from a closed
- * terminal.
- */
+/** `timeout` and a closed terminal send these signals. The probe then removes its keys, as after Ctrl+C. */
 const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 const EXIT_CODES: Readonly<Record<Verdict, ExitCode>> = {
@@ -107,7 +104,7 @@ async function runProbe(
 async function openStore(invocation: Invocation, prefix: string): Promise<ProbeStore> {
   try {
     const client = await invocation.client();
-    // A stale read needs no leader.
+    // This read tests whether the proxy accepts the library. It is stale, so that it needs no leader.
     await client.range({ prefix }, { ...invocation.callOptions(), consistency: 'stale' });
     return libraryStore(client, invocation.cli.command);
   } catch (error) {
@@ -117,7 +114,7 @@ async function openStore(invocation: Invocation, prefix: string): Promise<ProbeS
   const { EtcdStore } = await import('../probe/etcd-store.js');
   const store = new EtcdStore(invocation.settings);
   try {
-    // The login is slow, and must not count as a pause.
+    // This first read logs in. A login is slow, and must not be measured as a pause of the cluster.
     await store.read(prefix, {
       timeoutMs: invocation.settings.timeoutMs,
       signal: invocation.signal,

@@ -103,7 +103,7 @@ async function replaceWithNewCluster(
     return { survivor: found, clusterId: await createCluster(newDirectory, found) };
   });
   try {
-    // With sudo, the user of the service could otherwise not open it.
+    // Under sudo the new directory belongs to root, and the user of the service could not open it.
     copyOwner(directory, newDirectory);
     // This fails if another run was faster, because `oldCopy` is not empty then.
     renameSync(directory, oldCopy);
@@ -137,6 +137,7 @@ function* encodeState(survivor: Survivor): Iterable<string> {
 function printSurvivor({ print }: Invocation, directory: string, survivor: Survivor): void {
   const { inspection, keys, revision, last, lastTerm } = survivor;
   const { committed, bad, base, verdict } = inspection;
+  // This counts the entries that are not known to be committed. A snapshot covers those up to `base`.
   const beyond = Math.max(0, last - Math.max(committed, base));
   const refusal = verdict.code === 'refused' ? verdict.message : null;
   const damage = bad === null ? refusal : `${bad.path}, line ${bad.line}: ${bad.why}`;

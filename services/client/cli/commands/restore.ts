@@ -52,7 +52,7 @@ export const restore: Command<[string, string?], Options> = {
   },
   async run(invocation, [file, directory], options) {
     const argv = [
-      // This command opens no port, and may run on another machine than the node.
+      // These two flags pass the node's network checks: this command opens no port, and may run on another host.
       '--plaintext=all',
       '--host=0.0.0.0',
       ...toArgv(options, NODE_FLAGS),
@@ -148,6 +148,7 @@ function deriveClusterId({ clusterName, clusterId }: NodeConfig, lines: Iterable
   return `${clusterName}-${hash.digest('hex').slice(0, 8)}`;
 }
 
+/** Accepts a missing directory, and one that has only lock files. */
 function requireEmpty(directory: string): void {
   if (!existsSync(directory)) return;
   if (readdirSync(directory).every((name) => LOCK_FILES.test(name))) return;
@@ -167,6 +168,7 @@ async function writeDataDirectory(
   const voters = nodes.map(({ id }) => id);
   const isNew = !existsSync(dataDirectory);
   await whileLocked(dataDirectory, () => {
+    // Another process may have written files between the first check and the lock.
     requireEmpty(dataDirectory);
     try {
       makeDirectory(dataDirectory, restoreDirectory(identity, voters, lines()));

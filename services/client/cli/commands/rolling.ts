@@ -17,6 +17,8 @@ const DEFAULT_WAIT_MS = 120_000;
 /** The next node waits until no node is more than this many log entries behind. */
 const DEFAULT_LAG_MAX = 1_000;
 const POLL_MS = 100;
+/** With this target of a transfer, the leader chooses its successor. */
+const ANY_NODE = 0;
 /** How long the proxy may take to notice a new process. */
 const RESTART_DETECTION_MS = 3_000;
 
@@ -128,7 +130,7 @@ async function restartNode(
   print.line(`${name}: healthy after ${seconds} s${restarted ? '' : ' (it was not restarted)'}`);
 }
 
-/** Waits for a new process. The proxy may not have noticed yet that the old one is gone. */
+/** Waits until the proxy reports a new process of the node. Returns false after `RESTART_DETECTION_MS`. */
 async function waitForRestart(invocation: Invocation, node: NodeState): Promise<boolean> {
   const deadline = performance.now() + RESTART_DETECTION_MS;
   while (performance.now() < deadline) {
@@ -138,7 +140,7 @@ async function waitForRestart(invocation: Invocation, node: NodeState): Promise<
   return false;
 }
 
-/** Whether another process now answers as this node. */
+/** Whether the node has restarted. Its incarnation is an id that changes at each start, and is empty if unknown. */
 async function hasNewProcess(
   invocation: Invocation,
   { nodeId, incarnation }: NodeState,
@@ -147,9 +149,7 @@ async function hasNewProcess(
   return current !== undefined && !['', incarnation].includes(current.incarnation);
 }
 
-/**
- * The leader is restarted last, after it has transferred the leadership: an election after its stop would take longer.
- */
+/** Moves the leadership away before the restart, because an election after the leader's stop would take longer. */
 async function transferLeadership(
   invocation: Invocation,
   { nodeId, name }: NodeState,
@@ -164,8 +164,9 @@ async function transferLeadership(
 /** Transfers the leadership away from the node `from`, and returns the id of the new leader. */
 async function transferAway(invocation: Invocation, from: number): Promise<number> {
   try {
-    return (await invocation.transfer(0)).leader;
+    return (await invocation.transfer(ANY_NODE)).leader;
   } catch (error) {
+    // If the outcome of the transfer is unknown, the status shows whether the leadership has moved.
     const leader = error instanceof AdminUnknown ? findLeader(await invocation.status()) : null;
     if (leader === null || leader.nodeId === from) throw error;
     return leader.nodeId;
@@ -226,9 +227,9 @@ async function waitUntilHealthy(
 
 /** Returns why the next node must still wait, or null if the cluster is ready for it. */
 async function findProblem(invocation: Invocation, maxLag: number): Promise<string | null> {
-  const response = await invocation.status().catch((error: unknown) => String(error));
-  if (typeof response === 'string') return response;
-  const { nodes, health } = response;
+  const statusOrError = await invocation.status().catch((error: unknown) => String(error));
+  if (typeof statusOrError === 'string') return statusOrError;
+  const { nodes, health } = statusOrError;
   const unhealthy = nodes.find(({ problem }) => problem !== '');
   if (unhealthy !== undefined)
     return `${unhealthy.state?.name || unhealthy.address} is not healthy: ${unhealthy.problemText}`;

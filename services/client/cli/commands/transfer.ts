@@ -15,6 +15,7 @@ export const transfer: Command<[string?]> = {
   completes: 'node',
   async run(invocation, [target]) {
     const cluster = await invocation.status();
+    // With the id 0, the leader chooses its successor.
     const targetId = target === undefined ? 0 : findNodeId(cluster, target);
     const { leader, previous, term, tookMs: ms } = await invocation.transfer(targetId);
     const from = findNodeName(cluster, previous);

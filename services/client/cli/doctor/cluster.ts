@@ -44,6 +44,7 @@ export async function queryStatus(status: StatusReader, timeoutMs: number): Prom
   const sentAt = Date.now();
   try {
     const view = await status.read(timeoutMs);
+    // As in NTP, this assumes that the process read its clock in the middle of the round trip.
     const aheadMs = view.clockMs - (sentAt + Date.now()) / 2;
     return { view, failure: '', aheadMs };
   } catch (error) {
@@ -94,26 +95,28 @@ export function checkIdentity(expected: ExpectedCluster, answers: readonly Answe
   if (views.length === 0) return [];
   const configured = formatNodeList(expected.nodes);
   const joinIds = (list: readonly NodeAddress[]): string => list.map(({ id }) => id).join();
-  const other = views.find(({ clusterId }) => !matchesCluster(clusterId, expected.clusterName));
-  const otherList = views
+  const foreignView = views.find(
+    ({ clusterId }) => !matchesCluster(clusterId, expected.clusterName),
+  );
+  const conflictingList = views
     .flatMap(({ nodes }) => nodes.map(({ state }) => parseNodeList(state?.members ?? '')))
     .filter((list) => list !== null)
     .find(
       (list) => joinIds(list) !== joinIds(expected.nodes) || listsConflict(list, expected.nodes),
     );
   return [
-    other === undefined
+    foreignView === undefined
       ? okFinding('cluster', `the name is ${expected.clusterName}`)
       : badFinding(
           'cluster',
-          `${other.servedBy} belongs to cluster ${other.clusterId}, not to ${expected.clusterName}`,
+          `${foreignView.servedBy} belongs to cluster ${foreignView.clusterId}, not to ${expected.clusterName}`,
           'set the same CLUSTER_NAME on all hosts',
         ),
-    otherList === undefined
+    conflictingList === undefined
       ? okFinding('list of nodes', configured)
       : warnFinding(
           'list of nodes',
-          `the members are ${formatNodeList(otherList)}, and NODES on this host is ${configured}`,
+          `the members are ${formatNodeList(conflictingList)}, and NODES on this host is ${configured}`,
           'correct NODES before the next start; `relevo member list` shows the addresses',
         ),
   ];
@@ -124,11 +127,11 @@ export function checkHealth(view: ClusterView): Finding[] {
   const { nodes, health } = view;
   const exit = exitCodeForHealth(view);
   const isTolerable = exit === ExitCode.ok || exit === ExitCode.degraded;
-  const grade = isTolerable && health.statesDiffer !== true ? warnFinding : badFinding;
+  const createFinding = isTolerable && health.statesDiffer !== true ? warnFinding : badFinding;
   const unhealthy = nodes
     .filter(({ problem }) => problem !== '')
     .map(({ state, address, problem, problemText }) =>
-      grade(`node ${state?.name || address}`, problem, problemText),
+      createFinding(`node ${state?.name || address}`, problem, problemText),
     );
   const leader = nodes.find(({ state, problem }) => {
     return problem === '' && state?.role === NodeRole.NODE_ROLE_LEADER;
@@ -139,9 +142,10 @@ export function checkHealth(view: ClusterView): Finding[] {
   const remedy = 'repair the nodes that have a problem, one at a time';
   return [
     ...unhealthy,
-    ...connectionCauses(view).map((cause) => grade('network', cause, '')),
-    exit === ExitCode.ok ? okFinding('health', detail) : grade('health', detail, remedy),
+    ...connectionCauses(view).map((cause) => createFinding('network', cause, '')),
+    exit === ExitCode.ok ? okFinding('health', detail) : createFinding('health', detail, remedy),
     ...checkQuota(view),
+    // Only a node that has reported its own state has an incarnation (the id of its current run).
     checkReleases(nodes.flatMap(({ state }) => (state?.incarnation ? [state] : []))),
   ];
 }
@@ -149,8 +153,8 @@ export function checkHealth(view: ClusterView): Finding[] {
 function checkQuota(view: ClusterView): Finding[] {
   const usage = describeQuotaUsage(view);
   if (usage === null) return [];
-  const grades = { enough: okFinding, low: warnFinding, refused: badFinding } as const;
-  return [grades[usage.state]('data', usage.text, usage.remedy)];
+  const findingByState = { enough: okFinding, low: warnFinding, refused: badFinding } as const;
+  return [findingByState[usage.state]('data', usage.text, usage.remedy)];
 }
 
 /** Checks that the nodes that have reported their state run the same release. */

@@ -20,7 +20,7 @@ import { badFinding, warnFinding, skippedFinding, okFinding, type Finding } from
 
 const SYNC_COUNT = 30;
 const SAMPLE_LINE = Buffer.alloc(200, 'x');
-/** A median sync from this time on gives a warning, because every write of the cluster waits for syncs. */
+/** A median latency of at least this gives a warning, because every write of the cluster waits for syncs. */
 const SLOW_MS = 25;
 const VERY_SLOW_MS = 250;
 const GIB = 1024 ** 3;
@@ -43,6 +43,7 @@ function checkOwners(directory: string): Finding[] {
     listOwners(join(directory, subdirectory)),
   );
   const foreign = files.find(({ owner }) => owner !== uid);
+  // A service that runs as root (uid 0) can read the files of every owner.
   if (uid === 0 || foreign === undefined) return [];
   const detail = `${foreign.path} belongs to ${userName(foreign.owner)}, but the directory to ${userName(uid)}`;
   return [badFinding('files', detail, `run: sudo chown -R ${userName(uid)} ${directory}`)];
@@ -90,8 +91,8 @@ function checkFreeSpace(directory: string): Finding {
   const free = bavail * bsize;
   const detail = `${(free / GIB).toFixed(1)} GiB free at ${directory}`;
   if (free >= FREE_BYTES_RECOMMENDED) return okFinding('disk space', detail);
-  const grade = free < FREE_BYTES_MIN ? badFinding : warnFinding;
-  return grade('disk space', detail, FREE_SPACE_REMEDY);
+  const createFinding = free < FREE_BYTES_MIN ? badFinding : warnFinding;
+  return createFinding('disk space', detail, FREE_SPACE_REMEDY);
 }
 
 function checkSyncLatency(directory: string): Finding {
@@ -109,8 +110,8 @@ function checkSyncLatency(directory: string): Finding {
   const detail = `a sync takes ${median.toFixed(1)} ms (median) and ${worst.toFixed(1)} ms (slowest of ${SYNC_COUNT})`;
   if (median < SLOW_MS && worst < VERY_SLOW_MS) return okFinding('disk latency', detail);
   const remedy = 'use a faster disk, or move other programs away from this one';
-  const grade = median < VERY_SLOW_MS ? warnFinding : badFinding;
-  return grade('disk latency', detail, remedy);
+  const createFinding = median < VERY_SLOW_MS ? warnFinding : badFinding;
+  return createFinding('disk latency', detail, remedy);
 }
 
 /** Returns the duration of each sync in milliseconds, in ascending order. */

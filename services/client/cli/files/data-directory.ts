@@ -74,7 +74,7 @@ function permissionError(directory: string): PreconditionFailed {
   );
 }
 
-/** Reads from the directory. Throws a UsageError if it cannot. */
+/** Runs `steps`, a generator of disk reads. A failure becomes a UsageError, except a TypeError, which is a bug. */
 export function readOrRefuse<Result>(directory: string, steps: Steps<Result>): Result {
   try {
     return readDirectory(directory, steps);

@@ -19,9 +19,7 @@ export interface DataFile {
 
 const FIRST_LINE_BYTES = 200;
 
-/**
- * Lists all regular files below `directory`, sorted by path. Files that a running node deletes meanwhile are left out.
- */
+/** Lists all regular files below `directory` by path, except those that a running node deletes meanwhile. */
 export async function listDataFiles(directory: string): Promise<readonly DataFile[]> {
   const names = await readdir(directory, { recursive: true });
   const files: DataFile[] = [];

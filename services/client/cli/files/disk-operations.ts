@@ -59,6 +59,7 @@ function tryOperation(operation: DiskOperation, perform: Perform): DiskResult {
   try {
     return { ok: true, ...perform(operation) };
   } catch (error) {
+    // A TypeError is a bug, and must not look like a failure of the disk.
     if (error instanceof TypeError) throw error;
     const { code, message } = error as NodeJS.ErrnoException;
     return { ok: false, code: code === 'ENOSPC' ? 'full' : 'failed', message };
@@ -114,14 +115,12 @@ function performWrite(directory: string, operation: DiskOperation): void {
   }
 }
 
-/**
- * Gives `directory` and everything in it to the owner of the path `model`. It does nothing unless this process is root.
- */
-export function copyOwner(model: string, directory: string): void {
+/** Gives `directory` and its contents to the owner of `reference`. Does nothing unless this process is root. */
+export function copyOwner(reference: string, directory: string): void {
   if (process.getuid?.() !== 0) return;
-  const { uid, gid } = statSync(model);
+  const { uid, gid } = statSync(reference);
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-  // The directory comes last, so that its new owner can't replace a path before that.
+  // Children come before their parents. Otherwise the new owner could redirect root with a symbolic link.
   for (const name of [...names.reverse(), '.']) lchownSync(join(directory, name), uid, gid);
 }
 

@@ -23,6 +23,7 @@ export async function whileLocked<Result>(
     const lock = await lockDirectory(directory);
     try {
       const result = await work();
+      // The work counts as done only if this process still holds the lock.
       await lock.waitUntilValid();
       return result;
     } finally {

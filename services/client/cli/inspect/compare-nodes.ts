@@ -11,6 +11,8 @@ import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 /** A node that takes longer than this to report its revision counts as unreachable. */
 const REVISION_TIMEOUT_MS = 5_000;
 const SHA256_DIGITS = 16;
+/** Asked for this revision, a node reports only its current revision and no checksum. */
+const REVISION_ONLY = 0;
 
 /** What is known about the keys of one node. */
 interface NodeKeys {
@@ -32,7 +34,9 @@ export async function compareNodes(invocation: Invocation, isJson: boolean): Pro
   const { timeoutMs } = invocation.settings;
   const members = (await invocation.status()).nodes.map(initialEntry);
   const firstRound = await Promise.all(
-    members.map((node) => queryNode(invocation, node, 0, Math.min(timeoutMs, REVISION_TIMEOUT_MS))),
+    members.map((node) =>
+      queryNode(invocation, node, REVISION_ONLY, Math.min(timeoutMs, REVISION_TIMEOUT_MS)),
+    ),
   );
   const revision = Math.max(0, ...firstRound.map((node) => node.revision ?? 0));
   const refusal = firstRound.find(({ isRefusal }) => isRefusal)?.problem ?? null;
@@ -72,10 +76,7 @@ function initialEntry({ state, address, connected }: NodeView): NodeKeys {
   };
 }
 
-/**
- * Gets the node's checksum at `revision`. With 0, it gets only the node's current revision. A node that has a problem
- * is skipped.
- */
+/** Adds the node's checksum at `revision` to `entry`. Skips a node that already has a problem. */
 async function queryNode(
   invocation: Invocation,
   entry: NodeKeys,
@@ -86,7 +87,8 @@ async function queryNode(
   try {
     const answer = await invocation.hashKeys({ node: entry.node, revision }, timeoutMs);
     if (answer.sha256 !== '') return { ...entry, ...answer, revision };
-    const problem = revision === 0 ? null : explainMissingChecksum(answer.revision, revision);
+    const problem =
+      revision === REVISION_ONLY ? null : explainMissingChecksum(answer.revision, revision);
     return { ...entry, revision: answer.revision, problem };
   } catch (error) {
     if (error instanceof AdminRefused) return { ...entry, problem: error.message, isRefusal: true };

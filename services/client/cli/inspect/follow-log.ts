@@ -19,21 +19,21 @@ export async function followLog(
   isJson: boolean,
 ): Promise<ExitCode> {
   checkReadable(directory);
-  const follower = new LogTail();
+  const tail = new LogTail();
   const show = (event: LogEvent): void =>
     print.line(isJson ? formatJson(event) : formatText(event));
   const earlier: LogEvent[] = [];
   readOrRefuse(
     directory,
-    follower.read((event) => earlier.push(event)),
+    tail.read((event) => earlier.push(event)),
   );
   if (!isJson) print.line(print.colors.dim(formatRow('INDEX', 'TERM', 'ENTRY')));
-  // `splice` empties the list, so that the whole log does not stay in memory.
+  // `splice` empties the list, to free the memory. A count of 0 is special, because `slice(-0)` keeps everything.
   for (const event of earlier.splice(0).slice(count === 0 ? Infinity : -count)) show(event);
   for (;;) {
     await pause(POLL_MS, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) return ExitCode.interrupted;
-    readOrRefuse(directory, follower.read(show));
+    readOrRefuse(directory, tail.read(show));
   }
 }
 

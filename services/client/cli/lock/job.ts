@@ -12,13 +12,10 @@ import { isatty } from 'node:tty';
 import { UsageError } from '../exit-code.js';
 import { hasVariable, listProcesses, type ProcessRow } from './process-table.js';
 
-/**
- * The signals that would end this process and that Node can catch safely. SIGINT arrives through
- * `JobOptions.interrupted`.
- */
+/** The fatal signals that Node can catch safely. SIGINT arrives through `JobOptions.interrupted` instead. */
 const TERMINATION_SIGNALS =
   'HUP QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
-/** A suspended command would lose its lock, and its job would later continue beside the next one. */
+/** These signals are caught: a suspended process would lose the lock, and its job would later run without it. */
 const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';
 /**
  * A shell script that reads lists of pids. When this process is gone, for example after SIGKILL, it kills those of the
@@ -45,24 +42,22 @@ export interface JobOptions {
 
 export class Job {
   readonly #options: JobOptions;
-  /** A session of its own marks the job's processes best. But in a terminal, it would take /dev/tty away from the job. */
-  readonly #hasSession = !isatty(0) && process.platform !== 'win32';
+  /** Whether the job gets its own POSIX session, which identifies its processes. It would lose a terminal that way. */
+  readonly #hasOwnSession = !isatty(0) && process.platform !== 'win32';
   /** The name of a variable that the job's processes inherit, also those that leave their parent and their session. */
   readonly #markerVariable = `RELEVO_JOB_${randomBytes(8).toString('hex')}`;
   /** The ids of the processes that existed before the job. */
   readonly #earlierProcesses = new Set(listProcesses().map(({ id }) => id));
   /** The ids of the processes that got SIGTERM. A second one could interrupt their cleanup. */
   readonly #terminated = new Set<string>();
-  #members: readonly ProcessRow[] = [];
-  /**
-   * The pid of the program, which is also the id of its session. It is cleared when both have ended, because pids are
-   * reused.
-   */
+  #processes: readonly ProcessRow[] = [];
+  /** The id of the program and of its session. It is cleared when both have ended, because pids are reused. */
   #pid: number | undefined;
   /** The exit code of the program is null while it runs. */
   #exitCode: number | null = null;
   #isTerminating = false;
   #wasSuspended = false;
+  /** When the job gets SIGKILL. It is Infinity while the lock is held. */
   #killAt = Infinity;
   #wake = new AbortController();
 
@@ -82,6 +77,7 @@ export class Job {
     try {
       const pid = await this.#start(program, args);
       const updateWatchdog = (pids: readonly number[]): void => {
+        // For `kill`, a negative pid means the whole process group.
         const group = this.#pid === undefined ? [] : [-pid];
         watchdog.stdin.write(`${[...group, ...pids].join(' ')}\n`);
       };
@@ -98,7 +94,7 @@ export class Job {
   async #start(program: string, args: readonly string[]): Promise<number> {
     const env = { ...process.env, ...this.#options.variables, [this.#markerVariable]: '1' };
     try {
-      const child = spawn(program, args, { stdio: 'inherit', env, detached: this.#hasSession });
+      const child = spawn(program, args, { stdio: 'inherit', env, detached: this.#hasOwnSession });
       this.#pid = child.pid;
       child.once('exit', (code, signal: NodeJS.Signals) => {
         this.#exitCode = code ?? SIGNAL_EXIT_BASE + constants.signals[signal];
@@ -114,8 +110,8 @@ export class Job {
   /** Listens for all signals. Returns a function that removes the listeners. */
   #listen(): () => void {
     const { interrupted, lost, note } = this.#options;
-    const end = (): void => this.#beginTermination(false);
-    const interrupt = (): void => this.#beginTermination(!this.#hasSession);
+    const end = (): void => this.#beginTermination(/* isFromTerminal */ false);
+    const interrupt = (): void => this.#beginTermination(!this.#hasOwnSession);
     const onLockLost = (): void => {
       this.#killAt = performance.now() + LOST_GRACE_MS;
       end();
@@ -139,32 +135,31 @@ export class Job {
     };
   }
 
-  /**
-   * Begins to terminate the job. A signal from the terminal has reached the whole job, which may be cleaning up
-   * already.
-   */
+  /** Sends SIGTERM to the job, except after Ctrl+C on a terminal, which has already signalled the whole job. */
   #beginTermination(isFromTerminal: boolean): void {
     if (this.#isTerminating) return;
     this.#isTerminating = true;
     // The program has succeeded, but the processes that it left behind will not finish their work.
     if (this.#exitCode === 0) this.#exitCode = SIGNAL_EXIT_BASE + constants.signals.SIGTERM;
     if (process.platform === 'win32' && this.#pid !== undefined) sendSignal([this.#pid], 'SIGTERM');
-    else if (!isFromTerminal) this.#terminate(this.#findMembers());
+    else if (!isFromTerminal) this.#terminate(this.#refreshProcesses());
     this.#wake.abort();
   }
 
   async #waitForExit(updateWatchdog: (pids: readonly number[]) => void): Promise<number> {
     for (let hasPrintedNote = false; ;) {
       // One scan can miss a process that starts another one and then ends.
-      if (this.#findMembers().length === 0) this.#findMembers();
-      const pids = this.#members.map(({ pid }) => pid);
+      if (this.#refreshProcesses().length === 0) this.#refreshProcesses();
+      const pids = this.#processes.map(({ pid }) => pid);
       if (this.#exitCode !== null && pids.length === 0) return this.#exitCode;
       updateWatchdog(pids);
       if (performance.now() >= this.#killAt) sendSignal(pids, 'SIGKILL');
+      // Ctrl+Z may have stopped the job's processes, and a stopped process cannot handle SIGTERM.
       if (this.#wasSuspended || this.#isTerminating) sendSignal(pids, 'SIGCONT');
       if (this.#isTerminating) {
-        // A new process whose parent still runs is part of that parent's cleanup.
-        this.#terminate(this.#members.filter(({ parent }) => !pids.includes(parent)));
+        // Only processes without a parent in the job get SIGTERM here. The others may be part of their parent's
+        // cleanup.
+        this.#terminate(this.#processes.filter(({ parent }) => !pids.includes(parent)));
       } else if (this.#exitCode !== null && !hasPrintedNote) {
         hasPrintedNote = true;
         this.#options.note(
@@ -183,8 +178,9 @@ export class Job {
     }
   }
 
-  #findMembers(): readonly ProcessRow[] {
-    const known = new Set(this.#members.map(({ id }) => id));
+  /** Scans the process table, and stores and returns the processes of the job. */
+  #refreshProcesses(): readonly ProcessRow[] {
+    const known = new Set(this.#processes.map(({ id }) => id));
     const rows = listProcesses().filter(({ id }) => !this.#earlierProcesses.has(id));
     const belongsToProgram = ({ pid, group }: ProcessRow): boolean =>
       pid === this.#pid || group === this.#pid;
@@ -196,7 +192,7 @@ export class Job {
     for (const { pid } of members) {
       for (const row of rows) if (row.parent === pid) members.add(row);
     }
-    return (this.#members = [...members]);
+    return (this.#processes = [...members]);
   }
 }
 
@@ -205,7 +201,7 @@ function sendSignal(pids: readonly number[], signal: NodeJS.Signals): void {
     try {
       process.kill(pid, signal);
     } catch {
-      // It has ended, or it belongs to another user. In that case, the job waits for it.
+      // The process has ended, or belongs to another user. `#waitForExit` waits for a process of another user.
     }
   }
 }

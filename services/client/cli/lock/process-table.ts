@@ -40,6 +40,7 @@ const STAT_FIELDS = [0, 1, 3, 19];
 function scanProc(): (string | undefined)[][] {
   return readdirSync('/proc').flatMap((pid) => {
     const stat = /^\d+$/.test(pid) ? readProc(`${pid}/stat`) : '';
+    // The name stands in parentheses, and may itself contain spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return stat === '' ? [] : [[pid, ...STAT_FIELDS.map((at) => fields[at])]];
   });

@@ -7,6 +7,7 @@ import { decodeUtf8 } from '../../library/results.js';
 export function parseBytes(argument: string, isBase64: boolean): Uint8Array {
   if (!isBase64) return new TextEncoder().encode(argument);
   const bytes = Buffer.from(argument, 'base64');
+  // Node skips invalid characters silently, so the bytes are encoded again and compared.
   if (bytes.toString('base64').replaceAll('=', '') !== argument.replaceAll('=', '')) {
     throw new UsageError(
       `"${argument}" is not valid base64; encode it, or remove --key64 or --value64`,

@@ -32,9 +32,7 @@ function createColors(isOn: boolean): Colors {
   };
 }
 
-/**
- * Prepares text for the terminal. It keeps our colours, line breaks and tabs, and escapes all other control characters.
- */
+/** Escapes all control characters for the terminal, except our colours, line breaks and tabs. */
 export function render(text: string): string {
   return printable(text, '\n\t').replaceAll(ESCAPE_PLACEHOLDER, '\x1b');
 }

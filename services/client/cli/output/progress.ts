@@ -1,7 +1,4 @@
-/**
- * Reports the progress of a long backup or restore on standard error, so that the user sees that the command still
- * works.
- */
+/** Reports the progress of a long backup or restore on standard error, so that the command does not seem to hang. */
 import type { Invocation } from '../invocation.js';
 
 /** The time between two reports. Work that ends sooner reports nothing. */

@@ -5,8 +5,8 @@ import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 
 /**
- * Reports a key that does not exist. Scripts must be able to tell it from an empty value (requirement R57), so it has its own exit
- * code, and only the JSON formats write to standard output.
+ * Reports a key that does not exist. Scripts must be able to tell it from an empty value, so it has its own exit code,
+ * and only the JSON formats write to standard output.
  */
 export function reportMissing(invocation: Invocation, argument: string): ExitCode {
   const { print, settings } = invocation;
@@ -30,6 +30,7 @@ export function reportWritten(
   extraFields: Readonly<Record<string, unknown>> = {},
 ): void {
   const { print } = invocation;
+  // `readGone` is set if the write succeeded, but the pairs that it read are no longer available.
   const { revision, requestId, readGone } = written;
   switch (print.format) {
     case 'raw':

@@ -154,4 +154,5 @@ function needsLogin(error: unknown): boolean {
   return error instanceof RelevoError && error.outcome === 'refused' && texts.test(error.message);
 }
 
+/** The decoder returns bytes as a string with one character per byte. This reads those bytes as UTF-8. */
 const decodeText = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();

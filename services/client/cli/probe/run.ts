@@ -19,16 +19,10 @@ const STATUS_INTERVAL_MS = 100;
 const STATUS_TIMEOUT_MS = 2_000;
 /** With this delay, a cluster that refuses every write causes only one line per second. */
 const RETRY_DELAY_MS = 1_000;
-/**
- * After the stop signal, the request in flight and the last read get this much time. Removing the keys gets the same
- * again.
- */
+/** The time for the last requests after the stop signal. Removing the keys then gets the same time again. */
 const FINISH_TIMEOUT_MS = 3_000;
 
-/**
- * Nodes have these problems in every failover. They are not reported, because the events about the leader and the
- * majority cover them.
- */
+/** These problems occur in every failover, and other events cover them. The empty text means no problem. */
 const ROUTINE_PROBLEMS: ReadonlySet<string> = new Set([
   '',
   'no-leader',
@@ -142,6 +136,7 @@ export class Probe {
     return true;
   }
 
+  /** Returns whether the read got an answer. Wrong data is reported as events, and does not change the result. */
   async #readAndVerify(): Promise<boolean> {
     this.#pauses.onRequest(this.#now());
     try {
@@ -186,6 +181,7 @@ export class Probe {
         events = changes.recordFailure(error.message);
       }
       if (events.some(({ event }) => event === 'leader')) {
+        // The first event only names the leader at the start, and is not a change.
         if (hadLeader) this.#pauses.onLeaderChange();
         hadLeader = true;
       }

@@ -96,6 +96,7 @@ export class Completer {
     const prefix = isQuoted ? part.slice(1) : part;
     const options = { limit: KEYS_MAX, keysOnly: true, consistency: 'stale', signal } as const;
     const { pairs } = await client.range({ prefix }, options);
+    // Binary keys and keys with control characters cannot be typed, so they are not offered.
     const keys = pairs.flatMap(({ keyText }) =>
       keyText === null || printableLine(keyText) !== keyText ? [] : [keyText],
     );

@@ -18,10 +18,7 @@ export function readHistory(file: string): string[] {
   }
 }
 
-/**
- * Returns null on success, and otherwise the error message. It does not throw, because the prompt also works without a
- * history.
- */
+/** Returns null on success, or the error message. It does not throw, because the prompt works without a history. */
 export function saveHistory(file: string, newestFirst: readonly string[]): string | null {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: DIRECTORY_MODE });

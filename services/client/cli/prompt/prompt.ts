@@ -106,6 +106,7 @@ export class Prompt {
       this.#running.abort();
     } else if (readline.line !== '') {
       this.#options.output.write('^C\n');
+      // Ctrl+E moves to the end of the line, and Ctrl+U deletes everything before the cursor.
       readline.write(null, { ctrl: true, name: 'e' });
       readline.write(null, { ctrl: true, name: 'u' });
     } else {

@@ -17,6 +17,7 @@ export interface NodeStatus extends NodeName {
 export class ClusterChanges {
   /** The previous status by node id, or null before the first one. */
   #nodes: ReadonlyMap<number, NodeStatus> | null = null;
+  /** The newest known leader. Both numbers are 0 before the first one. */
   #leader = { id: 0, term: 0 };
   /** The id of the previous leader. A silent leader may be replaced before it counts as down. */
   #formerLeader = 0;
@@ -32,8 +33,8 @@ export class ClusterChanges {
     return [
       ...removed.map(({ name, address }) => ({ event: 'node-removed' as const, name, address })),
       ...nodes.flatMap((node) => this.#compareNode(node, before)),
-      ...this.#checkMajority(nodes),
-      ...this.#checkLeader(nodes),
+      ...this.#updateMajority(nodes),
+      ...this.#updateLeader(nodes),
     ];
   }
 
@@ -62,7 +63,7 @@ export class ClusterChanges {
     return wasHealthy ? [] : [{ event: 'node-back', name, address }];
   }
 
-  #checkMajority(nodes: readonly NodeStatus[]): ClusterEvent[] {
+  #updateMajority(nodes: readonly NodeStatus[]): ClusterEvent[] {
     const voters = nodes.filter(({ isVoter }) => isVoter);
     const answering = voters.filter(({ isReachable }) => isReachable).length;
     const hadMajority = this.#hasMajority;
@@ -72,7 +73,7 @@ export class ClusterChanges {
   }
 
   /** A leader that is cut off still claims its old term, so only a newer term counts. */
-  #checkLeader(nodes: readonly NodeStatus[]): ClusterEvent[] {
+  #updateLeader(nodes: readonly NodeStatus[]): ClusterEvent[] {
     const [leader] = nodes
       .filter(({ isReachable, leaderTerm }) => isReachable && leaderTerm > this.#leader.term)
       .sort((a, b) => b.leaderTerm - a.leaderTerm);

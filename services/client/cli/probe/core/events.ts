@@ -17,9 +17,7 @@ export type ClusterEvent =
   | { readonly event: 'no-majority'; readonly answering: number; readonly voters: number }
   | { readonly event: 'no-status'; readonly reason: string };
 
-/**
- * A difference between the stored data and the answers that the client got. `count` is the number of affected writes.
- */
+/** A difference between the stored data and the answers that the client got. It affects `count` writes. */
 export interface Violation {
   readonly event: 'lost' | 'applied-twice' | 'applied-after-refusal';
   readonly key: string;

@@ -40,7 +40,7 @@ interface KeyRecord {
   /** Writes with an unknown outcome that may still be applied. */
   unknown: number;
   /** The value of the last write that must not have been applied. */
-  refused: string | null;
+  refusedValue: string | null;
 }
 
 /** The caller makes one call at a time: a write, or a linearizable read of all keys. */
@@ -62,7 +62,7 @@ export class Ledger {
       key: `${prefix}${at + 1}`,
       expected: MISSING,
       unknown: 0,
-      refused: null,
+      refusedValue: null,
     }));
   }
 
@@ -95,38 +95,44 @@ export class Ledger {
     if (outcome === 'unknown') {
       record.unknown += 1;
       this.#counts.unknown += 1;
-    } else record.refused = value;
+    } else record.refusedValue = value;
   }
 
-  /** Compares the result of a read with the answers so far. Each difference is reported once. */
+  /** Compares a read with the expected state, and then expects what was read. So each difference is reported once. */
   check(stored: ReadonlyMap<string, KeyState>): ProbeEvent[] {
     return this.#records.flatMap((record) =>
-      this.#checkKey(record, stored.get(record.key) ?? MISSING),
+      this.#reconcileKey(record, stored.get(record.key) ?? MISSING),
     );
   }
 
-  #checkKey(record: KeyRecord, found: KeyState): ProbeEvent[] {
+  #reconcileKey(record: KeyRecord, found: KeyState): ProbeEvent[] {
     const { key, expected } = record;
     const events: ProbeEvent[] = [];
     const report = (event: Violation['event'], count: number): void => {
       events.push({ event, key, count, expected, found });
       this.#counts[VIOLATION_COUNTERS[event]] += count;
     };
-    let extra = found.version - expected.version;
+    // A version that is too high is explained first by a refused write, then by writes with an unknown outcome. The
+    // rest are duplicates.
+    let unexplainedWrites = found.version - expected.version;
     record.expected = found;
-    if (extra < 0) report('lost', -extra);
-    else if (extra === 0 && found.value !== expected.value) report('lost', 1);
-    if (extra > 0 && record.refused !== null && found.value === record.refused) {
+    if (unexplainedWrites < 0) report('lost', -unexplainedWrites);
+    else if (unexplainedWrites === 0 && found.value !== expected.value) report('lost', 1);
+    if (
+      unexplainedWrites > 0 &&
+      record.refusedValue !== null &&
+      found.value === record.refusedValue
+    ) {
       report('applied-after-refusal', 1);
-      record.refused = null;
-      extra -= 1;
+      record.refusedValue = null;
+      unexplainedWrites -= 1;
     }
-    for (; extra > 0 && record.unknown > 0; extra -= 1) {
+    for (; unexplainedWrites > 0 && record.unknown > 0; unexplainedWrites -= 1) {
       record.unknown -= 1;
       this.#counts.unknown -= 1;
       events.push({ event: 'write-found', key });
     }
-    if (extra > 0) report('applied-twice', extra);
+    if (unexplainedWrites > 0) report('applied-twice', unexplainedWrites);
     return events;
   }
 

@@ -52,6 +52,7 @@ export class Pauses {
     this.#hasNewLeader = false;
     if (ms >= PAUSE_MS_MIN) return [{ event: 'pause', ms }];
     if (!hadNewLeader) return [];
+    // The status reports a new leader late, so the longest recent wait is taken as the pause of that election.
     const longest = Math.max(...this.#recent.map((wait) => wait.ms));
     // A long wait was already reported when it ended.
     return longest < PAUSE_MS_MIN ? [{ event: 'pause', ms: longest }] : [];

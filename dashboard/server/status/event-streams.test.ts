@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import { EventEmitter } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { evaluateHealth, type ClusterView } from '../../../runtime/rpc/admin/admin.js';
-import { noMetrics } from '../../../services/proxy/core/metrics/request-metrics.js';
+import { emptyMetrics } from '../../../services/proxy/core/metrics/request-metrics.js';
 import type { RouterView } from '../../../services/proxy/core/types.js';
 import { ClusterWatch } from './cluster-watch.js';
 import { EventStreams } from './event-streams.js';
@@ -22,7 +22,7 @@ const VIEW: RouterView = {
   timedOut: 0,
   failovers: 0,
   lastFailover: null,
-  served: noMetrics(),
+  served: emptyMetrics(),
 };
 
 const CLUSTER: ClusterView = {

@@ -1,5 +1,5 @@
 /**
- * Ends some calls while this proxy is cut off from the cluster (../core/health.ts), so that their clients try another
+ * Ends some calls while this proxy is *cut off* (without nodes or a leader for too long), so that clients try another
  * proxy. It wraps each endpoint. All other calls wait in the election queue.
  *
  * - Calls with the metadata `hasleader: true` get etcd's error. etcd's Go client sends it with each keep-alive stream,
@@ -17,15 +17,10 @@ import { intercept, type Endpoint } from './dispatch.js';
 import { apiError } from './errors.js';
 import type { ApiCall } from './handler.js';
 
-/**
- * Clients retry a call without `hasleader` at once. This delay prevents a busy loop in those that know no other proxy.
- */
+/** Clients retry a call without `hasleader` at once. This delay prevents a busy loop if they know only one proxy. */
 const REFUSAL_DELAY_MS = 250;
 
-/**
- * After exactly this text, etcd's Go client repeats any call at its next endpoint (`isSafeRetryMutableRPC` in
- * retry.go).
- */
+/** After exactly this text, etcd's Go client retries any call at its next endpoint (`isSafeRetryMutableRPC`). */
 const CUT_OFF = 'there is no connection available';
 
 /** The error of a call that was refused before its handler ran. gRPC may retry such a call by itself. */

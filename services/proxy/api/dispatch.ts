@@ -45,9 +45,7 @@ type AnyHandler = (
   responses?: Responses,
 ) => Promise<unknown>;
 
-/**
- * Wraps an endpoint of any kind. The interceptor must pass on the same kind of input, and return the result of `next`.
- */
+/** Wraps any endpoint. The interceptor must pass on the same kind of input, and return the result of `next`. */
 export function intercept(endpoint: Endpoint, interceptor: Interceptor): Endpoint {
   return { ...endpoint, handle: interceptor(endpoint.handle as AnyHandler) } as Endpoint;
 }
@@ -88,10 +86,7 @@ function limitConcurrency(method: Method, handler: UnaryHandler): UnaryHandler {
   return (request, call) => limit.run(method, call, () => handler(request, call));
 }
 
-/**
- * Makes a handler from a function on decoded messages. It gets fields of type `bytes` as strings with one character for
- * each byte.
- */
+/** Makes a handler from a function on decoded messages. That function gets `bytes` fields as Latin-1 strings. */
 export function withDecoding<Request, Response>(
   method: Rpc<MessageType<Request>, MessageType<unknown, Response>>,
   answer: (request: Request, call: ApiCall) => Promise<NoInfer<Encodable<Response>>>,
@@ -100,9 +95,7 @@ export function withDecoding<Request, Response>(
     encode(method.response, await answer(decode(method.request, request), call));
 }
 
-/**
- * Refuses calls with a request id. The proxy's own handlers make any number of writes, which one id can't deduplicate.
- */
+/** Refuses calls with a request id, because one id can't deduplicate the several writes that a handler may make. */
 function refuseRequestIds({ name }: Method, handler: AnyHandler): AnyHandler {
   return async (input, call, responses) => {
     if (call.requestId === null) return handler(input, call, responses);

@@ -17,9 +17,7 @@ export interface ApiCall {
   readonly deadline: number;
   /** The signal aborts at the end of every call, also after a complete response. It takes any number of listeners. */
   readonly signal: CancelSignal;
-  /**
-   * The metadata `relevo-request-id`, with which a client makes the retry of a write safe. It is null if there is none.
-   */
+  /** The metadata `relevo-request-id`, with which a client makes the retry of a write safe, or null. */
   readonly requestId: CallSettings['requestId'];
   /** Whether the call has the metadata `hasleader: true` (cut-off-calls.ts). */
   readonly requiresLeader?: boolean;
@@ -35,10 +33,7 @@ export interface Responses {
   drained(): Promise<void>;
 }
 
-/**
- * A handler fails by throwing or rejecting with a `RelevoError` (errors.ts), or with a `MalformedMessage` for the
- * request.
- */
+/** A handler throws or rejects with a `RelevoError` (errors.ts), or a `MalformedMessage` for an invalid request. */
 export type UnaryHandler = (request: Uint8Array, call: ApiCall) => Promise<EncodedMessage>;
 
 /** The stream ends when the promise settles. */

@@ -1,6 +1,7 @@
 /**
  * Runs the pure state machines of core/ as handlers of the API: watch streams, keep-alive streams, locks and elections.
- * It turns promises, timers and abort signals into their events, and implements their ports with the back end.
+ * It turns promises, timers and abort signals into their events, and implements their ports (outputs) with the back
+ * end.
  */
 import { Status } from '../../../core/api/errors.js';
 import { NO_BYTES } from '../../../core/session/frames.js';
@@ -22,10 +23,7 @@ import { ConcurrencyLimit } from './limits/concurrency-limit.js';
 
 type MachineFactory = (ports: CallPorts, call: ApiCall) => CallMachine;
 
-/**
- * The limit for the requests of all machines. Calls have another one (dispatch.ts), or they could block their own
- * requests.
- */
+/** Limits the machines' requests. If they shared the limit of calls (dispatch.ts), a call could block itself. */
 const STEP_LIMIT = new ConcurrencyLimit();
 /**
  * Each candidate of a lock makes a node scan the keys of all others. If thousands did that at the same time, all would
@@ -53,9 +51,7 @@ export class WatchStreams {
   }
 }
 
-/**
- * Creates the handlers, which are the same for both back ends. `unread` limits the events that clients have not read.
- */
+/** Creates the handlers for either back end. `unread` limits the events that clients have not read. */
 export function createMachineHandlers(
   cluster: Cluster,
   unread: UnreadLimit,
@@ -183,6 +179,7 @@ class RunningCall implements CallPorts {
 
   readonly send: CallPorts['send'] = (id, method, request, isDetached) => {
     const { caller, deadline, signal } = this.#call;
+    // A detached request continues after the client has left.
     const call: ApiCall = isDetached
       ? { caller, deadline: Infinity, signal: new CallSignal(), requestId: null }
       : { caller, deadline, signal, requestId: null };
@@ -280,6 +277,7 @@ class RunningCall implements CallPorts {
   #fail(error: unknown): void {
     this.#settle(error as Error);
     const hadEnded = this.#hasEnded;
+    // The promise is already rejected, so this only cleans up, and reports no success.
     this.end(null);
     if (!hadEnded) this.#handle({ type: 'cancelled' });
   }

@@ -9,9 +9,7 @@ import type { ApiCall } from './handler.js';
 
 /** The gRPC metadata, or HTTP header, with which a client makes the retry of a write safe. */
 export const REQUEST_ID = 'relevo-request-id';
-/**
- * The metadata with which etcd's clients ask to fail if there is no leader. In HTTP it has the prefix `grpc-metadata-`.
- */
+/** With this metadata, etcd's clients ask to fail if there is no leader. HTTP adds the prefix `grpc-metadata-`. */
 export const HAS_LEADER = 'hasleader';
 /** etcd's Go client sends its version under this name, such as `3.7`. */
 export const API_VERSION = 'client-api-version';

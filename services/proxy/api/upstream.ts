@@ -13,10 +13,7 @@ import type { ReserveMemory, UnreadResponses } from './limits/unread-responses.j
 import type { ApiCall, Cluster } from './handler.js';
 import { timeLeftMs } from './open-call.js';
 
-/**
- * Looks up the route in the table of methods. Throws a `MalformedMessage` if it depends on a request that can't be
- * decoded.
- */
+/** Looks up the route in the table of methods. Throws a `MalformedMessage` if it must decode an invalid request. */
 export function findRoute(method: Method, request: Uint8Array): Route {
   const { route } = method;
   if (route === 'proxy') throw new TypeError(`${method.name} has no route; it needs a handler`);
@@ -83,14 +80,12 @@ export class Upstream {
     return [hasRestarted(last) ? [] : parts, last];
   }
 
-  /**
-   * Begins a watch. With `revision`, the newest one that this proxy knows, it can begin while there is no leader, as in
-   * etcd.
-   */
+  /** Begins a watch. `revision`, the newest that this proxy knows, lets it begin without a leader, as in etcd. */
   watch(
     revision: number,
     ...[request, caller, signal, onMessage, position]: Parameters<Cluster['watch']>
   ): OpenWatch {
+    // With 0, the watch would need a leader.
     const minRevision = Math.max(1, revision);
     return this.#streams.watch(request, signal, onMessage, { caller, minRevision, position });
   }
@@ -99,10 +94,7 @@ export class Upstream {
 /** Whether the last part is the complete response. Any earlier parts then belong to an abandoned attempt. */
 export const hasRestarted = (last: Done): boolean => last.messages.length === 0;
 
-/**
- * Only a write needs its request id. `defaultMs` is the timeout for a call without a deadline, and 0 means
- * REQUEST_TIMEOUT.
- */
+/** `defaultMs` is the timeout for a call without a deadline. With 0, the setting REQUEST_TIMEOUT applies. */
 function toCallSettings(call: ApiCall, isWrite: boolean, defaultMs = 0): CallSettings {
   const { caller, signal } = call;
   const requestId = isWrite ? call.requestId : null;

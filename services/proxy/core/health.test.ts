@@ -68,9 +68,9 @@ test.each([
 ])('with an election timeout of %i ms, it waits %i ms for a leader', (timeoutMs, waitMs) => {
   const bench = trio();
   loseLeader(bench, timeoutMs);
-  bench.passHeard(waitMs - 100);
+  bench.passWithHeartbeats(waitMs - 100);
   expect(reasons(bench)).toEqual([]);
-  bench.passHeard(100);
+  bench.passWithHeartbeats(100);
   expect(reasons(bench)).toEqual(['no-leader']);
   bench.elect(2, 2);
   expect(reasons(bench)).toEqual(['no-leader', null]);
@@ -79,16 +79,16 @@ test.each([
 test('a short silence of all nodes does not shorten a long election', () => {
   const bench = trio();
   loseLeader(bench, 10_000);
-  bench.passHeard(8_000);
-  bench.passHeard(1_000, ALL);
-  bench.passHeard(8_000);
+  bench.passWithHeartbeats(8_000);
+  bench.passWithHeartbeats(1_000, ALL);
+  bench.passWithHeartbeats(8_000);
   expect(reasons(bench)).toEqual([]);
 });
 
 test('an old leader without a majority is no leader', () => {
   const bench = trio();
   bench.state(1, { role: NodeRole.leader, leader: 1, problem: 'no-quorum' });
-  bench.passHeard(4_000, [2, 3]);
+  bench.passWithHeartbeats(4_000, [2, 3]);
   expect(reasons(bench)).toEqual(['no-leader']);
 });
 
@@ -98,6 +98,6 @@ test.each([
 ] as const)('a proxy reaches only a %s that is in touch with the leader', (role, expected) => {
   const bench = trio({ unreachableFactor: 100 });
   bench.state(2, { role: NodeRole[role], leader: 1 });
-  bench.passHeard(10_000, [1, 3]);
+  bench.passWithHeartbeats(10_000, [1, 3]);
   expect(reasons(bench)).toEqual(expected);
 });

@@ -54,7 +54,7 @@ export class TrackedNode implements RouterNodeView {
   isAlive = false;
   /** A suspected node gets no new request until it has reported its state again. */
   isSuspected = false;
-  /** Other nodes are preferred while these are set. The next reply to a read, or to a write, clears each. */
+  /** Routing prefers nodes without these flags. A reply to a read clears the first, one to a write the second. */
   hasStalledReads = false;
   hasStalledWrites = false;
   /** How many reads and writes the node has answered, for the metrics. */
@@ -73,7 +73,7 @@ export class TrackedNode implements RouterNodeView {
     return this.timeout.timeoutMs;
   }
 
-  /** The number of open requests: the node has got them, and has not answered yet. */
+  /** The number of requests that wait for this node's answer. A watch counts only until its first message. */
   get inFlight(): number {
     return this.requests.calls.unanswered;
   }
@@ -117,6 +117,7 @@ export class TrackedNode implements RouterNodeView {
 
   recordState(state: NodeState, now: number): void {
     const lost = this.#lostConnection;
+    // The incarnation identifies the node's process, and changes with each restart.
     if (lost !== null) lost.hasNodeSurvived = lost.incarnation === state.incarnation;
     this.#lostConnection = null;
     this.lastMessageAt = now;
@@ -146,7 +147,7 @@ export class Health {
   #nodes: readonly TrackedNode[] = [];
   #checkAt = -Infinity;
   #cutOffReason: CutOffReason | null = null;
-  /** These run while no node is reachable, and while no leader is seen. They skip pauses of the proxy. */
+  /** The time without a reachable node, and without a leader; null while there is one. Process pauses do not count. */
   #withoutNode: Stopwatch | null = null;
   #withoutLeader: Stopwatch | null = null;
 
@@ -184,7 +185,7 @@ export class Health {
     this.#nodes = ids.map((id) => this.findNode(id) ?? new TrackedNode(id, createTimeout()));
   }
 
-  /** Finds out which nodes are still alive. */
+  /** Updates `isAlive` of each node, and `checkAt`. */
   checkNodes(now: number): void {
     this.#checkAt = Infinity;
     for (const node of this.#nodes) {
@@ -193,7 +194,7 @@ export class Health {
     }
   }
 
-  /** Finds out whether the proxy is cut off, from the nodes that now get its writes and reads. */
+  /** Updates `isCutOff` and reports a change. `writer` and `readers` are the nodes that get writes and reads. */
   checkCutOff(writer: TrackedNode | null, readers: readonly TrackedNode[], now: number): void {
     const reachable = this.#nodes.filter((node) => node.isReachable);
     // A follower that serves reads knows a leader, and will soon forward writes. A learner never does.

@@ -7,19 +7,19 @@ const count = (bench: Bench, node: number): number => bench.takeSent(node).lengt
 
 test('a silent follower gets no more reads after a fifth of a second', () => {
   const bench = trio(AUTO);
-  bench.passHeard(170, [2]);
+  bench.passWithHeartbeats(170, [2]);
   expect(bench.router.view().readers).toEqual([2, 3]);
-  bench.passHeard(30, [2]);
+  bench.passWithHeartbeats(30, [2]);
   expect(bench.router.view().readers).toEqual([3]);
 });
 
 test('a follower that was only late gets more time', () => {
   const bench = trio(AUTO);
   // The first moments of a connection teach nothing.
-  bench.passHeard(2_000, []);
-  bench.passHeard(400, [2]);
+  bench.passWithHeartbeats(2_000, []);
+  bench.passWithHeartbeats(400, [2]);
   bench.heartbeat();
-  bench.passHeard(400, [2]);
+  bench.passWithHeartbeats(400, [2]);
   expect(bench.router.view().readers).toEqual([2, 3]);
 });
 
@@ -34,7 +34,7 @@ test('after a pause of the proxy, all nodes keep their requests', () => {
 test('writes leave a silent leader as soon as there is a new one', () => {
   const bench = trio(AUTO);
   bench.request(50, write(1));
-  bench.passHeard(120, [1]);
+  bench.passWithHeartbeats(120, [1]);
   bench.state(2, { role: NodeRole.leader, term: 2, leader: 2 });
   expect(count(bench, 2)).toBe(1);
 });
@@ -42,7 +42,7 @@ test('writes leave a silent leader as soon as there is a new one', () => {
 test('writes go through a follower within a quarter of a second if only the proxy has lost the leader', () => {
   const bench = trio(AUTO);
   bench.request(50, write(1));
-  bench.passHeard(250, [1]);
+  bench.passWithHeartbeats(250, [1]);
   expect(count(bench, 2)).toBe(1);
 });
 
@@ -50,12 +50,12 @@ test('a node whose reads always take long gets more time for them', () => {
   const bench = trio(AUTO);
   const readSlowly = (id: number): void => {
     bench.request(50, read(id), read(id + 1));
-    bench.passHeard(190);
+    bench.passWithHeartbeats(190);
     for (const node of [2, 3]) bench.answerAll(node);
   };
   readSlowly(1);
   bench.request(50, read(3), read(4));
-  bench.passHeard(400);
+  bench.passWithHeartbeats(400);
   expect(bench.router.view().resends).toBe(0);
 });
 
@@ -63,7 +63,7 @@ test('a node keeps its read while the answer is arriving', () => {
   const bench = trio(AUTO);
   bench.request(50, read(1));
   for (let ms = 0; ms < 3_000; ms += 50) {
-    bench.passHeard(50, [2]);
+    bench.passWithHeartbeats(50, [2]);
     bench.handle({ type: 'node-receiving', node: 2 });
   }
   expect(bench.router.view()).toMatchObject({ readers: [2, 3], resends: 0 });

@@ -20,13 +20,14 @@ export interface NodeTimeout {
   recordMessage(kind: MessageKind, now: number): void;
   /** Records how long the node took for a linearizable read. */
   recordReadLatency(ms: number): void;
+  /** Advances the timeout to `now`, and returns false if it has expired. */
   isAlive(now: number): boolean;
   /**
    * Returns how long a leader must be silent before writes go through a follower. If the leader has failed, its
    * followers have noticed by then. An adaptive timeout ignores `backoffFactor`, because it grows by itself.
    */
   unreachableAfterMs(backoffFactor: number): number;
-  /** Whether this shorter silence counts as a failure, given that the others have elected a leader without the node. */
+  /** Whether a node that has missed an election counts as failed after `silentMs`, even before its timeout. */
   hasFailedAfterElection(silentMs: number): boolean;
 }
 
@@ -110,6 +111,7 @@ export class AdaptiveTimeout implements NodeTimeout {
 
   isAlive(now: number): boolean {
     detection.check(this.#detector, now, detection.DETECTOR_RULES);
+    // The detector clears `checkAt` when it suspects the node.
     return this.#detector.checkAt !== null;
   }
 

@@ -65,7 +65,7 @@ describe('in the router', () => {
   test('R49 a node that is lost, silent, unhealthy or leaderless gets no more reads', () => {
     const changes: ((bench: Bench) => void)[] = [
       (bench) => bench.handle({ type: 'node-lost', node: 2 }),
-      (bench) => bench.passHeard(400, [2]),
+      (bench) => bench.passWithHeartbeats(400, [2]),
       (bench) => bench.state(2, { leader: 1, problem: 'stopping' }),
       (bench) => bench.state(2, { leader: 0 }),
     ];
@@ -96,7 +96,7 @@ describe('in the router', () => {
       bench.request(50, read(1));
       expect(bench.takeSent(1)).toHaveLength(readFromLeader ? 1 : 0);
       if (readFromLeader) continue;
-      bench.passHeard(15_100);
+      bench.passWithHeartbeats(15_100);
       expect(codes(bench.takeAnswers(50))).toEqual([
         { id: 1, outcome: Outcome.notDone, code: 'no-follower' },
       ]);
@@ -121,9 +121,9 @@ describe('reads that a node leaves unanswered', () => {
     const bench = trio();
     bench.request(50, read(1));
     expect(count(bench, 2)).toBe(1);
-    bench.passHeard(190);
+    bench.passWithHeartbeats(190);
     expect(count(bench, 3)).toBe(0);
-    bench.passHeard(20);
+    bench.passWithHeartbeats(20);
     expect(count(bench, 3)).toBe(1);
     bench.request(50, read(2), read(3), read(4));
     expect([count(bench, 2), count(bench, 3)]).toEqual([0, 3]);
@@ -133,7 +133,7 @@ describe('reads that a node leaves unanswered', () => {
     const bench = trio();
     bench.request(50, read(1));
     const [sent] = bench.takeSent(2);
-    bench.passHeard(210);
+    bench.passWithHeartbeats(210);
     bench.answerAll(3);
     bench.handle({ type: 'node-replies', node: 2, replies: [reply(sent?.id ?? 0)] });
     bench.request(50, read(2), read(3));
@@ -147,7 +147,7 @@ describe('reads that a node leaves unanswered', () => {
     bench.takeSent(2);
     for (let id = 2; id < 20; id += 2) {
       bench.request(50, read(id), read(id + 1));
-      bench.passHeard(50);
+      bench.passWithHeartbeats(50);
       for (const node of [2, 3]) bench.answerAll(node);
     }
     expect(bench.router.view().resends).toBe(0);
@@ -156,7 +156,7 @@ describe('reads that a node leaves unanswered', () => {
   test('what nobody answers goes round less and less often', () => {
     const bench = trio();
     bench.request(50, read(1));
-    bench.passHeard(10_000);
+    bench.passWithHeartbeats(10_000);
     expect(bench.router.view().resends).toBeLessThanOrEqual(6);
   });
 
@@ -165,7 +165,7 @@ describe('reads that a node leaves unanswered', () => {
     bench.elect(1);
     bench.handle({ type: 'client-opened', connection: 50 });
     bench.request(50, read(1));
-    bench.passHeard(210);
+    bench.passWithHeartbeats(210);
     expect(count(bench, 1)).toBe(1);
   });
 
@@ -174,7 +174,7 @@ describe('reads that a node leaves unanswered', () => {
     bench.elect(1);
     bench.handle({ type: 'client-opened', connection: 50 });
     bench.request(50, read(1), write(2));
-    bench.passHeard(5_000);
+    bench.passWithHeartbeats(5_000);
     bench.answerAll(1);
     expect(bench.takeAnswers(50)).toHaveLength(2);
     expect(bench.router.view().resends).toBe(0);

@@ -12,7 +12,7 @@ import type { Report, RouterConfig } from './types.js';
 /** `read` is a linearizable read, and `stale` one that may return old data. */
 type ReadType = 'read' | 'stale' | 'watch';
 
-/** A follower that is more log entries behind gets no linearizable reads, because they would wait there. */
+/** A follower that lags by more log entries than this gets no linearizable reads, because they would wait there. */
 export const LAG_ENTRIES_MAX = 20_000;
 
 /** Tests and lessons can replace this rule (rules.ts). */
@@ -43,7 +43,8 @@ export class ReadBalancing {
    * Chooses the node for the next read. Returns null if no candidate has room. The read then waits in the queue.
    *
    * This method is the whole balancing policy. Round-robin takes the candidate with the next higher id, and starts
-   * again after the last one. It ignores the load of a node: `node.inFlight`, its number of open requests.
+   * again after the last one. It ignores the load of a node: `node.inFlight`, its number of unanswered requests. That
+   * number does not count running watches.
    */
   pickNode(type: ReadType): TrackedNode | null {
     const candidates = this.candidates(type);

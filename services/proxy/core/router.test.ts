@@ -33,7 +33,7 @@ describe('routing', () => {
     bench.request(50, write(1), read(2), read(3, { kind: RequestKind.staleRead }));
     bench.answerAll(3);
     expect(codes(bench.takeAnswers(50))).toEqual([{ id: 3, outcome: Outcome.ok, code: '' }]);
-    bench.passHeard(15_100);
+    bench.passWithHeartbeats(15_100);
     expect(codes(bench.takeAnswers(50))).toEqual([
       { id: 1, outcome: Outcome.notDone, code: 'no-leader' },
       { id: 2, outcome: Outcome.notDone, code: 'no-leader' },

@@ -3,8 +3,8 @@
  * queue. Events of nodes change the health, and so the routes. Events of clients go to the dispatcher, which sends each
  * request along its route.
  *
- * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports. The proxy's
- * process and the simulator both run it. README.md has its contract.
+ * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports (output callbacks).
+ * The proxy's process and the simulator both run it. README.md has its contract.
  */
 import type { Reply } from '../../../core/session/frames.js';
 import { ElectionQueue } from './election-queue.js';
@@ -98,7 +98,7 @@ export class Router {
     this.#flushNodes();
   }
 
-  /** Returns when the next `tick` is due at the latest, or Infinity if none is needed. */
+  /** Returns when the next `tick` is due at the latest, which is -Infinity for "at once" and Infinity for "never". */
   deadline(): number {
     return this.#isDraining ? -Infinity : Math.min(this.#dispatcher.sweepAt, this.#rerouteAt());
   }
@@ -162,6 +162,7 @@ export class Router {
   #receiveReplies(node: TrackedNode, replies: readonly Reply[], now: number): void {
     if (!node.connected) return;
     node.recordMessage(now);
+    // These are the values before the replies, for the comparisons below.
     const { isAlive, isSuspected, hasStalledReads, hasStalledWrites, writes } = node;
     for (const reply of replies) this.#dispatcher.receiveReply(node, reply, now);
     if (node.writes !== writes) this.#failovers.recordWrite(node.id, now);

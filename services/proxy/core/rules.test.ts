@@ -72,7 +72,7 @@ const heldRead: Scenario = (bench) => {
 const leaderOutOfReach: Scenario = (bench) => {
   bench.handle({ type: 'node-lost', node: 1 });
   bench.request(50, write(1));
-  bench.passHeard(700);
+  bench.passWithHeartbeats(700);
   return bench.takeSent(2).length;
 };
 

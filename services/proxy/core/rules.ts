@@ -34,6 +34,7 @@ export const ROUTER_RULES = Object.freeze({
    */
   takesReadsBack: (node: TrackedNode, waitedMs: number, timeoutMs: number): RetryReason | null => {
     if (!node.isAlive) return 'silent';
+    // An empty string means no problem. A node that is stopping keeps the reads that it has.
     if (!['', 'stopping'].includes(node.state?.problem ?? '')) return 'unhealthy';
     return waitedMs >= timeoutMs ? 'unanswered' : null;
   },
@@ -45,7 +46,7 @@ export const ROUTER_RULES = Object.freeze({
   notDoneLeavesResentUnknown: (kind: number, mayHaveHappened: boolean): boolean =>
     mayHaveHappened && kind === RequestKind.write,
 
-  /** Credit for a watch or a long range goes to a node only after its first message. It would ignore earlier credit. */
+  /** A node gets credit (permission to send more of a stream) only after its first message, or it would ignore it. */
   grantsOnlyIfServed: (isServed: boolean): boolean => isServed,
 });
 

@@ -1,6 +1,6 @@
 /**
- * The interface of the router to the code that runs it, which is the proxy's process or the simulator. That code gives
- * the router a configuration and events. The router acts through its ports, and shows its state in a view.
+ * The interface of the router to the code that runs it: the proxy's process or the simulator. That code supplies a
+ * configuration, events, and *ports*: callbacks for the router's output. It reads the router's state from a view.
  */
 import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/session/frames.js';
 import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
@@ -95,7 +95,6 @@ export type RouterEvent =
   /** The proxy stops: new requests, and those that were never sent, get `stopping`. Requests in flight are finished. */
   | { readonly type: 'stop' };
 
-/** The outputs of the router. */
 export interface RouterPorts {
   /** Sends a batch. The router calls this at most once per node and event. */
   toNode(node: number, requests: Request[]): void;
@@ -116,7 +115,7 @@ export interface RouterWork {
   bytes: number;
 }
 
-/** Why the router takes requests back from a node. */
+/** Why the router takes requests back from a node. `lost`: its connection broke. `deposed`: it was replaced. */
 export type RetryReason = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'deposed';
 
 /** Why the clients of this proxy should try another one (health.ts). */
@@ -173,7 +172,7 @@ export interface RouterNodeView {
   /** How many reads and writes it has answered. */
   readonly reads: number;
   readonly writes: number;
-  /** How many requests it has got and not answered yet. */
+  /** How many requests wait for its answer. Running watches do not count. */
   readonly inFlight: number;
 }
 
@@ -192,6 +191,7 @@ export interface RouterView {
   readonly inFlight: number;
   /** The number of retries. */
   readonly resends: number;
+  /** The number of requests that a limit has rejected. */
   readonly overloaded: number;
   readonly timedOut: number;
   readonly served: RequestMetrics;

@@ -70,9 +70,9 @@ describe('a leader that can’t be reached from here', () => {
     const bench = trio();
     bench.handle({ type: 'node-lost', node: 1 });
     bench.request(50, write(1), write(2, 0, { session: 0 }));
-    bench.passHeard(500);
+    bench.passWithHeartbeats(500);
     expect(count(bench, 2)).toBe(0);
-    bench.passHeard(200);
+    bench.passWithHeartbeats(200);
     expect(count(bench, 2)).toBe(2);
     expect(bench.reports).toContainEqual({ type: 'through-follower', node: 2, leader: 1, term: 1 });
     bench.elect(1);
@@ -84,14 +84,14 @@ describe('a leader that can’t be reached from here', () => {
     const bench = trio();
     bench.request(50, write(1));
     bench.takeSent(1);
-    bench.passHeard(700, [1]);
+    bench.passWithHeartbeats(700, [1]);
     bench.answerAll(2);
-    bench.passHeard(100);
+    bench.passWithHeartbeats(100);
     bench.request(50, write(2));
     expect(count(bench, 1)).toBe(1);
-    bench.passHeard(700, [1]);
+    bench.passWithHeartbeats(700, [1]);
     expect([count(bench, 2), count(bench, 3)]).toEqual([0, 0]);
-    bench.passHeard(700, [1]);
+    bench.passWithHeartbeats(700, [1]);
     expect(count(bench, 2)).toBe(1);
   });
 
@@ -100,7 +100,7 @@ describe('a leader that can’t be reached from here', () => {
     bench.handle({ type: 'node-lost', node: 1 });
     for (const node of [2, 3]) bench.state(node, { leader: 1, problem: 'leader-silent' });
     bench.request(50, write(1));
-    bench.passHeard(5_000);
+    bench.passWithHeartbeats(5_000);
     expect([count(bench, 2), count(bench, 3)]).toEqual([0, 0]);
   });
 
@@ -108,7 +108,7 @@ describe('a leader that can’t be reached from here', () => {
     const bench = trio();
     bench.request(50, write(1), write(2, 0, { session: 0 }), write(3, 3, openSession));
     bench.takeSent(1);
-    bench.passHeard(1_600);
+    bench.passWithHeartbeats(1_600);
     expect(bench.takeSent(2).map(({ kind }) => kind)).toEqual([RequestKind.write, 4]);
     bench.answerAll(2);
     bench.request(50, write(4));
@@ -118,7 +118,7 @@ describe('a leader that can’t be reached from here', () => {
   test('the next follower is asked where one does not get through', () => {
     const bench = trio();
     bench.handle({ type: 'node-lost', node: 1 });
-    bench.passHeard(700);
+    bench.passWithHeartbeats(700);
     bench.request(50, write(1));
     const [sent] = bench.takeSent(2);
     const refusal = reply(sent?.id ?? 0, { outcome: Outcome.notDone, code: 'no-leader' });

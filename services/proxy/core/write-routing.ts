@@ -35,15 +35,12 @@ interface Backoff {
   bypassedAt: number;
 }
 
-/**
- * Tests and lessons can replace these rules (rules.ts). `leaderTerm` is the newest term in which any node knows a
- * leader.
- */
+/** Tests and lessons can replace these rules (rules.ts). `leaderTerm` is the newest term with a known leader. */
 export const WRITE_RULES = {
   /** A node that claims to lead in an older term was replaced, and does not know it yet. */
   writesOnlyToNewestLeader: (node: TrackedNode, leaderTerm: number): boolean =>
     node.isHealthyAs(NodeRole.leader) && node.state.term >= leaderTerm,
-  /** A follower can forward writes if it is in contact with the newest leader. */
+  /** A follower can forward writes if it is in contact with the newest leader. The leader id 0 means none. */
   writesThroughFollower: (node: TrackedNode, leaderTerm: number): boolean =>
     node.isHealthyAs(NodeRole.follower) && node.state.leader !== 0 && node.state.term >= leaderTerm,
 };
@@ -114,13 +111,13 @@ export class WriteRouting {
     if (writer === null || writer.hasStalledWrites || now < this.#stallsAt(writer)) return;
     writer.hasStalledWrites = true;
     updateRoutes(now);
-    // If there is no alternative, the writer starts afresh, as if it had answered.
+    // No other node can take the writes, so clear the stall and restart the timeout, as a reply would.
     if (this.#writer === writer) writer.recordReply('write', now);
   }
 
   /**
-   * Stops waiting for the writes at a former writer, and returns true, if they should now be retried at the new one. A
-   * former writer that still works has its timeout to answer them.
+   * Stops waiting for a former writer if it has failed, or if its timeout has passed since it was replaced. Returns
+   * true in that case. The caller should then retry that node's writes at the new writer.
    */
   abandonFormerWriter(node: TrackedNode, now: number): boolean {
     if (this.#writer === null || this.#writer === node) return false;
@@ -171,7 +168,6 @@ export class WriteRouting {
     else this.#report({ type: 'through-follower', node: writer.id, leader, term });
   }
 
-  /** Returns the node that this node names as its leader. */
   #findLeaderOf(node: TrackedNode): TrackedNode | undefined {
     return this.#health.findNode(node.state?.leader);
   }
@@ -186,7 +182,7 @@ export class WriteRouting {
     return (node.lastMessageAt ?? -Infinity) + silenceMs;
   }
 
-  /** A new forwarder has less time for its first reply, so that the proxy can try all followers quickly. */
+  /** Returns when the writer counts as stalled. A newly chosen follower has less time, so that all are tried soon. */
   #stallsAt(writer: TrackedNode): number {
     const { writesWaitingSince } = writer.requests;
     const isNewForwarder = writer !== this.#leader && writesWaitingSince === this.#writerSince;

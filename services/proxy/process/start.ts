@@ -85,7 +85,7 @@ export interface Unsent {
   toClient(connection: number): number;
 }
 
-/** Wraps the router's ports, so that a test can observe them or inject faults. */
+/** Wraps the router's output callbacks, so that a test can observe them or inject faults. */
 export type Decorate = (ports: RouterPorts, unsent: Unsent) => RouterPorts;
 
 /** Starts a proxy. Rejects with a StartRefused if a port can't be opened. */
@@ -100,7 +100,7 @@ export async function startProxy(
 }
 
 export class RunningProxy {
-  /** The open ports. If 0 is configured, the system picks one. */
+  /** The TCP ports that the proxy listens on. If 0 is configured, the system picks one. */
   port = 0;
   httpPort = 0;
   readonly #config: ProxyConfig;
@@ -116,14 +116,14 @@ export class RunningProxy {
   readonly #services: BackendServices;
   readonly #streams: ClientStreams;
   readonly #localTransport: LocalTransport;
-  /** The clients inside the proxy, through which the API sends its short requests and its streams. */
+  /** The API's clients inside the proxy. `#localCalls` writes for all users, and `#localStreams` carries streams. */
   readonly #localCalls: Calls;
   readonly #localStreams: Calls;
   readonly #endpoints: readonly Endpoint[];
   readonly #unread = new UnreadResponses();
   readonly #stalledReaders = {
     stalledReaderMs: SESSION_LIMITS.stalledReaderMs,
-    isShortOfMemory: () => this.#unread.isShort,
+    isShortOfMemory: () => this.#unread.isScarce,
   };
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
   /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
@@ -149,7 +149,7 @@ export class RunningProxy {
     const { warning } = this.#limits;
     if (warning !== null) this.#log('warn', 'few open files', { message: warning });
     this.#server = this.#createServer();
-    this.#events = new EventLoop<RouterEvent>(endProcess);
+    this.#events = new EventLoop<RouterEvent>(crashProcess);
     const handle = this.#events.handle.bind(this.#events);
     this.#backend =
       config.backend === null
@@ -165,7 +165,7 @@ export class RunningProxy {
 
     const { requestTimeoutMs } = config;
     this.#localCalls = new Calls(['this proxy'], this.#localTransport, requestTimeoutMs, true);
-    // The port limits the memory of open calls, and the router the number of watches.
+    // Infinity allows any number of calls: the gRPC server limits their memory, and the router the watches.
     this.#localStreams = new Calls(
       ['this proxy'],
       this.#localTransport,
@@ -255,6 +255,7 @@ export class RunningProxy {
     this.#setServing(false);
     this.#events.handle({ type: 'stop' });
     const end = performance.now() + STOP_MS_MAX;
+    // `inFlight` does not count running watches. They end in the next step.
     while (this.view().inFlight > 0 && performance.now() < end) await sleep(STOP_POLL_MS);
     await this.#watchStreams.stop();
     this.#dashboard.close();
@@ -294,6 +295,7 @@ export class RunningProxy {
     const ports: RouterPorts = {
       toNode: (node, requests) => this.#backend.send(node, requests),
       toClient: (connection, replies) => {
+        // `LocalTransport` gives its connections negative ids.
         const isLocal = connection < 0;
         if (isLocal) this.#localTransport.reply(connection, replies);
         else this.#streams.reply(connection, replies);
@@ -390,7 +392,7 @@ export class RunningProxy {
     return {
       clusterId: this.#backend.clusterId,
       name,
-      nodeId: 0,
+      nodeId: 0, // A proxy has no node id.
       requestsMax: requestsPerConnection,
       bytesMax: bytesPerConnection,
       requestBytesMax,
@@ -404,11 +406,8 @@ export class RunningProxy {
   readonly #nodeName = (node: number): string => this.#backend.displayName(node);
 }
 
-/**
- * Ends the process after an error in the router. The error is thrown later, so that no port mistakes it for the error
- * of one request.
- */
-function endProcess(error: unknown): void {
+/** Ends the process after a bug in the router. It throws in a microtask, where no request handler can catch it. */
+function crashProcess(error: unknown): void {
   queueMicrotask(() => {
     throw error instanceof Error ? error : new Error(String(error));
   });

@@ -89,7 +89,7 @@ export class Bench {
   }
 
   /** Time passes, while all nodes except these report their state every 100 ms. */
-  passHeard(ms: number, except: number[] = []): void {
+  passWithHeartbeats(ms: number, except: number[] = []): void {
     for (let rest = ms; rest > 0; rest -= 100) {
       this.pass(Math.min(100, rest));
       this.heartbeat(except);
@@ -214,6 +214,7 @@ export const sequences = (requests: Request[]): number[] =>
 export const codes = (replies: Reply[]): Pick<Reply, 'id' | 'outcome' | 'code'>[] =>
   replies.map(({ id, outcome, code }) => ({ id, outcome, code }));
 
+/** Creates a router with three nodes, of which node 1 leads, and with one client on connection 50. */
 export function trio(config: Partial<RouterConfig> = {}): Bench {
   const bench = new Bench([1, 2, 3], config);
   bench.elect(1);

@@ -1,4 +1,4 @@
-/** The client and the back end of one state machine of api/core, played by a test. */
+/** Lets a test act as the client and the back end of one state machine of api/core, and records its output. */
 import type { Method } from '../../../core/api/methods.js';
 import { decode, encode, type Encodable, type MessageType } from '../../../core/protobuf/index.js';
 import { WatchRequest } from '../../../proto/generated/messages.js';
@@ -9,11 +9,11 @@ export class RecordedCall implements CallPorts {
   readonly written: (readonly Uint8Array[])[] = [];
   /** The requests to the back end, decoded. */
   readonly sent: { id: number; method: string; request: unknown; isDetached: boolean }[] = [];
-  /** The calls of the ports for watches, such as `taken 1`. */
+  /** What the machine did with its watches. For example, `taken 1` acknowledges a message of watch 1. */
   readonly watches: string[] = [];
-  /** Of each watch at the back end. */
+  /** The start revision of each watch that the machine has opened. */
   readonly startRevisions: number[] = [];
-  /** Undefined: the call goes on. */
+  /** How the call has ended: null for success, and undefined while it is open. */
   ended: Failure | null | undefined;
   hasRoom = true;
   now = 0;

@@ -67,7 +67,7 @@ export const LOCKS_AND_ELECTIONS = {
     const { leader, value } = decode(ProclaimRequest, request);
     const { key, rev, lease } = requireLeader(leader);
     const txn = {
-      compare: [isCreatedAt(key, rev)],
+      compare: [compareCreatedAt(key, rev)],
       success: [{ requestPut: { key, value, lease } }],
     };
     const { succeeded, header } = decode(TxnResponse, yield send('Txn', txn));
@@ -77,7 +77,10 @@ export const LOCKS_AND_ELECTIONS = {
 
   *Resign(request: Uint8Array): Procedure {
     const { key, rev } = requireLeader(decode(ResignRequest, request).leader);
-    const txn = { compare: [isCreatedAt(key, rev)], success: [{ requestDeleteRange: { key } }] };
+    const txn = {
+      compare: [compareCreatedAt(key, rev)],
+      success: [{ requestDeleteRange: { key } }],
+    };
     const { header } = decode(TxnResponse, yield send('Txn', txn));
     yield { type: 'respond', response: encode(ResignResponse, { header }) };
   },
@@ -102,10 +105,7 @@ export const LOCKS_AND_ELECTIONS = {
   },
 };
 
-/**
- * Becomes a candidate, and responds when all older candidates are gone. If `requestedLease` is 0, it grants a new
- * lease.
- */
+/** Becomes a candidate, and responds when all older ones are gone. A `requestedLease` of 0 asks for a new lease. */
 function* acquire(
   name: string,
   requestedLease: Int64,
@@ -123,7 +123,7 @@ function* acquire(
     const header = yield* waitUntilOldest(name, key, rev);
     response = encodeResponse({ name, key, rev, lease }, header);
   } catch (error) {
-    // Otherwise the candidate would win later, and block all others.
+    // Remove the failed candidate. Otherwise it would win later, and block all others.
     if (isNew) yield* withdraw(key, rev);
     throw error;
   }
@@ -131,8 +131,8 @@ function* acquire(
 }
 
 /**
- * Puts the key of a candidate, and returns the revision of its creation. With the same lease, a client may win again
- * what it already has. A key without that lease is somebody's data, and stays as it is.
+ * Puts the key of a candidate, and returns the revision of its creation. If the key exists with this lease, it keeps
+ * its place in the queue. If it exists without this lease, it is other data, and the call fails.
  */
 function* putCandidate(
   key: string,
@@ -141,8 +141,8 @@ function* putCandidate(
 ): Procedure<{ isNew: boolean; rev: number }> {
   const success = [{ requestPut: { key, value, lease } }];
   for (let rev = 0; ;) {
-    // The put is detached, because even a cancelled call must know whether it has a key to delete.
-    const response = yield send('Txn', { compare: [isCreatedAt(key, rev)], success }, true);
+    // With `true`, the put outlives a cancelled call, which must know whether it has a key to delete.
+    const response = yield send('Txn', { compare: [compareCreatedAt(key, rev)], success }, true);
     const { succeeded, header } = decode(TxnResponse, response);
     if (succeeded) return { isNew: rev === 0, rev: rev || (header?.revision ?? 0) };
     const [found] = decode(RangeResponse, yield send('Range', { key })).kvs;
@@ -208,10 +208,7 @@ function* readCandidates(name: string, order: NewRequest<'Range'>): Procedure<Ra
 const readOldest = (name: string) =>
   readCandidates(name, { sortOrder: SortOrder.ASCEND, limit: 1 });
 
-/**
- * Waits until one of these keys has changed after this revision. Returns a WatchResponse, without events if they are
- * compacted.
- */
+/** Waits for a change of these keys after `revision`. Returns a WatchResponse, without events after a compaction. */
 function* waitForChange(
   keys: { key: string; rangeEnd?: string },
   revision = 0,
@@ -225,7 +222,7 @@ function* waitForChange(
 const candidateRange = (name: string) => ({ key: `${name}/`, rangeEnd: `${name}0` });
 
 /** Builds a comparison for a transaction. With revision 0, it holds if the key does not exist. */
-function isCreatedAt(key: string, createRevision: number) {
+function compareCreatedAt(key: string, createRevision: number) {
   return { key, target: CompareTarget.CREATE, createRevision };
 }
 

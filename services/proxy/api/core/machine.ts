@@ -1,7 +1,7 @@
 /**
  * The interface of the state machines that serve one call of etcd's API, such as a watch stream or a lock. A machine
- * stands between one client and the back end. It gets events and calls ports, so that the proxy's process
- * (../machines.ts) and the simulator can both run it. All messages are encoded.
+ * stands between one client and the back end. It gets events and calls *ports* (output callbacks), so that the proxy's
+ * process (../machines.ts) and the simulator can both run it. All messages are encoded.
  */
 import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
 import type { Method } from '../../../../core/api/methods.js';
@@ -30,9 +30,7 @@ export type CallEvent =
   | { readonly type: 'stopping' }
   /** The client is gone, or its deadline has passed. The results of detached requests still follow. */
   | { readonly type: 'cancelled' }
-  /**
-   * A message of a watch at the back end. Its next message, or its successful result, comes only after `acknowledge`.
-   */
+  /** A message of a watch at the back end. The next message, or a successful result, waits for `acknowledge`. */
   | {
       readonly type: 'message';
       readonly id: number;
@@ -48,10 +46,7 @@ export type CallEvent =
 export interface CallPorts {
   /** Sends one response, which is these parts in a row. Returns false if the client should read first. */
   write(parts: readonly Uint8Array[]): boolean;
-  /**
-   * Ends the call, with success if `failure` is null. This cancels its watches, and its requests unless they are
-   * detached.
-   */
+  /** Ends the call, with success if `failure` is null. Cancels its watches, and all but its detached requests. */
   end(failure: Failure | null): void;
   /**
    * Sends a request to the back end, with the rights of the client. A *detached* request does not end with the call or
@@ -59,8 +54,8 @@ export interface CallPorts {
    */
   send(id: number, method: Method, request: Uint8Array, isDetached: boolean): void;
   /**
-   * Begins a watch at the back end. Its position, its messages and its result are those of REQUEST_KIND_WATCH
-   * (session.proto).
+   * Begins a watch at the back end. `position` is an encoded `Position`, which says what the watch has already seen.
+   * Messages and result are those of REQUEST_KIND_WATCH (session.proto).
    */
   watch(id: number, request: Uint8Array, position?: Uint8Array): void;
   /** Acknowledges the last message of a watch, so that it may send another one. */

@@ -26,10 +26,7 @@ type Step =
       readonly request: Uint8Array;
       readonly isDetached: boolean;
     }
-  /**
-   * Waits until this watch has an event, or has ended because its events are compacted. Its result is that
-   * WatchResponse.
-   */
+  /** Waits until this watch has an event, or ends because of a compaction. The result is that WatchResponse. */
   | { readonly type: 'wait'; readonly request: Uint8Array }
   /** Writes a response, and waits until the client can take another. */
   | { readonly type: 'respond'; readonly response: Uint8Array };

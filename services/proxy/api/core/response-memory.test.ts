@@ -22,9 +22,9 @@ test('the overflow slot goes to another address first, and never to a call that 
   const claims = [claimOf('a'), claimOf('a', 1), claimOf('a', 2), claimOf('b')] as const;
   const started: number[] = [];
   for (const [at, claim] of claims.entries()) memory.wait(claim, 500 * MIB, () => started.push(at));
-  expect(memory.isShort).toBe(true);
+  expect(memory.isScarce).toBe(true);
   for (const at of [1, 0, 3] as const) memory.release(claims[at]);
-  expect([started, memory.isShort]).toEqual([[0, 3, 2], false]);
+  expect([started, memory.isScarce]).toEqual([[0, 3, 2], false]);
 });
 
 test('any reads all end, and hold at most the pool and one more response', () => {

@@ -9,7 +9,7 @@
 
 const MIB = 1024 * 1024;
 
-/** A response up to this size never waits. The port counts it as memory of its connection. */
+/** A response up to this size never waits. The server counts it as memory of its connection. */
 export const SMALL_BYTES_MAX = 256 * 1024;
 
 export interface ResponseLimits {
@@ -20,10 +20,7 @@ export interface ResponseLimits {
   readonly connectionBytes: number;
 }
 
-/**
- * Clients that never read can't take the whole pool from one address, nor the share of their address from one
- * connection.
- */
+/** The limits are nested, so that one address or one connection that never reads can't take all the memory. */
 const RESPONSE_LIMITS: ResponseLimits = {
   poolBytes: 192 * MIB,
   addressBytes: 128 * MIB,
@@ -53,10 +50,7 @@ interface Waiter {
 /** The waiting claims of one connection, the oldest first. */
 type WaitQueue = Map<Claim, Waiter>;
 
-/**
- * Freed memory is offered to at most this many queues. Otherwise thousands of reads that end together would block the
- * proxy.
- */
+/** Freed memory is offered to at most this many queues, so that thousands of ending reads do not block the proxy. */
 const QUEUES_AT_ONCE = 128;
 
 export class ResponseMemory {
@@ -77,13 +71,13 @@ export class ResponseMemory {
     return this.#bytes;
   }
 
-  /** Whether memory is scarce. The port then drops the responses of clients that read nothing. */
-  get isShort(): boolean {
+  /** Whether memory is scarce. The server then drops the responses of clients that read nothing. */
+  get isScarce(): boolean {
     return this.#queues.size > 0 || this.#bytes > this.#limits.poolBytes;
   }
 
   /** Whether `force` has given this address more than the whole pool. Its writes are then refused in front of etcd. */
-  isOverdrawn(address: string): boolean {
+  exceedsPool(address: string): boolean {
     return (this.#byAddress.get(address) ?? 0) > this.#limits.poolBytes;
   }
 
@@ -160,6 +154,7 @@ export class ResponseMemory {
     this.#dequeue(claim);
     const key = queueKey(claim);
     const rest = this.#queues.get(key);
+    // Inserting the queue again moves this connection behind all others.
     if (rest !== undefined && this.#queues.delete(key)) this.#queues.set(key, rest);
     return [start];
   }

@@ -1,5 +1,5 @@
 /**
- * Runs one call of the JSON gateway: it reads the JSON of the requests within the memory limits of the port, calls the
+ * Runs one call of the JSON gateway: it reads the JSON of the requests within the memory limits of the server, calls the
  * endpoint's handler, and writes the responses as JSON. HTTP requests, WebSockets and the dashboard all use it.
  */
 import type { EventEmitter } from 'node:events';
@@ -20,7 +20,7 @@ import { readRequests, adaptResponses } from '../streams.js';
 import { TextBuffer } from './text-buffer.js';
 import { readDeadline, readAuthorization, readMetadata, usesCertificate } from './headers.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
-import { toJson, toJsonPieces, UNSPLIT_BYTES_MAX } from './json-responses.js';
+import { toJson, toJsonChunks, UNSPLIT_BYTES_MAX } from './json-responses.js';
 import type { Failure, Output } from './responses.js';
 
 /** One request and its response. */
@@ -68,7 +68,7 @@ export function answerCall(exchange: Exchange): void {
       .then(joined)
       .then(async (encoded) => {
         if (encoded.length <= UNSPLIT_BYTES_MAX) output.send(formatResponse(endpoint, encoded));
-        else await output.sendInPieces(toJsonPieces(endpoint.method.response, encoded));
+        else await output.sendInChunks(toJsonChunks(endpoint.method.response, encoded));
       })
       .catch((error: unknown) => output.refuse(toApiFailure(error)));
   });
@@ -116,7 +116,7 @@ function answerStream(
   endWith(endpoint.handle(readRequests(messages, responses, call), call, responses));
 }
 
-/** Replaces a `MalformedMessage`, which would blame the client's request, and say that a write was not applied. */
+/** Converts a response to JSON. It never throws a `MalformedMessage`, which would blame the client's request. */
 function formatResponse({ method }: Endpoint, encoded: Uint8Array): string {
   try {
     return toJson(method.response, encoded);
@@ -127,7 +127,7 @@ function formatResponse({ method }: Endpoint, encoded: Uint8Array): string {
   }
 }
 
-/** Counts the requests of a call toward the memory of the port. `refuse` must end the call. */
+/** Counts the requests of a call toward the memory of the server. `refuse` must end the call. */
 export function createCallMemory(
   { request: { socket }, endpoint, limits }: Pick<Exchange, 'request' | 'endpoint' | 'limits'>,
   refuse: (status: CallStatus) => void,
@@ -136,7 +136,7 @@ export function createCallMemory(
   return new CallMemory(limits, endpoint.method.path, peer, refuse);
 }
 
-/** Reads the messages in the body of a request, within the limits of the port. */
+/** Reads the messages in the body of a request, within the limits of the server. */
 class RequestReader {
   readonly #endpoint: Endpoint;
   readonly #request: Readable;
@@ -218,7 +218,7 @@ class RequestReader {
     try {
       for (const text of texts) {
         const message = asBuffer(encodeJson(this.#endpoint.method.request, text));
-        if (!this.#admit(message)) return;
+        if (!this.#reserveMemory(message)) return;
         deliver(message);
       }
     } catch (error) {
@@ -233,15 +233,15 @@ class RequestReader {
     }
   }
 
-  /** Counts a message toward the limits of the port. Returns false if the call has ended. */
-  #admit(message: Buffer): boolean {
+  /** Counts a message toward the limits of the server. Returns false if the call has ended. */
+  #reserveMemory(message: Buffer): boolean {
     const problem = this.#memory.admit(message);
     if (problem !== null) this.#refuse(statusToFailure(problem));
     return !this.#isStopped;
   }
 }
 
-/** Converts an error of the port's limits, which has the form of a gRPC status. */
+/** Converts an error of the server's limits, which has the form of a gRPC status. */
 function statusToFailure({ code: status, details: message, metadata }: CallStatus): Failure {
   const [outcome = 'refused'] = (metadata?.get(OUTCOME_TRAILER) ?? []) as Failure['outcome'][];
   const [code = 'invalid'] = (metadata?.get(CODE_TRAILER) ?? []) as string[];
@@ -256,6 +256,7 @@ function identifyCaller({ request, origins }: Exchange): KnownCaller {
     // A token must be printable ASCII, because it may go into gRPC metadata. Every valid token is.
     token: /^[ -~]+$/.test(authorization) ? tokenIn(authorization) : undefined,
     address: String(socket.remoteAddress),
+    // An empty name keeps a web page of an unlisted origin from logging in with the browser's certificate.
     certificate: name === undefined || usesCertificate(request, origins) ? name : '',
   };
 }

@@ -10,9 +10,7 @@ import { encode, type Field, type MessageType } from '../../../../core/protobuf/
 import { DEPTH_MAX, TooComplex } from '../../../../runtime/rpc/limits/message-cost.js';
 import { TextBuffer } from './text-buffer.js';
 
-/**
- * The text is not a message of the wanted type. The error names the field, and never its value, which may be a secret.
- */
+/** The text is not a message of the wanted type. The error never quotes a value, which may be a secret. */
 export class InvalidJson extends Error {
   override readonly name = 'InvalidJson';
 }
@@ -26,9 +24,7 @@ export function encodeJson(type: MessageType, text: string): Uint8Array {
   return encode(type, tokens.peek() === '' ? {} : readMessage(type, tokens));
 }
 
-/**
- * Parsing blocks the event loop, so the number of values has a limit. A transaction of 128 operations has about 1,000.
- */
+/** Parsing blocks the event loop, so values are limited. A transaction of 128 operations has about 1,000. */
 const VALUES_MAX = 32_768;
 /** A string that needs no decoding: printable ASCII without escapes. */
 const PLAIN_STRING = /"[ !#-[\]-~]*"/y;
@@ -211,10 +207,7 @@ const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
 /** Longer texts are refused, because the time for a BigInt grows quickly with its length. */
 const NUMBER_LENGTH_MAX = 100;
 
-/**
- * Accepts any JSON number whose exact value is an integer of this type, such as `1.0` or `1e3`. Otherwise it returns
- * null.
- */
+/** Parses a JSON number such as `1.0` or `1e3`. Returns null unless it is exactly an integer of this type. */
 function parseInteger(text: string, type: string): bigint | null {
   const [, unsigned, bits] = INTEGER_TYPE.exec(type) ?? [];
   if (bits === undefined) throw new TypeError(`the gateway can't read fields of type ${type}`);

@@ -1,6 +1,6 @@
 /**
  * Converts an encoded response to the JSON that etcd's gateway would send, for calls.ts. A long response is converted
- * piece by piece, so that it neither blocks the proxy nor fills its heap. Source: "ProtoJSON Format" in the
+ * chunk by chunk, so that it neither blocks the proxy nor fills its heap. Source: "ProtoJSON Format" in the
  * documentation of Protocol Buffers.
  */
 import {
@@ -12,22 +12,19 @@ import {
 } from '../../../../core/protobuf/index.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 
-/**
- * Converts a response at once. Names are those of the .proto files, and default values are left out. Throws a
- * `MalformedMessage`.
- */
+/** Converts a whole response, with the .proto names and without default values. Throws a `MalformedMessage`. */
 export function toJson(type: MessageType, response: Uint8Array): string {
   return JSON.stringify(toJsonObject(type, decodeViews(type, response)));
 }
 
-/** A longer message is converted in pieces. */
+/** A longer message is converted in chunks. */
 export const UNSPLIT_BYTES_MAX = 256 * 1024;
 
 /**
- * Yields the same JSON in pieces, each made when it is needed. A long message is split at the elements of its list,
+ * Yields the same JSON in chunks, each made when it is needed. A long message is split at the elements of its list,
  * which then comes before its other fields.
  */
-export function* toJsonPieces(
+export function* toJsonChunks(
   type: MessageType,
   message: Uint8Array,
   unsplitBytesMax = UNSPLIT_BYTES_MAX,
@@ -45,7 +42,7 @@ export function* toJsonPieces(
   const field = only && other === undefined ? type.byNumber[only.number] : undefined;
   if (only && field?.type) {
     yield `{"${field.protoName}":`;
-    yield* toJsonPieces(field.type(), only.content, unsplitBytesMax);
+    yield* toJsonChunks(field.type(), only.content, unsplitBytesMax);
     yield '}';
   } else yield toJson(type, message);
 }
@@ -66,9 +63,10 @@ function* splitAtList(
     yield isEmpty ? `{"${list.protoName}":[` : ',';
     isEmpty = false;
     if (list.type === null) yield JSON.stringify(toJsonValue(list, content));
-    else yield* toJsonPieces(list.type(), content, unsplitBytesMax);
+    else yield* toJsonChunks(list.type(), content, unsplitBytesMax);
   }
   const rest = toJson(type, Buffer.concat(otherFields));
+  // The other fields continue the object that the list has opened, so their own `{` is dropped.
   if (isEmpty) yield rest;
   else yield rest === '{}' ? ']}' : `],${rest.slice(1)}`;
 }

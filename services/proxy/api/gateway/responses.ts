@@ -30,8 +30,8 @@ const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
 };
 
 const JSON_HEADERS = { 'content-type': 'application/json', 'x-content-type-options': 'nosniff' };
-/** Responses are written in pieces of this size. A client counts as stalled if it does not read one in time. */
-const PIECE_BYTES = 64 * 1024;
+/** Responses are written in chunks of this size. A client counts as stalled if it does not read one in time. */
+const CHUNK_BYTES = 64 * 1024;
 /** If a client still sends its request this long after the response, its connection is closed. */
 const CLOSING_MS = 1_000;
 
@@ -63,16 +63,16 @@ export class GatewayResponse {
   }
 
   /**
-   * Sends a long response to a unary call. It takes each piece when the client has room for it, and lets other calls
+   * Sends a long response to a unary call. It takes each chunk when the client has room for it, and lets other calls
    * run in between.
    */
-  async sendInPieces(pieces: Iterable<string>): Promise<void> {
+  async sendInChunks(chunks: Iterable<string>): Promise<void> {
     const response = this.#response;
     if (response.headersSent) return;
     response.writeHead(200, JSON_HEADERS);
     try {
       this.#end(
-        await writePieces(pieces, (text, onSent) => this.#write(Buffer.from(text), onSent)),
+        await writeChunks(chunks, (text, onSent) => this.#write(Buffer.from(text), onSent)),
       );
     } catch (error) {
       response.destroy();
@@ -120,10 +120,10 @@ export class GatewayResponse {
     if (this.#isEnded) return;
     const response = this.#response;
     const writeFrom = (start: number): void => {
-      for (let at = start; at < bytes.length; at += PIECE_BYTES) {
+      for (let at = start; at < bytes.length; at += CHUNK_BYTES) {
         if (response.destroyed || response.writableEnded) return;
-        if (response.write(bytes.subarray(at, at + PIECE_BYTES))) continue;
-        this.#afterDrain(() => writeFrom(at + PIECE_BYTES));
+        if (response.write(bytes.subarray(at, at + CHUNK_BYTES))) continue;
+        this.#afterDrain(() => writeFrom(at + CHUNK_BYTES));
         return;
       }
       onSent();
@@ -145,17 +145,15 @@ export class GatewayResponse {
   }
 }
 
-/**
- * Writes the pieces in turns of the event loop, each when the one before was sent. Returns the rest, which is short.
- */
-export async function writePieces(
-  pieces: Iterable<string>,
+/** Joins small chunks into larger ones, and writes each when the last was sent. Returns the unwritten rest. */
+export async function writeChunks(
+  chunks: Iterable<string>,
   write: (text: string, onSent: () => void) => void,
 ): Promise<string> {
   let text = '';
-  for (const piece of pieces) {
-    text += piece;
-    if (text.length < PIECE_BYTES) continue;
+  for (const chunk of chunks) {
+    text += chunk;
+    if (text.length < CHUNK_BYTES) continue;
     // If the connection closes, this promise never settles, and the garbage collector frees the rest.
     await new Promise((onSent) => write(text, () => setImmediate(onSent)));
     text = '';

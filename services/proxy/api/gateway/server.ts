@@ -67,8 +67,7 @@ export function createJsonGateway(
     );
   });
   server.once('close', () => webSockets.clients.forEach((each) => each.terminate()));
-  // Node.js tracks the connections of a server only after this event, and this server never listens by
-  // itself.
+  // Node.js tracks a server's connections only after this event, and this server never listens by itself.
   server.emit('listening');
   return server;
 }

@@ -8,10 +8,10 @@ import type { WebSocket } from 'ws';
 import { guardListeners, requestErrors } from '../../../../runtime/rpc/request-errors.js';
 import { findSlot } from '../../../../runtime/rpc/limits/connection-limit.js';
 import { answerCall, createCallMemory, type Exchange } from './calls.js';
-import { toErrorBody, writePieces, type Output, type StalledReaders } from './responses.js';
+import { toErrorBody, writeChunks, type Output, type StalledReaders } from './responses.js';
 
 /** The approximate memory that a chunk from the socket takes in addition to its bytes. */
-const CHUNK_BYTES = 256;
+const CHUNK_OVERHEAD_BYTES = 256;
 
 type Handshake = Omit<Exchange, 'body' | 'response' | 'output'>;
 
@@ -55,13 +55,14 @@ export function answerWebSocket(
   // The library closes the connection after a frame that is not valid.
   socket.on('error', () => undefined);
   const onMessageComplete = countUnfinished(socket, handshake);
-  let isComplete = false;
+  let hasAllRequests = false;
   socket.on('message', (message: Buffer) => {
     onMessageComplete();
-    if (isComplete) return;
+    if (hasAllRequests) return;
     if (!body.push(message)) socket.pause();
-    isComplete = endpoint.kind !== 'duplex';
-    if (isComplete) body.push(null);
+    // Only a duplex call has more than one request.
+    hasAllRequests = endpoint.kind !== 'duplex';
+    if (hasAllRequests) body.push(null);
   });
   // Pongs must not pile up for a client that reads nothing.
   socket.on('ping', (data) => {
@@ -71,16 +72,13 @@ export function answerWebSocket(
   answerCall({ ...handshake, body, response: socket, output: createOutput(socket, stalled) });
 }
 
-/**
- * Counts the bytes of an unfinished message toward the memory of the port. Call the returned function when a message is
- * complete.
- */
+/** Counts an unfinished message toward the server's memory limit. Call the result when the message is complete. */
 function countUnfinished(socket: WebSocket, handshake: Handshake): () => void {
   const memory = createCallMemory(handshake, () => socket.terminate());
   let bytes = 0;
   let lastChunk = 0;
   handshake.request.socket.prependListener('data', ({ length }: Buffer) => {
-    lastChunk = length + CHUNK_BYTES;
+    lastChunk = length + CHUNK_OVERHEAD_BYTES;
     memory.buffered((bytes += lastChunk));
   });
   socket.once('close', () => memory.release());
@@ -94,6 +92,7 @@ function readBearerToken({ headers }: IncomingMessage): string | undefined {
 }
 
 function createOutput(socket: WebSocket, stalled: StalledReaders): Output {
+  // `fin` marks the last frame of a message. A client that does not read is dropped if memory is scarce.
   const write = (text: string, sent: () => void, fin = true): void => {
     const timer = setInterval(() => {
       if (stalled.isShortOfMemory()) socket.terminate();
@@ -106,8 +105,8 @@ function createOutput(socket: WebSocket, stalled: StalledReaders): Output {
   const end = (text: string): void => write(text, () => socket.close());
   return {
     send: end,
-    sendInPieces: (pieces) =>
-      writePieces(pieces, (text, sent) => write(text, sent, false)).then(end, (error: unknown) => {
+    sendInChunks: (chunks) =>
+      writeChunks(chunks, (text, sent) => write(text, sent, false)).then(end, (error: unknown) => {
         socket.terminate();
         throw error;
       }),

@@ -104,7 +104,7 @@ async function answerStream(
  * the stream. Only our own HTTP/2 server can do this.
  *
  * etcd's Go client uses its endpoints round-robin. With two of them, and a login before each attempt, every attempt
- * would come here. So such a client is also sent away for some seconds.
+ * would come here. So `sendAway` makes such a client use its other endpoints for some seconds.
  */
 function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
   if (!(stream instanceof StreamingCall)) return false;
@@ -113,7 +113,5 @@ function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
   return stream.refuse();
 }
 
-/**
- * This is not `passThrough`, because the port does not measure or decompress the messages of methods with that codec.
- */
+/** The shared codec `passThrough` would not do: the server neither measures nor decompresses its messages. */
 const keepEncoded = (request: Buffer): Uint8Array => request;

@@ -1,6 +1,6 @@
 /**
  * Refuses a request that is too large for etcd's gRPC server, with the same error. The proxy wraps each endpoint with
- * this check. The port can't make it, because it must accept larger messages for the batches of session streams.
+ * this check. Our gRPC server can't do it, since it must accept larger messages for the batches of session streams.
  */
 import { Status } from '../../../../core/api/errors.js';
 import { receivedBytesMax } from '../../../../core/api/sizes.js';

@@ -13,8 +13,8 @@ export class UnreadEvents implements UnreadLimit {
   readonly #byAddress = new Map<string, number>();
   #bytes = 0;
 
-  /** Whether memory is scarce. The port then ends the streams of clients that read nothing. */
-  get isShort(): boolean {
+  /** Whether memory is scarce. The server then ends the streams of clients that read nothing. */
+  get isScarce(): boolean {
     return this.#bytes > SHORTAGE_BYTES;
   }
 

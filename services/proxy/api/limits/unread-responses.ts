@@ -39,9 +39,9 @@ export class UnreadResponses {
   /** Responses that were just read. `hold` takes over their memory, so that no waiting read gets it in between. */
   readonly #finished = new Map<EncodedMessage, Claim>();
 
-  /** Whether memory is scarce. The port then ends the calls of clients that read nothing. */
-  get isShort(): boolean {
-    return this.memory.isShort || this.events.isShort;
+  /** Whether memory is scarce. The server then ends the calls of clients that read nothing. */
+  get isScarce(): boolean {
+    return this.memory.isScarce || this.events.isScarce;
   }
 
   /**
@@ -55,7 +55,7 @@ export class UnreadResponses {
     const claim = new Claim(call.caller);
     const reserve: ReserveMemory = (bytes, isComplete) => {
       if (bytes > RESPONSE_BYTES_MAX) throw apiError('response-too-large', TOO_LARGE);
-      // The room doubles, so a long range begins again only a few times.
+      // The next attempt reserves twice as much, so a long range begins again only a few times.
       if (!this.memory.grow(claim, bytes)) throw new NoRoom(isComplete ? bytes : 2 * bytes);
     };
     try {
@@ -102,6 +102,7 @@ export class UnreadResponses {
       return response;
     }
     this.#finished.set(response, claim);
+    // Free the memory if `hold` has not taken it over in this turn of the event loop.
     setImmediate(() => {
       if (this.#finished.delete(response)) this.memory.release(claim);
     });
@@ -109,8 +110,8 @@ export class UnreadResponses {
   }
 
   /**
-   * The back end is receiving too many large responses. Waiting for the overflow slot makes such reads retry one at a
-   * time.
+   * Waits because the back end is receiving too many large responses. Only one read at a time can reserve Infinity
+   * bytes, so such reads retry one after the other.
    */
   async #waitForBackend(claim: Claim, call: ApiCall): Promise<void> {
     await this.#wait(claim, Infinity, call);

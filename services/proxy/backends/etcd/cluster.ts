@@ -53,6 +53,7 @@ export class EtcdCluster implements Cluster {
     if (!this.#members.hasLeader && isLocal(method, request)) {
       return this.#members.invokeAny(method.name, request, call);
     }
+    // Older releases of etcd skip some permission checks within transactions (core/releases.ts).
     const hasWeakChecks =
       call.caller.token !== undefined && !this.#members.checksRightsWithinTransactions;
     const route = routeOverEtcd(method, request, hasWeakChecks);
@@ -62,13 +63,12 @@ export class EtcdCluster implements Cluster {
       return upstream.unread.read(call, () => upstream.send(envelope, call, takePayload));
     }
     // The response to a write can't wait for memory, because etcd sends it only once.
-    if (upstream.unread.memory.isOverdrawn(call.caller.address)) throw apiError('overloaded');
+    if (upstream.unread.memory.exceedsPool(call.caller.address)) throw apiError('overloaded');
     const sendOnce = () => upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
     if (route === 'sentOnce') return sendOnce();
     const response = upstream.send(envelope, call, this.#recordWrite);
     if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
-    // A full etcd refuses the put that makes a retry safe. Deletes must still free space, so they are sent
-    // without it.
+    // A full etcd refuses the put that makes a retry safe. Deletes must still free space, so they go without it.
     return response.catch((error: unknown) => {
       if (!isRefusedForSpace(error)) throw error;
       if (method.name === 'Txn' && hasPut(decodeTxn(request))) throw error;

@@ -16,7 +16,10 @@ const ELECTION_TIMEOUT_MS_MAX = 50_000;
 export class ElectionWatch {
   #stream: ClientDuplexStream<Buffer, Buffer> | null = null;
 
-  /** The value for `NodeState`. It is the maximum while the stream is open, and 0 once the member has ended it. */
+  /**
+   * A substitute for the real timeout. While the stream is open, the maximum keeps health tracking waiting for an
+   * election. Without the stream it is 0, so health tracking waits only for its own minimum.
+   */
   get electionTimeoutMs(): number {
     return this.#stream === null ? 0 : ELECTION_TIMEOUT_MS_MAX;
   }

@@ -22,6 +22,8 @@ import { toClientError } from './failures.js';
 import { clientToken } from './login.js';
 import type { EtcdMembers } from './members.js';
 
+const NO_TIMEOUT = 0;
+
 /** The methods of etcd that have no route in the table of methods. The compiler demands a handler for each. */
 type WithoutRoute = {
   [Name in MethodName]: (typeof METHODS)[Name] extends
@@ -89,7 +91,7 @@ function createDefragmentHandler(members: EtcdMembers): UnaryHandler {
     let response: Uint8Array = NO_BYTES;
     for (const member of connectedMembers) {
       response = await member
-        .invoke('Defragment', request, clientToken(caller), 0)
+        .invoke('Defragment', request, clientToken(caller), NO_TIMEOUT)
         .catch((error: unknown) => Promise.reject(toClientError(error)));
     }
     return response;

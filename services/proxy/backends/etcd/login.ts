@@ -9,10 +9,10 @@ import type { Field } from '../../../../runtime/rpc/http2/hpack.js';
 import { wantsLogin, type OwnUser } from './core/own-user.js';
 
 /** This stands for the token of a client that has not logged in. */
-export const NOBODY = 'nobody';
+export const ANONYMOUS = 'nobody';
 
 /** Returns the token with which the proxy calls etcd for this client. */
-export const clientToken = (caller: Caller | undefined): string => caller?.token || NOBODY;
+export const clientToken = (caller: Caller | undefined): string => caller?.token || ANONYMOUS;
 
 /** Makes a call of etcd's API. Rejects with the error of etcd. */
 export type Invoke = (method: MethodName, message: Uint8Array) => Promise<Uint8Array>;
@@ -20,12 +20,11 @@ export type Invoke = (method: MethodName, message: Uint8Array) => Promise<Uint8A
 /** Makes a call of etcd's API with this token. With an empty one, only the proxy's certificate counts. */
 export type InvokeAs = (...call: [...Parameters<Invoke>, token: string]) => ReturnType<Invoke>;
 
-/** Returns the HTTP/2 headers for a token, which may be `NOBODY`, or empty for the proxy itself. */
+/** Returns the HTTP/2 headers for a token, which may be `ANONYMOUS`, or empty for the proxy itself. */
 export function createAuthHeaders(token: string): readonly Field[] {
   if (token === '') return [];
-  // The certificate is disabled even with a token, because HTTP/2 libraries drop a header with an invalid
-  // value.
-  return token === NOBODY ? NO_CERTIFICATE : [...NO_CERTIFICATE, ['token', token]];
+  // Even with a token, the certificate must not count: an HTTP/2 library may drop an invalid token header.
+  return token === ANONYMOUS ? NO_CERTIFICATE : [...NO_CERTIFICATE, ['token', token]];
 }
 
 /**

@@ -28,8 +28,8 @@ type SimpleOperation =
   | ({ readonly kind: 'put' | 'delete'; readonly prevKv: boolean } & Keys);
 
 /**
- * The encoded RangeRequest that rebuilds the response of an operation. It is `impossible` if the operation saw a state
- * in the middle of its transaction, which the history does not have.
+ * The encoded RangeRequest that rebuilds the response of an operation. It is `nothing` if no read is needed, and
+ * `impossible` if the operation saw a state in the middle of its transaction, which the history does not have.
  */
 type HistoryRead = Uint8Array | 'nothing' | 'impossible';
 
@@ -130,6 +130,8 @@ function overlap(first: Keys, other: Keys): boolean {
 function includes({ key, rangeEnd }: Keys, candidate: Uint8Array): boolean {
   if (rangeEnd.length === 0) return Buffer.compare(key, candidate) === 0;
   // In etcd's API, a range that ends with a single zero byte has no upper bound.
-  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-  return Buffer.compare(key, candidate) <= 0 && (isOpen || Buffer.compare(candidate, rangeEnd) < 0);
+  const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  return (
+    Buffer.compare(key, candidate) <= 0 && (isUnbounded || Buffer.compare(candidate, rangeEnd) < 0)
+  );
 }

@@ -43,7 +43,7 @@ export class MemberWatches {
   readonly #cluster: WatchedCluster;
   /** The watches that have a stream, by the id of their request. */
   readonly #open = new Map<number, MemberWatch>();
-  /** The watches that wait for a stream. The router sends no credit or cancellation before their first reply. */
+  /** The watches that wait for a stream. The router sends no further frame for them before their first reply. */
   readonly #waiting: Request[] = [];
   readonly progress = new ProgressRounds(this.#open);
 
@@ -82,6 +82,7 @@ export class MemberWatches {
     const { client } = member;
     if (client === null) return;
     try {
+      // The position says what a resumed watch has seen. A cluster that lacks this was wiped or restored.
       const seen = decode(Position, request.position ?? NO_BYTES);
       const isSameHistory =
         this.#cluster.history.contains(seen) ?? seen.seenRevision <= (await member.readRevision());

@@ -120,16 +120,13 @@ export class EtcdMember {
   readonly #log: Log;
   readonly #target: WriteTarget;
   #client: Client | null = null;
-  /**
-   * Our faster HTTP/2 client carries keep-alives and the KV service, which are nearly all calls. The first one opens
-   * it.
-   */
+  /** Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. It opens lazily. */
   #fastConnection: ClientConnection | null = null;
   /** The replies of this turn of the event loop, which become one event of the router. */
   #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isUp = false;
-  /** What the proxy had seen before this connection. It is null once the member is known to have that history. */
+  /** The newest revision seen before this connection. It becomes null when `#checkHistory` has compared it. */
   #seenBeforeDial: SeenRevision | null = null;
   /** The number of polls that have timed out since the member last answered anything. */
   #pollTimeouts = 0;
@@ -163,8 +160,8 @@ export class EtcdMember {
 
   dial(): void {
     if (this.#isClosed) return;
-    const security = clientTlsOptions(this.#cluster.identity, this.address);
-    const client = openClient(Client, this.address, security, this.#cluster.hostNames, OPTIONS);
+    const tlsOptions = clientTlsOptions(this.#cluster.identity, this.address);
+    const client = openClient(Client, this.address, tlsOptions, this.#cluster.hostNames, OPTIONS);
     this.#client = client;
     this.#seenBeforeDial = this.#cluster.history.seen;
     // The poll also runs if the channel is not ready. It then fails at once, and its error has the reason.
@@ -198,14 +195,14 @@ export class EtcdMember {
 
   /**
    * Makes a unary call at this member, and rejects with etcd's error. A `timeoutMs` of 0 means no limit. On the fast
-   * connection, `mayHold` gets the size of the arriving response, and cancels the call by returning false.
+   * connection, `tryReserve` gets the size of the arriving response, and cancels the call by returning false.
    */
   invoke(
     method: MethodName,
     message: Uint8Array,
     token: string,
     timeoutMs: number,
-    mayHold?: (bytes: number) => boolean,
+    tryReserve?: (bytes: number) => boolean,
   ): Promise<Uint8Array> {
     const client = this.#client;
     if (client === null) return Promise.reject(notConnected());
@@ -213,7 +210,7 @@ export class EtcdMember {
     const isFrequent = method === 'LeaseKeepAlive' || path.startsWith('/etcdserverpb.KV/');
     if (this.#cluster.fastHttp2 && isFrequent) {
       const headers = createAuthHeaders(token);
-      return this.#openFastConnection().call(path, message, headers, timeoutMs, mayHold);
+      return this.#openFastConnection().call(path, message, headers, timeoutMs, tryReserve);
     }
     const metadata = createAuthMetadata(token);
     const options = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs };
@@ -227,6 +224,7 @@ export class EtcdMember {
   }
 
   #openFastConnection(): ClientConnection {
+    // `refusal` is null while the connection accepts calls.
     if (this.#fastConnection?.refusal === null) return this.#fastConnection;
     this.#fastConnection = new ClientConnection(this.address, {
       tls: clientTlsOptions(this.#cluster.identity, this.address),
@@ -262,11 +260,11 @@ export class EtcdMember {
         await sessions.close(session, this.asProxy(timeoutMs));
       else await sessions.keepAlive(session, this.asProxy(timeoutMs));
     } catch (error) {
-      const isOnce = kind === RequestKind.write && session === 0;
+      const isSentOnce = kind === RequestKind.write && session === 0;
       reply =
         error instanceof SessionExpired
           ? failure(id, Outcome.refused, 'session-expired', 'the lease of the proxy has ended')
-          : toErrorReply(id, error, isOnce);
+          : toErrorReply(id, error, isSentOnce);
     }
     this.pendingBytes -= payload.length;
     this.reply(reply);
@@ -276,6 +274,7 @@ export class EtcdMember {
     const { timeoutMs, payload: message } = request;
     const token = clientToken(request.caller);
     if (request.kind !== RequestKind.write) return this.#read(request, method, token);
+    // A write without a session is not deduplicated.
     if (request.session === 0) return this.invoke(method, message, token, timeoutMs);
     return this.#cluster.sessions.write(request, { method, message, token }, this.#target);
   }
@@ -284,10 +283,10 @@ export class EtcdMember {
   async #read(request: Request, method: MethodName, token: string): Promise<Uint8Array> {
     const { incoming } = this.#cluster;
     const memory = { isExhausted: false };
-    const mayHold = (bytes: number): boolean =>
+    const tryReserve = (bytes: number): boolean =>
       !(memory.isExhausted ||= !incoming.set(request, bytes));
     try {
-      return await this.invoke(method, request.payload, token, request.timeoutMs, mayHold);
+      return await this.invoke(method, request.payload, token, request.timeoutMs, tryReserve);
     } catch (error) {
       throw memory.isExhausted ? apiError('response-must-wait') : error;
     } finally {
@@ -353,8 +352,8 @@ export class EtcdMember {
   }
 
   /**
-   * Checks whether the cluster was replaced. This must happen before the router learns of a leader, because its waiting
-   * writes would raise the revision and hide the replacement.
+   * Checks whether the cluster was wiped or restored. This must happen before the router learns of a leader, because
+   * its waiting writes would raise the revision and hide that it has fallen.
    */
   async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
     const before = this.#seenBeforeDial;
@@ -391,6 +390,7 @@ export class EtcdMember {
       clusterId: String(header?.clusterId ?? ''),
       name: this.#cluster.displayName(this.id),
       nodeId: this.id,
+      // A limit of 0 means that there is none.
       requestsMax: 0,
       bytesMax: 0,
       sessionTimeoutMs: SESSION_TTL_SECONDS * 1_000,
@@ -398,6 +398,7 @@ export class EtcdMember {
     };
     this.#cluster.emit({ type: 'node-connected', node: this.id, welcome });
     const channel = client.getChannel();
+    // The callback runs when the channel leaves the state READY.
     channel.watchConnectivityState(connectivityState.READY, Infinity, () => {
       if (this.#client === client) this.#onLost();
     });
@@ -424,8 +425,7 @@ export class EtcdMember {
     const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
     const isLeader = leader !== 0 && leader === header?.memberId;
     const voterRole = isLeader ? NodeRole.leader : NodeRole.follower;
-    // Every member reports all alarms. An alarm is not a `problem`, because operators need a member to disarm
-    // it.
+    // Each member reports all alarms. An alarm is no `problem`, or no member would get the request to disarm it.
     const corruption = status.errors.find(
       (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
     );

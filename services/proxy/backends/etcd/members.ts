@@ -64,11 +64,10 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   /** The member id for each node id. It stays known when the connection is lost. */
   readonly #memberIds = new Map<number, Int64>();
   /** The last list of members that etcd has sent. */
-  #members: readonly Member[] = [];
+  #listedMembers: readonly Member[] = [];
   /** This is 0 until a member has answered. */
   #clusterId: Int64 = 0;
   #refreshTimer: NodeJS.Timeout | undefined;
-  /** The term of the newest leader. */
   #leaderTerm = 0;
   leadersSeen = 0;
   readonly history = new EtcdHistory(() => this.#onReplaced());
@@ -141,11 +140,11 @@ export class EtcdMembers implements BackendStatus, MemberContext {
 
   reportedName(node: number): string {
     const id = this.#memberIds.get(node);
-    return this.#members.find((member) => member.ID === id)?.name ?? '';
+    return this.#listedMembers.find((member) => member.ID === id)?.name ?? '';
   }
 
   get voterCount(): number {
-    return this.#members.filter(({ isLearner }) => !isLearner).length;
+    return this.#listedMembers.filter(({ isLearner }) => !isLearner).length;
   }
 
   toNodeId(memberId: Int64): number {
@@ -188,15 +187,20 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     return [...this.#nodes].flatMap(([node, { address, failuresTotal }]) => {
       const hasAddress = ({ clientURLs }: Member): boolean =>
         clientURLs.flatMap(parseAddress).includes(address);
-      const id = this.#memberIds.get(node) ?? this.#members.find(hasAddress)?.ID;
+      const id = this.#memberIds.get(node) ?? this.#listedMembers.find(hasAddress)?.ID;
       return id === undefined ? [] : [[id, failuresTotal] as const];
     });
   }
 
-  /** Calls any connected member directly, without the router. Rejects with a RelevoError. */
+  /** Calls the leader, or else any connected member, directly, without the router. Rejects with a RelevoError. */
   async invokeAny(method: MethodName, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const timeoutMs = timeLeftMs(call) || CALL_TIMEOUT_MS;
-    const answer = this.#anyMember().invoke(method, request, clientToken(call.caller), timeoutMs);
+    const answer = this.#preferredMember().invoke(
+      method,
+      request,
+      clientToken(call.caller),
+      timeoutMs,
+    );
     return answer.catch((error: unknown) => Promise.reject(toClientError(error)));
   }
 
@@ -205,7 +209,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
    * needs a majority, but no right to a key.
    */
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
-    const invoke = this.#anyMember().asProxy(timeLeftMs(call));
+    const invoke = this.#preferredMember().asProxy(timeLeftMs(call));
     try {
       if (isLinearizable)
         await invoke('MemberList', encode(MemberListRequest, { linearizable: true }));
@@ -216,7 +220,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     }
   }
 
-  #anyMember(): EtcdMember {
+  #preferredMember(): EtcdMember {
     const member = this.connectedMembers.at(-1);
     if (member === undefined) throw apiError('no-leader');
     return member;
@@ -228,7 +232,6 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     return { clusterId: this.#clusterId, memberId, revision, raftTerm: this.#highestTerm };
   }
 
-  /** Records the revision and the term of a response. */
   recordHeader(header: ResponseHeader | undefined): void {
     this.history.revisions.add(header?.revision ?? 0);
     this.#highestTerm = Math.max(this.#highestTerm, header?.raftTerm ?? 0);
@@ -275,7 +278,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     if (source === undefined) return;
     try {
       const answer = await source.asProxy(CALL_TIMEOUT_MS)('MemberList', NO_BYTES);
-      this.#members = decode(MemberListResponse, answer).members;
+      this.#listedMembers = decode(MemberListResponse, answer).members;
     } catch (error) {
       this.#log('debug', 'list of members not read', { member: source.address, error });
       return;
@@ -287,7 +290,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
         return { node, address, memberId: this.#memberIds.get(node), state };
       },
     );
-    const listed = this.#members.map(({ ID, clientURLs }) => ({
+    const listed = this.#listedMembers.map(({ ID, clientURLs }) => ({
       id: ID,
       addresses: clientURLs.flatMap(parseAddress),
     }));

@@ -2,7 +2,7 @@
  * Keeps clients away from the keys and leases that the proxies reserve in etcd. The keys are the *records* with which a
  * proxy deduplicates writes (core/exactly-once/README.md). `EtcdCluster` passes every request through here.
  *
- * The reserved keys sort last, so they can be cut off from the end of any range. Our decoder reads the same fields in a
+ * The reserved keys sort last, so the proxy can truncate any range before them. Our decoder reads the same fields in a
  * message as etcd's, or refuses it. So a client can't show one key to the proxy, and another to etcd.
  */
 import type { MethodName } from '../../../../core/api/methods.js';
@@ -41,15 +41,15 @@ export function recordKey(lease: number, record: number): Uint8Array {
  * lease, and a `MalformedMessage` if it can't be decoded.
  */
 export function hideReservedKeys(method: MethodName, request: Uint8Array): Uint8Array {
-  return CUTS[method]?.(request) ?? request;
+  return SANITIZERS[method]?.(request) ?? request;
 }
 
-const CUTS: Partial<Record<MethodName, (request: Uint8Array) => Uint8Array>> = {
-  Range: (request) => cutRange(RangeRequest, request),
+const SANITIZERS: Partial<Record<MethodName, (request: Uint8Array) => Uint8Array>> = {
+  Range: (request) => truncateRange(RangeRequest, request),
   Put: checkPut,
-  DeleteRange: (request) => cutRange(DeleteRangeRequest, request),
-  Txn: (request) => encode(TxnRequest, cutTxn(decodeTxn(request))),
-  Watch: cutWatch,
+  DeleteRange: (request) => truncateRange(DeleteRangeRequest, request),
+  Txn: (request) => encode(TxnRequest, sanitizeTxn(decodeTxn(request))),
+  Watch: sanitizeWatch,
   LeaseGrant: (request) => checkLease(LeaseGrantRequest, request),
   LeaseRevoke: (request) => checkLease(LeaseRevokeRequest, request),
   LeaseKeepAlive: (request) => checkLease(LeaseKeepAliveRequest, request),
@@ -62,7 +62,7 @@ export interface Keys {
 }
 
 /** Appends a new end of the range. If a field comes twice in protobuf, the last value counts. */
-function cutRange(type: MessageType<unknown, Keys>, message: Uint8Array): Uint8Array {
+function truncateRange(type: MessageType<unknown, Keys>, message: Uint8Array): Uint8Array {
   if (!reachesRecords(decodeViews(type, message))) return message;
   return Buffer.concat([message, encode(type, { rangeEnd: RECORDS })]);
 }
@@ -72,25 +72,25 @@ function checkPut(request: Uint8Array): Uint8Array {
   return request;
 }
 
-function cutTxn({ compare, success, failure }: Txn): Txn {
+function sanitizeTxn({ compare, success, failure }: Txn): Txn {
   return {
-    compare: compare.map((comparison) => cutRange(Compare, comparison)),
-    success: success.map(cutOperation),
-    failure: failure.map(cutOperation),
+    compare: compare.map((comparison) => truncateRange(Compare, comparison)),
+    success: success.map(sanitizeOperation),
+    failure: failure.map(sanitizeOperation),
   };
 }
 
-function cutOperation(operation: Operation): Operation {
+function sanitizeOperation(operation: Operation): Operation {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
   return {
-    requestRange: requestRange && cutRange(RangeRequest, requestRange),
+    requestRange: requestRange && truncateRange(RangeRequest, requestRange),
     requestPut: requestPut && checkPut(requestPut),
-    requestDeleteRange: requestDeleteRange && cutRange(DeleteRangeRequest, requestDeleteRange),
-    requestTxn: requestTxn && cutTxn(requestTxn),
+    requestDeleteRange: requestDeleteRange && truncateRange(DeleteRangeRequest, requestDeleteRange),
+    requestTxn: requestTxn && sanitizeTxn(requestTxn),
   };
 }
 
-function cutWatch(request: Uint8Array): Uint8Array {
+function sanitizeWatch(request: Uint8Array): Uint8Array {
   const { createRequest } = decodeViews(WatchRequest, request);
   if (createRequest === undefined || !reachesRecords(createRequest)) return request;
   return encode(WatchRequest, { createRequest: { ...createRequest, rangeEnd: RECORDS } });
@@ -104,8 +104,9 @@ function checkLease(type: MessageType<unknown, { ID: Int64 }>, request: Uint8Arr
 /** Whether the range extends into the reserved keys. Throws if it begins there. */
 function reachesRecords({ key, rangeEnd }: Keys): boolean {
   checkKey(key);
-  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-  return isOpen || Buffer.compare(rangeEnd, RECORDS) > 0;
+  // In etcd's API, a range end of one zero byte means that there is no upper bound.
+  const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  return isUnbounded || Buffer.compare(rangeEnd, RECORDS) > 0;
 }
 
 function checkKey(key: Uint8Array): void {

@@ -21,12 +21,11 @@ export function routeOverEtcd(
   return hasWeakChecks && route === 'write' && escapesChecks(method, request) ? 'sentOnce' : route;
 }
 
-/**
- * Whether an older etcd would check fewer rights for this write within the transaction that guards it (write-codec.ts).
- */
+/** Whether an older etcd would skip a permission check if this write were wrapped in a transaction. */
 function escapesChecks({ name }: Method, request: Uint8Array): boolean {
   if (name === 'Put') return decodeViews(PutRequest, request).prevKv;
   if (name !== 'Txn') return false;
   const { compare, failure } = decodeTxn(request);
+  // Only such a transaction is nested in the wrapper. The operations of any other are copied into it.
   return compare.length + failure.length > 0;
 }

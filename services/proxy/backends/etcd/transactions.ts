@@ -1,7 +1,7 @@
 /**
- * Decodes only the structure of etcd's transactions, so that the proxy can wrap them and cut their ranges. Comparisons
- * and simple operations stay encoded. So no value is copied, and etcd gets even the fields that this release does not
- * know. `encode` accepts these half-decoded forms.
+ * Decodes only the structure of etcd's transactions, so that the proxy can wrap them and limit their ranges.
+ * Comparisons and simple operations stay encoded. So no value is copied, and etcd gets even the fields that this
+ * release does not know. `encode` accepts these half-decoded forms.
  */
 import { decodeViews, type Field, type MessageType } from '../../../../core/protobuf/index.js';
 import * as etcd from '../../../../proto/generated/messages.js';
@@ -35,38 +35,38 @@ export interface OperationResult {
 }
 
 /**
- * The *outline* of each message type that is decoded: a copy in which fields of all other message types are plain
- * bytes. The loop below fills it in.
+ * Maps each listed message type to a shallow copy, which reads fields of all unlisted message types as plain bytes.
+ * Each type first maps to itself, and the loop below replaces it by its copy.
  */
-const OUTLINES = new Map<MessageType, MessageType>(
+const SHALLOW_TYPES = new Map<MessageType, MessageType>(
   [etcd.TxnRequest, etcd.RequestOp, etcd.TxnResponse, etcd.ResponseOp, etcd.ResponseHeader].map(
     (type) => [type, type],
   ),
 );
 
-for (const type of OUTLINES.keys()) {
+for (const type of SHALLOW_TYPES.keys()) {
   const fields = type.fields.map((field): Field => {
     const inner = field.type?.();
     if (inner === undefined) return field;
-    if (!OUTLINES.has(inner)) return { ...field, kind: 'bytes', type: null };
-    return { ...field, type: () => findOutline(inner) };
+    if (!SHALLOW_TYPES.has(inner)) return { ...field, kind: 'bytes', type: null };
+    return { ...field, type: () => toShallowType(inner) };
   });
   const byNumber: Field[] = [];
   for (const field of fields) byNumber[field.number] = field;
-  OUTLINES.set(type, { ...type, fields, byNumber });
+  SHALLOW_TYPES.set(type, { ...type, fields, byNumber });
 }
 
-function findOutline(type: MessageType): MessageType {
-  return OUTLINES.get(type) ?? type;
+function toShallowType(type: MessageType): MessageType {
+  return SHALLOW_TYPES.get(type) ?? type;
 }
 
 /** Reads a TxnRequest. Throws a `MalformedMessage`. */
 export const decodeTxn = (request: Uint8Array): Txn =>
-  decodeViews(findOutline(etcd.TxnRequest), request) as Txn;
+  decodeViews(toShallowType(etcd.TxnRequest), request) as Txn;
 
 /** Reads a TxnResponse. Throws a `MalformedMessage`. */
 export const decodeTxnResult = (response: Uint8Array): TxnResult =>
-  decodeViews(findOutline(etcd.TxnResponse), response) as TxnResult;
+  decodeViews(toShallowType(etcd.TxnResponse), response) as TxnResult;
 
 /**
  * Reads or writes only the header of any response, because a CompactionResponse has no other field. A header that is

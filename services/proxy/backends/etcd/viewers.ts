@@ -4,7 +4,7 @@
  */
 import type { Viewers } from '../backend.js';
 import { wasRefused } from './failures.js';
-import { NOBODY } from './login.js';
+import { ANONYMOUS } from './login.js';
 import type { EtcdMember } from './member.js';
 
 /** The methods whose results the dashboard shows. */
@@ -15,10 +15,7 @@ const NO_ANSWER =
 
 export class EtcdViewers implements Viewers {
   readonly #members: ReadonlyMap<number, EtcdMember>;
-  /**
-   * Whether etcd last admitted a viewer without a login. This applies while no member answers, so that the dashboard
-   * can show an outage.
-   */
+  /** etcd's last decision about a viewer without a login, or null before the first. It applies during an outage. */
   #admitsAnonymous: boolean | null = null;
 
   constructor(members: ReadonlyMap<number, EtcdMember>) {
@@ -28,7 +25,7 @@ export class EtcdViewers implements Viewers {
   async admits(token: string | null): Promise<boolean> {
     // Learners refuse most methods, for all users.
     const voters = [...this.#members.values()].filter(({ status }) => status?.isLearner === false);
-    const checks = voters.map((voter) => isAdmittedBy(voter, token ?? NOBODY));
+    const checks = voters.map((voter) => isAdmittedBy(voter, token ?? ANONYMOUS));
     const answer = await Promise.any(checks).catch(() =>
       token === null ? this.#admitsAnonymous : null,
     );

@@ -66,6 +66,7 @@ export class EtcdWriteCodec implements WriteCodec {
   }
 
   create(record: number): Uint8Array {
+    // Only a key that does not exist has the revision 0.
     return this.fence({ record, modRevision: 0 }, true);
   }
 
@@ -153,6 +154,7 @@ class GuardedTransaction implements Transaction {
     return {
       held: true,
       revision: result.revision,
+      // The results after those of the client's operations belong to the tag.
       isTagged: hasPut(responses.slice(length)),
       response: this.#clientResponse(requireHeader(outer), succeeded, responses.slice(0, length)),
     };
@@ -176,6 +178,7 @@ class GuardedTransaction implements Transaction {
       return isComplete ? encode(TxnResponse, { header, succeeded, responses }) : null;
     }
     const response = responses[0]?.responsePut ?? responses[0]?.responseDeleteRange;
+    // In protobuf, the appended header overrides the one in the response.
     return response ? Buffer.concat([response, encode(AnyResponse, { header })]) : null;
   }
 }

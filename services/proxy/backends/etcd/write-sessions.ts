@@ -30,15 +30,12 @@ export const SESSION_TTL_SECONDS = 600;
 const RENEW_AFTER_MS = (SESSION_TTL_SECONDS * 1_000) / 3;
 
 const HMAC_KEY_BYTES = 32;
-/** The length of a tag in base64 characters, which makes 132 bits. */
+/** A *tag* is the value with which a write marks its record. It has this many base64 characters (132 bits). */
 const TAG_LENGTH = 22;
 
 export class SessionExpired extends Error {}
 
-/**
- * A member of etcd as the protocol sees it. The protocol compares members by identity, so each has only one such
- * object.
- */
+/** A member of etcd, for the protocol. Create only one per member, because the protocol compares them with `===`. */
 export class WriteTarget implements Member {
   readonly #invokeAs: InvokeAs;
   /** Makes a call as the proxy itself. */
@@ -61,9 +58,7 @@ export class WriteTarget implements Member {
 
 interface Session {
   readonly writes: OnceSession;
-  /**
-   * This is false if etcd has refused the first record, for example for lack of rights. Writes are then never retried.
-   */
+  /** False if etcd has refused the first record, e.g. for lack of rights. Writes to keys are then not retried. */
   readonly hasRecords: boolean;
   /** When the lease was last renewed, in the time of `performance.now()`. */
   renewedAt: number;
@@ -82,7 +77,8 @@ export class WriteSessions {
   async open(invoke: Invoke): Promise<number> {
     const lease = FIRST_LEASE + randomInt(RESERVED_LEASE_COUNT);
     const ports = createPorts(lease);
-    let created = 0;
+    // This stays 0 if etcd refuses the lease or the first record.
+    let firstRecordRevision = 0;
     try {
       await invoke(
         'LeaseGrant',
@@ -90,7 +86,7 @@ export class WriteSessions {
       );
       const result = ports.codec.readResult(await invoke('Txn', ports.codec.create(1)));
       if (!result.held) throw new Error('another client has created the first record');
-      created = result.revision;
+      firstRecordRevision = result.revision;
     } catch (error) {
       if (isLost(error)) throw error;
       const message =
@@ -98,8 +94,12 @@ export class WriteSessions {
         'gets an error. docs/over-etcd.md shows the rights that BACKEND_USER needs';
       this.#log('warn', 'writes are sent once', { message });
     }
-    const writes = new OnceSession(created, ports);
-    this.#sessions.set(lease, { writes, hasRecords: created > 0, renewedAt: performance.now() });
+    const writes = new OnceSession(firstRecordRevision, ports);
+    this.#sessions.set(lease, {
+      writes,
+      hasRecords: firstRecordRevision > 0,
+      renewedAt: performance.now(),
+    });
     return lease;
   }
 
@@ -118,9 +118,7 @@ export class WriteSessions {
     await invoke('LeaseRevoke', encode(LeaseRevokeRequest, { ID: id }));
   }
 
-  /**
-   * Resolves with the response of etcd. Rejects with its error, with an unknown outcome, or with a `SessionExpired`.
-   */
+  /** Resolves with etcd's response. Rejects with etcd's error, an unknown outcome, or a `SessionExpired`. */
   write(request: Request, call: EtcdCall, target: WriteTarget): Promise<Uint8Array> {
     const { session: id, sequence, lowestAwaited } = request;
     return new Promise((resolve, reject) => {

@@ -14,10 +14,7 @@ import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { openCall, toGrpcError } from '../../api/grpc/server.js';
 import type { CallLeader } from './leader-calls.js';
 
-/**
- * `cluster` returns the proxy's view. `identity` is the certificate that the proxy presents to nodes, or null without
- * TLS.
- */
+/** `identity` is the certificate that the proxy presents to nodes, or null without TLS. */
 export function createAdminService(
   cluster: () => ClusterView,
   callLeader: CallLeader,

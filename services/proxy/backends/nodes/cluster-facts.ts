@@ -33,6 +33,7 @@ export class ClusterFacts {
   /** Builds the header for a response of the node `member`, and records its revision. */
   header(member: number, revision: number): ResponseHeader {
     this.identity.revisions.add(revision);
+    // Read `term` first, because it also refreshes the cached id.
     const raftTerm = this.term;
     return { clusterId: this.#cluster.number, memberId: member, revision, raftTerm };
   }

@@ -133,6 +133,7 @@ export class NodeCluster implements Cluster {
     const read = async (route: Route, readCall: ApiCall) =>
       decode(DescribeClusterResponse, await this.#query(METHODS.DescribeCluster, route, readCall));
     if (freshness === 'linearizable') return read('read', call);
+    // This is true if there is no leader, or if the leader reports a problem.
     if (this.facts.leader?.problem !== '') return read('staleRead', call);
     // The majority may be lost although the leader does not know it yet.
     const deadline = Math.min(call.deadline, Date.now() + BEST_EFFORT_TIMEOUT_MS);
@@ -158,6 +159,7 @@ export class NodeCluster implements Cluster {
     const envelope = this.#rangeEnvelope(method, range, request);
     const upstream = this.#upstream;
     return upstream.unread.read(call, (reserve) =>
+      // A read of a single key has only one part.
       range.rangeEnd === ''
         ? upstream.send(envelope, call, this.#assembleResponse)
         : upstream

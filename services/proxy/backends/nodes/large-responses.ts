@@ -29,7 +29,7 @@ import type { ReserveMemory } from '../../api/limits/unread-responses.js';
 import { createEnvelope, type Upstream } from '../../api/upstream.js';
 import { SMALL_BYTES_MAX } from '../../api/core/index.js';
 
-const READ_GONE =
+const PAIRS_UNAVAILABLE =
   'the write was carried out, but the pairs that it read are not in the answer: they were compacted, or could not be read';
 
 /** Gives a node's response its complete header. */
@@ -44,9 +44,7 @@ export class LargeResponses {
     this.#respond = respond;
   }
 
-  /**
-   * Sends a put, a delete, or a transaction that writes. Only the reads of its pairs may be repeated, never the write.
-   */
+  /** Sends a put, a delete, or a writing transaction. It may repeat the reads of the pairs, but never the write. */
   write(name: PairsMethod, request: EncodedRequest, call: ApiCall): Promise<Uint8Array> {
     const read = (done: Done): Uint8Array | Promise<Uint8Array> =>
       done.readGone || done.payload.length > SMALL_BYTES_MAX
@@ -88,6 +86,7 @@ export class LargeResponses {
         LeaseTimeToLiveResponse,
         await send(encode(LeaseTimeToLiveRequest, { ID })),
       );
+      // A negative TTL means that the lease no longer exists.
       return encode(LeaseTimeToLiveResponse, { ...lease, keys: lease.TTL < 0 ? [] : keys });
     });
   }
@@ -108,17 +107,20 @@ export class LargeResponses {
   #completeWrite(
     name: PairsMethod,
     request: EncodedRequest,
-    first: Done,
+    writeReply: Done,
     call: ApiCall,
   ): Promise<Uint8Array> {
-    const stripped = { ...first, payload: withoutPairs(name, first.payload), readGone: true };
-    // Only the first attempt takes the pairs from this list, so that they are not kept in memory during a
-    // wait.
-    const original = first.readGone ? [] : [first];
+    const stripped = {
+      ...writeReply,
+      payload: withoutPairs(name, writeReply.payload),
+      readGone: true,
+    };
+    // The first attempt empties this list, so that the pairs are not kept in memory during a wait.
+    const original = writeReply.readGone ? [] : [writeReply];
     const attempt = async (reserve: ReserveMemory): Promise<Uint8Array> => {
       const done = original.pop() ?? stripped;
       const response = await this.#fillInPairs(name, request, done, call, reserve);
-      return response ?? Promise.reject(readGone());
+      return response ?? Promise.reject(pairsUnavailableError());
     };
     return this.#upstream.unread.read(call, attempt).catch(failAfterWrite);
   }
@@ -154,9 +156,10 @@ export class LargeResponses {
 const keepReply = (done: Done): Done => done;
 
 /** A response without its pairs would tell the client that the keys do not exist, so it gets an error. */
-const readGone = (): Error => statusError(Status.unknown, READ_GONE, 'unknown');
+const pairsUnavailableError = (): Error =>
+  statusError(Status.unknown, PAIRS_UNAVAILABLE, 'unknown');
 
-/** The error of a read would say that nothing has happened, and the client would repeat the write. */
+/** Replaces the error of a read. It would say that nothing has happened, so the client would repeat the write. */
 function failAfterWrite(error: unknown): never {
-  throw error instanceof RelevoError ? readGone() : error;
+  throw error instanceof RelevoError ? pairsUnavailableError() : error;
 }

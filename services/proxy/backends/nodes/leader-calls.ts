@@ -24,7 +24,9 @@ export type CallLeader = <Response>(
   call: ApiCall,
 ) => Promise<Response>;
 
-/** Builds the call that transfers the leadership to a node. With 0, the leader chooses a follower. */
+export const ANY_FOLLOWER = 0;
+
+/** Builds the call that transfers the leadership to a node. With `ANY_FOLLOWER`, the leader chooses the node. */
 export function transferTo(to: number): AdminCall<unknown> {
   return (leader, ...rest) => leader.transferLeadership({ to }, ...rest);
 }
@@ -38,8 +40,8 @@ interface LeaderAccess {
 }
 
 const RETRY_DELAY_MS = 50;
-/** Retries end after this share of the timeout, so that the client gets a response before its deadline. */
-const WAITING_SHARE = 0.8;
+/** Retries end after this fraction of the timeout, so that the client gets a response before its deadline. */
+const RETRY_TIME_FRACTION = 0.8;
 /** If this many calls wait for a retry, further calls fail at once. */
 const WAITING_MAX = 64;
 const ELECTION_ERRORS = new Set(['no-leader', 'leader-changed']);
@@ -55,8 +57,7 @@ export function createLeaderCaller({ address, isStopping, identity }: LeaderAcce
       try {
         const timeoutMs = allowedMs - elapsedMs();
         const answer = askNode(invoke, { address: address(), timeoutMs, ...forwarding });
-        // A change can't be undone, and a transfer replaces the leader before it is answered. So both keep
-        // waiting.
+        // A change keeps waiting even if the leader is replaced: it may be applied, or be that very transfer.
         return await (kind === 'read' ? rejectOnNewLeader(answer, address) : answer);
       } catch (error) {
         if (!(error instanceof AdminFailed)) throw error;
@@ -66,16 +67,14 @@ export function createLeaderCaller({ address, isStopping, identity }: LeaderAcce
         waiting += 1;
         await sleep(RETRY_DELAY_MS);
         waiting -= 1;
-        if (call.signal.aborted || isStopping() || elapsedMs() > WAITING_SHARE * allowedMs)
+        if (call.signal.aborted || isStopping() || elapsedMs() > RETRY_TIME_FRACTION * allowedMs)
           throw error;
       }
     }
   };
 }
 
-/**
- * Rejects as soon as another node leads. A leader that is frozen or cut off neither answers nor breaks its connection.
- */
+/** Rejects as soon as another node leads, because a frozen leader neither answers nor breaks its connection. */
 function rejectOnNewLeader<Response>(
   answer: Promise<Response>,
   address: () => string,

@@ -40,8 +40,7 @@ export function createMaintenanceHandlers(cluster: NodeCluster, callLeader: Call
       return buildStatus(facts, await cluster.describe('best-effort', call));
     }),
     Alarm: withDecoding(METHODS.Alarm, (request, call) => answerAlarm(cluster, request, call)),
-    // There is nothing to do, because the nodes free deleted data by themselves. As in etcd, the response has
-    // no header.
+    // The nodes free deleted data by themselves, so this does nothing. As in etcd, the response has no header.
     Defragment: withDecoding(METHODS.Defragment, async (_request, call) => {
       await cluster.checkRights('defragment', call);
       return {};
@@ -108,6 +107,7 @@ async function hashKeys(
   let hash = createHash('sha256');
   const allKeys = encode(RangeRequest, { key: '\0', rangeEnd: '\0', revision });
   const last = await cluster.readInParts(allKeys, call, (pairs, isFirst) => {
+    // The range may start again after a failover, so earlier parts must not count.
     if (isFirst) hash = createHash('sha256');
     hash.update(pairs);
   });
@@ -117,6 +117,7 @@ async function hashKeys(
     header,
     hash: hash.update(extractPairs(last)).digest().readUInt32BE(),
     hashRevision: revision === 0 ? (header?.revision ?? 0) : revision,
+    // etcd reports -1 before the first compaction.
     compactRevision: compactRevision === 0 ? -1 : compactRevision,
   };
 }

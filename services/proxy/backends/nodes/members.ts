@@ -20,7 +20,7 @@ import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
 import type { ProxyContext } from '../backend.js';
-import { transferTo, type CallLeader } from './leader-calls.js';
+import { ANY_FOLLOWER, transferTo, type CallLeader } from './leader-calls.js';
 import type { Freshness, NodeCluster } from './cluster.js';
 
 const {
@@ -90,10 +90,7 @@ function toEtcdMember(member: MemberDescription, { clientUrls, scheme }: ProxyCo
   return { ID: id, name, isLearner, peerURLs: listPeerUrls(member, scheme), clientURLs };
 }
 
-/**
- * Applies a change. If it removes the leader, the leadership is first transferred to a follower, so that writes
- * continue.
- */
+/** Applies a change. Before it removes the leader, it transfers the leadership, so that writes continue. */
 async function changeAtLeader(
   callLeader: CallLeader,
   change: MemberChange,
@@ -107,7 +104,7 @@ async function changeAtLeader(
   } catch (error) {
     if (!hasCode(error, 'member-leads')) throw error;
   }
-  await callLeader('change', transferTo(0), call);
+  await callLeader('change', transferTo(ANY_FOLLOWER), call);
   return attempt();
 }
 

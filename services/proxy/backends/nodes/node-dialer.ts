@@ -46,9 +46,7 @@ export class NodeDialer {
   stream: DialedSession | null = null;
   #timer: NodeJS.Timeout | undefined;
   #rejection = '';
-  /**
-   * The id of an unexpected node that has answered. The error waits for its first state, which has its list of nodes.
-   */
+  /** The id of a wrong node at this address. It is rejected after its first state, which the error text quotes. */
   #unexpectedNode: number | null = null;
   #failure: DialFailure | null = null;
   /** The number of failed attempts and broken connections since the start. */

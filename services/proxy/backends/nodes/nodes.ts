@@ -176,9 +176,7 @@ export class Nodes implements Backend, BackendStatus {
     return this.#listAddresses(node)[0] ?? '';
   }
 
-  /**
-   * Returns where a node may answer, as `host:port`. The address that the cluster reports comes before that in NODES.
-   */
+  /** Returns each `host:port` of a node: first the one that the cluster reports, then the one in NODES. */
   #listAddresses(node: number): string[] {
     return this.#findEntries(node).map(({ host, port }) => endpointText(host, port));
   }
@@ -208,6 +206,7 @@ export class Nodes implements Backend, BackendStatus {
     });
   }
 
+  /** Whether this cluster has no leader, and most connections ended in a rejection, as with another cluster. */
   #isOutnumbered(): boolean {
     const rejected = [...this.#dialers.values()].filter(({ failure }) => failure?.isRejection);
     return 2 * rejected.length > this.#dialers.size && !this.hasLeader;

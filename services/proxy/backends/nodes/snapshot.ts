@@ -19,9 +19,7 @@ const STREAM_BYTES = 8 * 1024 * 1024;
 const VERSION = `${ETCD_CLUSTER_VERSION}.0`;
 const NODE_LOST = 'the node that sent this snapshot was lost; take another one';
 
-/**
- * Without a leader, any node sends its state, as in etcd. An operator needs a snapshot most when the majority is lost.
- */
+/** Without a leader, any node sends its state, as in etcd, because operators need a snapshot most in an outage. */
 export function createSnapshotHandler(upstream: Upstream): ServerStreamHandler {
   return async (request, clientCall, responses) => {
     const call = {

@@ -5,7 +5,7 @@ import { failoverStatus } from './failover-meter.js';
 /** Node 1 has led for a second, and has just reported. */
 function running(): Bench {
   const bench = trio();
-  bench.passHeard(1_000);
+  bench.passWithHeartbeats(1_000);
   return bench;
 }
 
@@ -27,9 +27,9 @@ describe('the last failover', () => {
     const bench = running();
     expect(last(bench)).toBeNull();
     bench.request(50, write(1));
-    bench.passHeard(140, [1]);
+    bench.passWithHeartbeats(140, [1]);
     elect(bench);
-    bench.passHeard(400, [1]);
+    bench.passWithHeartbeats(400, [1]);
     bench.answerAll(2);
     bench.request(50, write(2));
     bench.pass(50);
@@ -53,7 +53,7 @@ describe('the last failover', () => {
     bench.request(50, write(1));
     bench.pass(60);
     bench.answerAll(1);
-    bench.passHeard(140, [1]);
+    bench.passWithHeartbeats(140, [1]);
     elect(bench);
     expect(last(bench)).toMatchObject({ cause: 'silence', detectionMs: 140 });
   });
@@ -73,9 +73,9 @@ describe('the last failover', () => {
   test('has no resumption if the waiting writes gave up', () => {
     const bench = running();
     bench.request(50, write(1, 1, { timeoutMs: 300 }));
-    bench.passHeard(140, [1]);
+    bench.passWithHeartbeats(140, [1]);
     elect(bench);
-    bench.passHeard(5_000, [1]);
+    bench.passWithHeartbeats(5_000, [1]);
     bench.request(50, write(2));
     bench.answerAll(2);
     expect(last(bench)).toMatchObject({ to: 2 });
@@ -85,16 +85,16 @@ describe('the last failover', () => {
   test('counts a long silence, also if the connection ends during it', () => {
     const bench = running();
     for (const node of [2, 3]) bench.state(node, { leader: 1, problem: 'leader-silent' });
-    bench.passHeard(8_000, [1]);
+    bench.passWithHeartbeats(8_000, [1]);
     bench.handle({ type: 'node-lost', node: 1 });
-    bench.passHeard(2_000);
+    bench.passWithHeartbeats(2_000);
     elect(bench);
     expect(last(bench)).toMatchObject({ cause: 'silence', detectionMs: 10_000 });
   });
 
   test('counts the silence of a leader that returns during the election', () => {
     const bench = running();
-    bench.passHeard(140, [1]);
+    bench.passWithHeartbeats(140, [1]);
     suspect(bench, 3);
     bench.state(1, { role: NodeRole.leader, leader: 1 });
     elect(bench);
@@ -115,9 +115,9 @@ describe('the last failover', () => {
   test('names the problem of a leader that only the proxy still hears', () => {
     const bench = running();
     bench.request(50, write(1));
-    bench.passHeard(200);
+    bench.passWithHeartbeats(200);
     bench.state(1, { role: NodeRole.leader, leader: 1, problem: 'no-quorum' });
-    bench.passHeard(1_000);
+    bench.passWithHeartbeats(1_000);
     elect(bench);
     expect(last(bench)).toMatchObject({ cause: 'no-quorum', detectionMs: 1_200 });
   });
@@ -125,31 +125,31 @@ describe('the last failover', () => {
   test('includes neither a false alarm nor a node that was cut off before', () => {
     const bench = running();
     suspect(bench, 3);
-    bench.passHeard(1_000);
-    bench.passHeard(200, [1]);
+    bench.passWithHeartbeats(1_000);
+    bench.passWithHeartbeats(200, [1]);
     suspect(bench, 2);
     bench.state(2, { leader: 1 });
-    bench.passHeard(100);
+    bench.passWithHeartbeats(100);
     expect(bench.router.view()).toMatchObject({ failovers: 0, lastFailover: null });
-    bench.passHeard(140, [1]);
+    bench.passWithHeartbeats(140, [1]);
     elect(bench);
     expect(last(bench)).toMatchObject({ detectionMs: 140, electionMs: 10 });
   });
 
   test('names a leader that a follower reported under an unknown id', () => {
     const bench = running();
-    bench.passHeard(140, [1]);
+    bench.passWithHeartbeats(140, [1]);
     bench.state(3, { term: 2, leader: 999 });
     win(bench, 2);
     expect(last(bench)).toMatchObject({ from: 1, to: 2 });
-    bench.passHeard(5_000, [1]);
+    bench.passWithHeartbeats(5_000, [1]);
     win(bench, 3, 3);
     expect(last(bench)).toMatchObject({ from: 2, to: 3 });
   });
 
   test.each<[string, (bench: Bench) => void]>([
     ['was cut off from all nodes', (bench) => bench.pass(20_000)],
-    ['was cut off from the leader', (bench) => bench.passHeard(20_000, [1])],
+    ['was cut off from the leader', (bench) => bench.passWithHeartbeats(20_000, [1])],
     [
       'was paused, and reads old reports',
       (bench) => {

@@ -11,7 +11,7 @@ import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
 
 /** Nodes report every 100 ms, and members of etcd are asked every 150 ms. After a longer gap, reports were missed. */
 const GAP_MS_MAX = 500;
-/** After a pause of the proxy, old reports arrive together. They say nothing about times. */
+/** After a pause of the proxy, old reports arrive together. A `Contact` counts only after this time. */
 const BACKLOG_MS = 100;
 /**
  * If a follower is healthy this long after the proxy last saw the leader work, only the proxy has lost the leader. The
@@ -30,16 +30,16 @@ interface Leadership {
   workedAt: number | null;
   /** When the leader's connection broke, if that was the first sign of trouble. */
   closedAt: number | null;
-  /** The first problem that the leader has reported since it worked. */
+  /** The first problem that the leader has reported since `workedAt`, or an empty string. */
   problem: string;
   /** The nodes that no longer follow this leader, by their id. */
   readonly departures: Map<number, Departure>;
 }
 
-/** The first report in which a node names no leader. */
+/** The first report in which a node names no leader (the id 0). */
 interface Departure {
   readonly at: number;
-  /** The node was still in the leader's term. A transfer of the leadership skips the pre-vote. */
+  /** The node was still in the leader's term. So it suspected the leader: a planned transfer raises the term. */
   readonly isPreVote: boolean;
 }
 
@@ -143,13 +143,13 @@ export function failoverStatus(
 }
 
 /** Whether an election may be running. Signs of life from the old leader then do not move the start of the failover. */
-function isContested({ departures }: Leadership, now: number): boolean {
+function mayBeInElection({ departures }: Leadership, now: number): boolean {
   for (const { at } of departures.values()) if (now - at <= GAP_MS_MAX) return true;
   return false;
 }
 
 function recordLeaderWork(leadership: Leadership, at: number, now: number): void {
-  if (isContested(leadership, now)) return;
+  if (mayBeInElection(leadership, now)) return;
   leadership.workedAt = Math.max(at, leadership.workedAt ?? at);
   leadership.closedAt = null;
   leadership.problem = '';
@@ -161,7 +161,7 @@ function recordLeaderState(
   writesWaitingSince: number,
   now: number,
 ): void {
-  if (state.role !== NodeRole.leader || isContested(leadership, now)) return;
+  if (state.role !== NodeRole.leader || mayBeInElection(leadership, now)) return;
   // A leader that is stopping still works until it has transferred the leadership.
   if (state.problem === '' || state.problem === 'stopping')
     recordLeaderWork(leadership, Math.min(now, writesWaitingSince), now);

@@ -19,7 +19,7 @@ describe('what became of requests', () => {
     for (const node of [1, 2, 3]) bench.answerAll(node);
     bench.handle({ type: 'node-lost', node: 1 });
     bench.request(50, write(3));
-    bench.passHeard(500);
+    bench.passWithHeartbeats(500);
     bench.elect(1, 2);
     bench.answerAll(1);
     const { served } = bench.router.view();
@@ -37,9 +37,9 @@ describe('what became of requests', () => {
     const bench = trio();
     bench.handle({ type: 'node-lost', node: 1 });
     bench.request(50, write(1, 1, { timeoutMs: 60_000 }));
-    bench.passHeard(14_000);
+    bench.passWithHeartbeats(14_000);
     bench.elect(1, 2);
-    bench.passHeard(20_000);
+    bench.passWithHeartbeats(20_000);
     bench.answerAll(1);
     expect(filled(bench.router.view().served.write.buckets)).toEqual([
       [LATENCY_BOUNDS_MS.length, 1],
@@ -78,7 +78,7 @@ describe('requests worth a line of the log', () => {
         reply(third?.id ?? 0, { servedBy: 1 }),
       ],
     });
-    bench.passHeard(1_200);
+    bench.passWithHeartbeats(1_200);
     bench.handle({
       type: 'node-replies',
       node: 1,
@@ -110,7 +110,7 @@ describe('requests worth a line of the log', () => {
     bench.request(50, ...requests);
     bench.handle({ type: 'node-lost', node: 1 });
     expect(logSampler(bench.reports)).toHaveLength(20);
-    bench.passHeard(1_100);
+    bench.passWithHeartbeats(1_100);
     expect(bench.reports).toContainEqual({ type: 'more-requests', requests: 2_980 });
 
     bench.elect(2, 2);

@@ -35,7 +35,7 @@ export function countOutcome({ outcomes }: RequestTypeMetrics, outcome: Outcome)
 }
 
 /** Returns metrics in which all counts are zero. */
-export function noMetrics(): RequestMetrics {
+export function emptyMetrics(): RequestMetrics {
   return {
     write: createCounters(),
     read: createCounters(),

@@ -73,7 +73,7 @@ describe('bounds', () => {
     const bench = trio();
     bench.request(50, write(1, 1, { timeoutMs: 200 }), read(2, { timeoutMs: 200 }));
     const [sent] = bench.takeSent(1);
-    bench.passHeard(250);
+    bench.passWithHeartbeats(250);
     expect(codes(bench.takeAnswers(50))).toEqual([
       { id: 1, outcome: Outcome.unknown, code: 'timeout' },
       { id: 2, outcome: Outcome.notDone, code: 'timeout' },
@@ -87,7 +87,7 @@ describe('bounds', () => {
     const bench = trio();
     bench.request(50, write(1, 1, { timeoutMs: 200 }));
     bench.handle({ type: 'node-lost', node: 1 });
-    bench.passHeard(300);
+    bench.passWithHeartbeats(300);
     expect(codes(bench.takeAnswers(50))).toEqual([
       { id: 1, outcome: Outcome.unknown, code: 'no-leader' },
     ]);

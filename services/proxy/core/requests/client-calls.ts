@@ -20,7 +20,7 @@ import { FairShare } from './fair-share.js';
 import { ClientLink, hasCredit, readdress, type PendingRequest } from './pending-request.js';
 import type { RequestType } from './request-type.js';
 import { RequestLog } from '../../../../core/diagnostics/request-log.js';
-import { countOutcome, countSettled, noMetrics } from '../metrics/request-metrics.js';
+import { countOutcome, countSettled, emptyMetrics } from '../metrics/request-metrics.js';
 import type { RequestReport, RouterConfig, RouterPorts, RouterWork } from '../types.js';
 
 /** Requests that take longer are logged, even if they succeed. */
@@ -29,8 +29,8 @@ const SLOW_MS = 1_000;
 export class ClientCalls {
   /** The open connections by their id. */
   readonly links = new Map<number, ClientLink>();
-  readonly shares = new FairShare();
-  readonly metrics = noMetrics();
+  readonly fairShare = new FairShare();
+  readonly metrics = emptyMetrics();
   /** How many requests were rejected as `overloaded`. */
   overloaded = 0;
   /** How many watches all clients have open. */
@@ -67,7 +67,7 @@ export class ClientCalls {
     this.links.delete(connection);
     this.watches -= client.watches;
     this.#longWatchBytes -= client.longWatchBytes;
-    this.shares.removeClient(client);
+    this.fairShare.removeClient(client);
     client.open = false;
     return client;
   }
@@ -100,48 +100,49 @@ export class ClientCalls {
       return replies.overloadedConnection(id, config);
     }
     const { sessionsPerConnection } = config;
-    const excess = this.#sessions.trackRequest(
+    const refusalText = this.#sessions.trackRequest(
       client.sessions,
       request,
       sessionsPerConnection,
       now,
     );
-    return excess === null ? null : replies.tooManySessions(id, excess);
+    return refusalText === null ? null : replies.tooManySessions(id, refusalText);
   }
 
   /** Counts a call that was accepted, until it is settled. */
   accept(pending: PendingRequest): void {
     const { client, request, type } = pending;
-    this.#count(pending, 1);
-    if (pending.isPromptWrite) this.shares.addWrite(client);
+    this.#updateUsage(pending, 1);
+    if (pending.isNonLoginWrite) this.fairShare.addWrite(client);
     else if (type !== 'write') client.reads.set(request.id, pending);
   }
 
-  #count(pending: PendingRequest, change: 1 | -1): void {
+  #updateUsage(pending: PendingRequest, change: 1 | -1): void {
     if (pending.isWatch) {
       pending.client.watches += change;
       this.watches += change;
-      this.#setLongBytes(pending, change > 0 ? measureLongWatch(pending.request) : 0);
+      this.#setLongKeyBytes(pending, change > 0 ? measureLongWatch(pending.request) : 0);
     } else {
       pending.client.requests += change;
       pending.client.bytes += change * pending.bytes;
     }
   }
 
-  #setLongBytes(pending: PendingRequest, bytes: number): void {
-    const growth = bytes - pending.longBytes;
-    pending.longBytes = bytes;
+  #setLongKeyBytes(pending: PendingRequest, bytes: number): void {
+    const growth = bytes - pending.longKeyBytes;
+    pending.longKeyBytes = bytes;
     pending.client.longWatchBytes += growth;
     this.#longWatchBytes += growth;
   }
 
   /**
-   * Counts the memory of the position at which a watch would resume. A position may contain a long key, and stays in
-   * the proxy while the client gives no credit. Returns false if there is no room. The watch must then end.
+   * Counts the memory of a watch's *position*, from which another node would resume it. A position may contain a long
+   * key, and stays in the proxy while the client takes no messages. Returns false if there is no room. The watch must
+   * then end.
    */
   reservePosition(watch: PendingRequest): boolean {
     const bytes = hasCredit(watch) ? 0 : countedBytesOfWatch(watch.position?.length ?? 0);
-    this.#setLongBytes(watch, measureLongWatch(watch.request) + bytes);
+    this.#setLongKeyBytes(watch, measureLongWatch(watch.request) + bytes);
     return bytes === 0 || this.#longWatchBytes - bytes < LONG_WATCHES_BYTES_MAX;
   }
 
@@ -155,7 +156,7 @@ export class ClientCalls {
     this.reply(client.connection, reply);
   }
 
-  /** Forwards one message of a watch or a long range, which uses one credit. */
+  /** Forwards one message of a watch or a long range, and lowers its credit: how many more the client takes. */
   forwardMessage(pending: PendingRequest, message: Reply): void {
     pending.credit -= 1;
     const { client, request } = pending;
@@ -168,9 +169,10 @@ export class ClientCalls {
     if (!pending.isAwaited) return;
     pending.isSettled = true;
     const ms = now - pending.arrivedAt;
-    this.#count(pending, -1);
+    this.#updateUsage(pending, -1);
     if (type === 'write') {
-      if (pending.isPromptWrite) this.shares.finishWrite(client, now);
+      if (pending.isNonLoginWrite) this.fairShare.finishWrite(client, now);
+      // The type `write` also covers the requests that open and close sessions.
       if (request.kind !== RequestKind.write) this.#sessions.trackReply(client.sessions, reply);
     } else client.reads.delete(request.id);
     if (pending.isWatch) this.#reportEndOfWatch(request, reply);
@@ -197,7 +199,6 @@ export class ClientCalls {
     this.#log.add({ type: 'request', requestType, session, sequence, outcome, code, node, ms });
   }
 
-  /** Adds a reply to the connection's batch. */
   reply(connection: number, reply: Reply): void {
     this.#work.sent += 1;
     this.#work.bytes += reply.payload.length;
@@ -215,8 +216,7 @@ export class ClientCalls {
     if (now >= this.#log.windowEnd) this.#log.nextWindow(now);
     if (this.#replies.size === 0) return;
     const batches = this.#replies;
-    // `clear()` would leave an old table that refers to the new one, and delay garbage collection (see
-    // id-map.ts).
+    // With `clear()`, V8's old table would refer to the new one and delay garbage collection (see id-map.ts).
     this.#replies = new Map();
     this.#lastConnection = null;
     this.#lastBatch = [];

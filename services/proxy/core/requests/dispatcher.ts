@@ -32,7 +32,6 @@ const SWEEP_MS = 10;
 /** A read may keep a received buffer of this size alive. It is what one read of a socket returns. */
 const PINNED_BYTES_MAX = 64 * 1024;
 
-/** The four duties of the proxy. */
 export interface Duties {
   readonly writes: WriteRouting;
   readonly reads: ReadBalancing;
@@ -81,7 +80,7 @@ export class Dispatcher {
       this.#work.bytes += request.payload.length;
       const { id, kind } = request;
       const type = classifyRequest(kind);
-      if (type !== null) this.#admit(client, request, type, now);
+      if (type !== null) this.#acceptOrReject(client, request, type, now);
       else if (kind === RequestKind.grant) this.#grantCredit(client, request, now);
       else if (kind === RequestKind.cancel) this.#cancel(client, id, now);
       else if (kind !== RequestKind.ping)
@@ -136,6 +135,7 @@ export class Dispatcher {
       node.requests.withdraw(pending);
       if (!pending.isAwaited) continue;
       requests += 1;
+      // The node may have applied the request without answering it.
       pending.mayHaveHappened = true;
       if (this.#mayRetry(pending)) this.#enqueue(pending, now);
       else this.#clients.settle(pending, replies.connectionLost(pending, node.id), now);
@@ -154,7 +154,7 @@ export class Dispatcher {
     return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
   }
 
-  #admit(client: ClientLink, request: Request, type: RequestType, now: number): void {
+  #acceptOrReject(client: ClientLink, request: Request, type: RequestType, now: number): void {
     const refusal = this.#clients.checkLimits(client, request, now);
     if (refusal !== null) {
       this.#clients.reject(client, request, type, refusal);
@@ -164,7 +164,7 @@ export class Dispatcher {
     const bytes = countedRequestBytes(request);
     // A new request must not overtake those that wait.
     const mustWait =
-      queue.has(type) || (type === 'write' && !this.#clients.shares.allows(client, bytes, now));
+      queue.has(type) || (type === 'write' && !this.#clients.fairShare.allows(client, bytes, now));
     const node = mustWait ? null : this.#pickNode(type);
     if (node === null && !queue.hasRoom(bytes)) {
       this.#clients.reject(
@@ -180,6 +180,7 @@ export class Dispatcher {
       type === 'watch'
         ? Infinity
         : now + effectiveTimeoutMs(request, this.#config.requestTimeoutMs);
+    // A request that may stay long is copied, so that it does not keep its receive buffer in memory.
     const stored = node === null || wouldPinBuffer(request, type) ? copyRequest(request) : request;
     const pending = new PendingRequest(client, stored, type, this.#lastOrder, now, deadline);
     this.#clients.accept(pending);
@@ -210,7 +211,7 @@ export class Dispatcher {
     const isReady = ({ client, type, bytes, losses, request }: PendingRequest): boolean => {
       if (type === 'watch' && isOutage && request.minRevision <= 0) return false;
       if (losses !== null && mustWaitForMajority(losses, health.nodes)) return false;
-      return type !== 'write' || this.#clients.shares.allows(client, bytes, now);
+      return type !== 'write' || this.#clients.fairShare.allows(client, bytes, now);
     };
     return queue.drain(isReady, (pending) => {
       pending.skipsLeader = pending.isWatch && isOutage;
@@ -223,10 +224,11 @@ export class Dispatcher {
     });
   }
 
-  /** Passes on the client's permission to send more messages of a watch or a long range. */
+  /** Passes on *credit*: the client's permission to send more messages of a watch or a long range. */
   #grantCredit(client: ClientLink, { id, credit }: Request, now: number): void {
     const pending = client.reads.get(id);
     if (pending === undefined) return;
+    // The node was waiting for the client, so its timeout starts only now.
     if (pending.credit <= 0 && !pending.isWatch) pending.waitingSince = now;
     pending.credit = Math.min(CREDIT_MAX, pending.credit + credit);
     pending.node?.calls.grant(pending.id, credit, this.#rules.grantsOnlyIfServed);
@@ -268,6 +270,7 @@ export class Dispatcher {
       node.timeout.recordReadLatency(now - pending.sentAt);
     }
     if (!isOk && replies.isRetriable(reply, this.#duties.health.hasSuccessorFor(node))) {
+      // The node gets no new requests until it reports its state again.
       node.isSuspected = true;
       if (reply.outcome === Outcome.unknown) pending.mayHaveHappened = true;
       if (now < pending.deadline && this.#mayRetry(pending)) {

@@ -23,10 +23,7 @@ const RETRIABLE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   'connection-lost',
 ]);
 
-/**
- * Whether another node may succeed where this one has failed. `hasSuccessor` tells whether another node could take over
- * the leadership.
- */
+/** Whether another node may succeed with the request. `hasSuccessor` is true if another node could become leader. */
 export function isRetriable(reply: Reply, hasSuccessor: boolean): boolean {
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
   // Other nodes may have free disk space, and a leader with a full disk gives up the leadership.
@@ -79,11 +76,16 @@ export function connectionLost(pending: PendingRequest, node: number): Reply {
  * the client library would retry a watch after "not done".
  */
 export function nodesFailed({ request, losses }: PendingRequest): Reply {
-  const isHarmless = IDEMPOTENT_KINDS.has(request.kind);
+  const isIdempotent = IDEMPOTENT_KINDS.has(request.kind);
   const text =
     `${losses?.length} times, a node or its connection failed while the node had this request, so it is not sent again; ` +
-    `${isHarmless ? 'nothing happened' : 'it may have happened'}. Look for the cause in the logs of the nodes`;
-  return failure(request.id, isHarmless ? Outcome.refused : Outcome.unknown, 'nodes-failed', text);
+    `${isIdempotent ? 'nothing happened' : 'it may have happened'}. Look for the cause in the logs of the nodes`;
+  return failure(
+    request.id,
+    isIdempotent ? Outcome.refused : Outcome.unknown,
+    'nodes-failed',
+    text,
+  );
 }
 
 export function overloadedConnection(id: number, config: RouterConfig): Reply {

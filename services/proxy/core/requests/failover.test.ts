@@ -44,7 +44,7 @@ describe('failover', () => {
     bench.request(50, write(1), write(2));
     const old = bench.takeSent(1);
     missLeader(bench);
-    bench.passHeard(900, [1]);
+    bench.passWithHeartbeats(900, [1]);
     expect(bench.counters(1).inFlight).toBe(2);
     bench.state(3, { role: NodeRole.leader, term: 2, leader: 3 });
     const resent = bench.takeSent(3);
@@ -60,7 +60,7 @@ describe('failover', () => {
     const bench = trio();
     bench.request(50, write(1));
     missLeader(bench);
-    bench.passHeard(900, [1]);
+    bench.passWithHeartbeats(900, [1]);
     bench.request(50, write(2));
     expect(bench.takeSent(1)).toHaveLength(1);
     bench.state(1, { role: NodeRole.leader, leader: 1 });
@@ -76,7 +76,7 @@ describe('failover', () => {
     expect(bench.takeSent(2)).toEqual([]);
     bench.handle({ type: 'node-replies', node: 1, replies: [reply(first?.id ?? 0)] });
     expect(bench.takeAnswers(50)).toHaveLength(1);
-    bench.passHeard(400);
+    bench.passWithHeartbeats(400);
     expect(sequences(bench.takeSent(2))).toEqual([2]);
   });
 
@@ -102,7 +102,7 @@ describe('failover', () => {
     bench.answerAll(3);
     bench.takeAnswers(50);
     const [stuck] = bench.takeSent(2);
-    bench.passHeard(400, [2]);
+    bench.passWithHeartbeats(400, [2]);
     const [again] = bench.takeSent(3);
     expect(again?.payload).toEqual(new Uint8Array([1]));
     bench.handle({ type: 'node-replies', node: 2, replies: [reply(stuck?.id ?? 0)] });

@@ -43,7 +43,7 @@ test('the limit ends soon after the last request of the small client, or when it
   const idle = twoClients();
   idle.request(BUSY, ...many(ALL));
   expect(idle.sent.get(1)).toHaveLength(FIRST);
-  idle.passHeard(100);
+  idle.passWithHeartbeats(100);
   expect(idle.takeSent(1)).toHaveLength(ALL);
   const left = twoClients();
   left.request(BUSY, ...many(ALL));
@@ -86,6 +86,6 @@ test('logins that wait at the leader hold up neither the writes nor the later lo
 test('a leader is not passed over because a login waits there', () => {
   const bench = trio();
   bench.request(BUSY, { ...write(1), kind: RequestKind.login });
-  for (let ms = 0; ms < 5_000; ms += 50) bench.passHeard(50);
+  for (let ms = 0; ms < 5_000; ms += 50) bench.passWithHeartbeats(50);
   expect([1, 2, 3].map((node) => bench.takeSent(node).length)).toEqual([1, 0, 0]);
 });

@@ -17,7 +17,6 @@ export const SHARE_BYTES = 256 * 1024;
 /** A light client counts as active for this time after its last reply, because it may soon write again. */
 const IDLE_MS = 100;
 
-/** The counts of one client's writes. */
 export class ClientWrites {
   /** The writes that have no result yet, including those in the queue. */
   unanswered = 0;
@@ -63,6 +62,7 @@ export class FairShare {
     for (const [other, answeredAt] of this.#lightClients) {
       if (other === client) continue;
       if (now - answeredAt < IDLE_MS) return true;
+      // This client has become idle. Removing it here keeps later searches short.
       this.#lightClients.delete(other);
     }
     return false;

@@ -12,8 +12,8 @@ export class InFlightRequests implements AssignedNode {
   #readsWaitingSince = Infinity;
   #writesWaitingSince = Infinity;
   #writeCount = 0;
-  /** The number of writes without the logins, which may be slow (`PendingRequest.isPromptWrite`). */
-  #promptWriteCount = 0;
+  /** The number of writes without the logins, which may be slow (`PendingRequest.isNonLoginWrite`). */
+  #nonLoginWriteCount = 0;
   /** The number of watches that have begun. They stay open, and no reply to them is due. */
   #watchCount = 0;
 
@@ -44,7 +44,7 @@ export class InFlightRequests implements AssignedNode {
     pending.id = this.calls.start(pending, createFrame(pending, now), now, nextId);
     if (pending.type === 'write') this.#countWrite(pending, 1);
     else this.#readsWaitingSince = Math.min(this.#readsWaitingSince, now);
-    if (pending.isPromptWrite) this.#writesWaitingSince = Math.min(this.#writesWaitingSince, now);
+    if (pending.isNonLoginWrite) this.#writesWaitingSince = Math.min(this.#writesWaitingSince, now);
   }
 
   /** Removes a request that has its final reply. */
@@ -70,7 +70,7 @@ export class InFlightRequests implements AssignedNode {
     pending.losses = null;
   }
 
-  /** Gives the node its full time again for its reads or its writes. */
+  /** Restarts the waiting time of the node's reads or writes, if it has any. */
   restartWait(kind: 'read' | 'write', now: number): void {
     if (kind === 'read' && this.#readsWaitingSince !== Infinity) this.#readsWaitingSince = now;
     if (kind === 'write' && this.#writesWaitingSince !== Infinity) this.#writesWaitingSince = now;
@@ -83,10 +83,10 @@ export class InFlightRequests implements AssignedNode {
     this.#endFinishedWaits();
   }
 
-  #countWrite({ isPromptWrite, client, bytes }: PendingRequest, change: 1 | -1): void {
+  #countWrite({ isNonLoginWrite, client, bytes }: PendingRequest, change: 1 | -1): void {
     this.#writeCount += change;
-    if (!isPromptWrite) return;
-    this.#promptWriteCount += change;
+    if (!isNonLoginWrite) return;
+    this.#nonLoginWriteCount += change;
     client.writes.sent += change;
     client.writes.sentBytes += change * bytes;
   }
@@ -94,6 +94,6 @@ export class InFlightRequests implements AssignedNode {
   #endFinishedWaits(): void {
     const readCount = this.calls.open.size - this.#writeCount - this.#watchCount;
     if (readCount <= 0) this.#readsWaitingSince = Infinity;
-    if (this.#promptWriteCount === 0) this.#writesWaitingSince = Infinity;
+    if (this.#nonLoginWriteCount === 0) this.#writesWaitingSince = Infinity;
   }
 }

@@ -46,13 +46,13 @@ describe('long answers', () => {
     const bench = trio();
     const { id } = ask(bench, 1);
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 0)] });
-    bench.passHeard(5_000);
+    bench.passWithHeartbeats(5_000);
     expect([bench.takeSent(2), bench.takeSent(3)]).toEqual([[], []]);
     bench.request(50, { ...read(1), kind: RequestKind.grant, credit: 1 });
     bench.takeSent(2);
-    bench.passHeard(100);
+    bench.passWithHeartbeats(100);
     expect(bench.takeSent(3)).toEqual([]);
-    bench.passHeard(300);
+    bench.passWithHeartbeats(300);
     expect(bench.takeSent(3)).toHaveLength(1);
   });
 
@@ -82,7 +82,7 @@ describe('long answers', () => {
     const bench = trio();
     const { id } = ask(bench);
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 0)] });
-    bench.passHeard(500, [2]);
+    bench.passWithHeartbeats(500, [2]);
     expect(bench.takeSent(2)).toMatchObject([{ id, kind: RequestKind.cancel }]);
     bench.takeAnswers(50);
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 1)] });
@@ -118,7 +118,7 @@ describe('long answers', () => {
     const id = bench.takeSent(2)[0]?.id ?? 0;
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 0)] });
     bench.takeAnswers(50);
-    bench.passHeard(400);
+    bench.passWithHeartbeats(400);
     expect(bench.takeAnswers(50)).toMatchObject([{ id: 1, code: 'timeout', number: 0 }]);
     expect(bench.takeSent(2)).toMatchObject([{ id, kind: RequestKind.cancel }]);
   });

@@ -58,7 +58,7 @@ describe.each(REQUESTS)('%s', (_, request, outcome) => {
     const { bench, holder, loseHolder } = follow(request);
     loseHolder();
     loseHolder();
-    bench.passHeard(5_000);
+    bench.passWithHeartbeats(5_000);
     expect(holder()).toBeUndefined();
     expect(bench.router.view().queued).toBe(1);
   });

@@ -14,7 +14,7 @@ const CRASHES_MAX = 2;
 /** Any request fails after this many broken connections, even if their nodes have survived. */
 const LOSSES_MAX = 8;
 
-/** Charges a broken connection to each request that its node had not begun to answer. */
+/** Adds a broken connection to the `losses` of each request that its node had not begun to answer. */
 export function recordLostAttempts(node: TrackedNode, connection: LostConnection): void {
   for (const [, pending] of node.requests.calls.open) {
     if (!pending.isServed && !pending.isSettled) (pending.losses ??= []).push(connection);
@@ -37,8 +37,11 @@ export function mustWaitForMajority(
   nodes: readonly TrackedNode[],
 ): boolean {
   if (countCrashes(losses) < CRASHES_MAX) return false;
-  const voters = nodes.filter(({ state }) => state !== null && state.role !== NodeRole.learner);
-  return voters.every(({ state }) => 2 * voters.length <= (state?.voters ?? 0));
+  const connectedVoters = nodes.filter(
+    ({ state }) => state !== null && state.role !== NodeRole.learner,
+  );
+  // `state.voters` is the cluster's number of voters, as that node knows it. Only connected nodes have a state.
+  return connectedVoters.every(({ state }) => 2 * connectedVoters.length <= (state?.voters ?? 0));
 }
 
 function countCrashes(losses: readonly LostConnection[]): number {

@@ -59,11 +59,8 @@ export interface AssignedNode {
 export class PendingRequest implements OutgoingCall {
   readonly bytes: number;
   readonly isWatch: boolean;
-  /**
-   * Whether this is a write other than a login. A login may wait long for its password check. So it counts neither
-   * toward the fair share of its client, nor as a sign of a stalled leader.
-   */
-  readonly isPromptWrite: boolean;
+  /** A login is routed as a write, but its password check is slow. So fair share and stall detection ignore it. */
+  readonly isNonLoginWrite: boolean;
   /** When the request times out: at its deadline, or at the end of its time in the queue. */
   expiresAt: number;
   /** Since when the next message of the node is due. It is Infinity for a watch that has begun. */
@@ -95,8 +92,8 @@ export class PendingRequest implements OutgoingCall {
   skipsLeader = false;
   /** The place after the last message of a stream, from which any node can resume it. */
   position: Uint8Array | undefined;
-  /** The bytes that a watch counts toward `LONG_WATCHES_BYTES_MAX`. */
-  longBytes = 0;
+  /** The memory of a watch with long keys, which counts toward `LONG_WATCHES_BYTES_MAX`. */
+  longKeyBytes = 0;
 
   /**
    * `request` is what the client has sent, with the client's own id. `order` numbers the requests by their arrival, and
@@ -113,7 +110,7 @@ export class PendingRequest implements OutgoingCall {
     this.bytes = countedRequestBytes(request);
     this.position = request.position;
     this.isWatch = type === 'watch';
-    this.isPromptWrite = type === 'write' && request.kind !== RequestKind.login;
+    this.isNonLoginWrite = type === 'write' && request.kind !== RequestKind.login;
     this.expiresAt = deadline;
     this.credit = request.credit;
   }
@@ -128,14 +125,16 @@ export class PendingRequest implements OutgoingCall {
 export function createFrame(pending: PendingRequest, now: number): Request {
   const { request, position, credit } = pending;
   return {
+    // `OutgoingCalls.start` assigns the id.
     id: 0,
     kind: request.kind,
     method: request.method,
     session: request.session,
     sequence: request.sequence,
     lowestAwaited: request.lowestAwaited,
-    // A watch has no time limit.
+    // A timeout of 0 stands for none here, because a watch has no time limit.
     timeoutMs: pending.isWatch ? 0 : Math.max(1, Math.ceil(pending.deadline - now)),
+    // A watch with a minimum revision begins without ReadIndex, so the node normally gets 0.
     minRevision: pending.isWatch && !pending.skipsLeader ? 0 : request.minRevision,
     payload: request.payload,
     // On the wire, a credit of 0 means that there is no limit.

@@ -9,7 +9,7 @@ import type { RetryReason } from '../types.js';
 import type { Dispatcher, Duties } from './dispatcher.js';
 import { hasCredit, type PendingRequest } from './pending-request.js';
 
-/** How often the minimum stay of a read at a node doubles, and how often its timeout does. */
+/** The limits of the exponential backoff in `hasStayedLongEnough` and in `isOverdue`. */
 const STAY_DOUBLINGS_MAX = 4;
 const TIMEOUT_DOUBLINGS_MAX = 16;
 
@@ -39,7 +39,7 @@ export class Retries {
     if (requests.calls.open.size > requests.writeCount) this.#checkReads(node, now);
   }
 
-  /** A write that can't be retried safely stays at the former writer, which may still answer it. */
+  /** A write that can't be retried safely stays at the node that had the writes before, which may still answer it. */
   #checkWrites(node: TrackedNode, now: number): void {
     const isAbandoned = this.#duties.writes.abandonFormerWriter(node, now);
     if (!isAbandoned || node.requests.writeCount === 0) return;
@@ -61,8 +61,8 @@ export class Retries {
   }
 
   /**
-   * If a read is overdue, the node's reads count as stalled. The node loses its overdue reads, and those in their first
-   * attempt that have no message yet.
+   * Marks the node as stalled if one of its reads is overdue. Then moves the overdue reads to other nodes, together
+   * with the reads that are in their first attempt and have received nothing yet.
    */
   #moveStalledReads(node: TrackedNode, now: number): void {
     const isLate = (pending: PendingRequest): boolean =>

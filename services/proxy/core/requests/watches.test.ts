@@ -36,7 +36,7 @@ describe('watches', () => {
   test('have no time limit, and a node that has no changes to send is not late', () => {
     const bench = trio();
     expect(begun(bench).timeoutMs).toBe(0);
-    bench.passHeard(700_000);
+    bench.passWithHeartbeats(700_000);
     expect([bench.takeSent(2), bench.takeSent(3), bench.takeAnswers(50)]).toEqual([[], [], []]);
   });
 
@@ -44,7 +44,7 @@ describe('watches', () => {
     const bench = trio();
     const { id } = begun(bench);
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 1, 101)] });
-    bench.passHeard(500, [2]);
+    bench.passWithHeartbeats(500, [2]);
     expect(bench.takeSent(2)).toMatchObject([{ id, kind: RequestKind.cancel }]);
     const resumed = asked(bench, 3);
     expect(resumed).toMatchObject({ position: new Uint8Array([101]), credit: 6, timeoutMs: 0 });
@@ -71,7 +71,7 @@ describe('watches', () => {
     const bench = trio();
     bench.request(50, watch(1));
     const { id } = asked(bench);
-    bench.passHeard(500);
+    bench.passWithHeartbeats(500);
     expect(asked(bench, 3)).toMatchObject({ kind: RequestKind.watch });
     expect(bench.takeSent(2)).toEqual([]);
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 0, 100)] });
@@ -113,7 +113,7 @@ describe('watches', () => {
     const bench = limited(1);
     bench.request(50, watch(1));
     const { id } = asked(bench);
-    bench.passHeard(500);
+    bench.passWithHeartbeats(500);
     expect(asked(bench, 3)).toMatchObject({ kind: RequestKind.watch });
     bench.request(50, watch(2));
     expect([bench.takeSent(2), bench.takeSent(3)]).toEqual([[], []]);
@@ -149,9 +149,9 @@ describe('watches', () => {
     bench.handle({ type: 'client-opened', connection: 51 });
     bench.request(51, watch(1));
     bench.request(50, watch(1, { minRevision: 5 }));
-    bench.passHeard(2_900);
+    bench.passWithHeartbeats(2_900);
     expect(bench.takeSent(2)).toEqual([]);
-    bench.passHeard(100);
+    bench.passWithHeartbeats(100);
     const sent = bench.takeSent(2);
     expect(sent).toMatchObject([{ kind: RequestKind.watch, minRevision: 5 }]);
     bench.handle({ type: 'node-replies', node: 2, replies: [message(sent[0]?.id ?? 0, 0, 100)] });

@@ -112,7 +112,7 @@ export const ETCD_API: readonly SourceBug[] = [
     name: 'guesses-do-not-wait',
     what: 'In front of etcd, the next login does not wait after a wrong password.',
     file: 'services/proxy/backends/etcd/core/logins.ts',
-    edits: [{ text: 'done(turn, wasWrong, now)', replacement: 'done(turn, false, now)' }],
+    edits: [{ text: 'done(dequeued, wasWrong, now)', replacement: 'done(dequeued, false, now)' }],
     test: LOGINS,
   },
   {

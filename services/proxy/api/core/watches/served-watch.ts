@@ -22,6 +22,7 @@ const ALL_GATHERED_BYTES_MAX = 64 * 1024 * 1024;
  * of etcd falls behind.
  */
 const SPLITS_MAX = 256;
+export const NO_CALL = 0;
 
 export class ServedWatch {
   /** The id that the client knows. */
@@ -29,13 +30,13 @@ export class ServedWatch {
   readonly request: WatchCreateRequest;
   /** The newest revision when the watch was created. */
   readonly createdAt: number;
-  /** The id of its call at the back end. It is 0 while the watch is paused for lack of memory. */
+  /** The id of its call at the back end. It is `NO_CALL` while the watch is paused for lack of memory. */
   callId: number;
   /** All events up to this revision have arrived. */
   revision: number;
   /** The client knows that it has all events up to this revision. */
   reportedRevision: number;
-  /** It has sent no events in this interval of the progress notifications. */
+  /** The watch has sent no events in this interval of the progress notifications. */
   isIdle = true;
   /** Its next message without events becomes a progress notification. */
   isProgressDue = false;
@@ -62,9 +63,7 @@ export class ServedWatch {
     this.#shared = shared;
   }
 
-  /**
-   * Whether the watch has caught up: it has reached its start and its creation, and has sent all complete revisions.
-   */
+  /** Whether the watch has reached its start revision and `createdAt`, and has sent all complete revisions. */
   get isSynced(): boolean {
     const { revision, createdAt, request } = this;
     return !this.holdsEvents && revision >= createdAt && revision >= request.startRevision;
@@ -82,6 +81,7 @@ export class ServedWatch {
 
   /** Handles a message of the back end. Returns the responses that are due, none of them after revision `limit`. */
   receive(update: WatchUpdate, limit: number): EventGroup[] {
+    // After a fragment, more events of its last revision may follow.
     this.revision = Math.max(
       this.revision,
       update.fragment ? update.revision - 1 : update.revision,
@@ -105,8 +105,8 @@ export class ServedWatch {
   release(limit: number, newRevisionsMax = 1): EventGroup[] {
     this.#stopGathering();
     const end = Math.min(limit, this.revision);
-    const later = this.#buffered.findIndex(({ revision }) => revision > end);
-    const ready = this.#buffered.splice(0, later < 0 ? this.#buffered.length : later);
+    const firstWaiting = this.#buffered.findIndex(({ revision }) => revision > end);
+    const ready = this.#buffered.splice(0, firstWaiting < 0 ? this.#buffered.length : firstWaiting);
     const isPast = (ready[0]?.revision ?? Infinity) <= this.createdAt;
     const responses = mergeGroups(ready, isPast ? PAST_REVISIONS_MAX : newRevisionsMax);
     // The header of past events has the newest revision, but only if no events before that are missing.
@@ -144,20 +144,18 @@ export class ServedWatch {
   }
 }
 
-/**
- * Merges groups, so that each has complete revisions, and at most `revisionsMax`. A merged group has its last revision.
- */
+/** Merges groups into batches of at most `revisionsMax` whole revisions. Each batch carries its last revision. */
 function mergeGroups(groups: EventGroup[], revisionsMax: number): EventGroup[] {
   if (groups.length <= 1) return groups;
-  const runs: EventGroup[][] = [];
+  const batches: EventGroup[][] = [];
   let revisions = 0;
   for (const [index, group] of groups.entries()) {
-    const isNext = group.revision !== groups[index - 1]?.revision;
-    if (isNext && revisions++ % revisionsMax === 0) runs.push([]);
-    runs.at(-1)?.push(group);
+    const startsRevision = group.revision !== groups[index - 1]?.revision;
+    if (startsRevision && revisions++ % revisionsMax === 0) batches.push([]);
+    batches.at(-1)?.push(group);
   }
-  return runs.map((run) => ({
-    revision: run.at(-1)?.revision ?? 0,
-    events: run.flatMap(({ events }) => events),
+  return batches.map((batch) => ({
+    revision: batch.at(-1)?.revision ?? 0,
+    events: batch.flatMap(({ events }) => events),
   }));
 }

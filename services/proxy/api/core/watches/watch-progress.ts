@@ -2,12 +2,13 @@
  * Decides when a `WatchStream` reports *progress*: a response without events, which says that the client has all events
  * up to a revision. A client resumes from there, so an idle watch does not fall behind a compaction.
  *
- * Progress is reported at an interval, on request, and before the stream ends. The conditions are etcd's. Times are in
+ * Progress is reported at an interval, on request, and before the stream ends. The conditions are etcd's. A request
+ * starts a *round*, which brings all watches of the stream to one revision (progress-round.ts). Times are in
  * milliseconds.
  */
 import type { CallPorts, Headers } from '../machine.js';
 import { ProgressRound } from './progress-round.js';
-import type { ServedWatch } from './served-watch.js';
+import { NO_CALL, type ServedWatch } from './served-watch.js';
 import type { WatchResponses } from './watch-responses.js';
 import type { WatchUpdate } from './watch-updates.js';
 
@@ -45,7 +46,7 @@ export class WatchProgress {
     this.#dependencies = dependencies;
   }
 
-  /** Events after this revision must wait. */
+  /** Events after this revision must wait for the end of the round. With Infinity, none must wait. */
   get limit(): number {
     return this.#round?.limit ?? Infinity;
   }
@@ -65,6 +66,7 @@ export class WatchProgress {
       this.#notifyAt = Math.min(this.#notifyAt, now + this.#dependencies.everyMs);
     const { limit } = this;
     this.#round?.add(watch);
+    // Adding a watch has removed the round's limit, so the waiting events may go.
     if (limit < Infinity) this.#dependencies.release();
   }
 
@@ -141,7 +143,7 @@ export class WatchProgress {
     if (round.limit < Infinity) release();
   }
 
-  /** After a round that has failed, an older revision is still right if no watch has passed it. */
+  /** Answers with the revision of the slowest watch, unless the client has already seen a later one. */
   #answer(limit: number): void {
     const { watches, responses } = this.#dependencies;
     let revision = limit;
@@ -153,7 +155,7 @@ export class WatchProgress {
       responses.writeStreamProgress(watches.values(), revision);
   }
 
-  /** A client would continue a watch before its start, if it got an earlier revision as progress. */
+  /** Whether there are watches, and none starts after `revision`. The client would resume such a watch too early. */
   #mayReport(revision: number): boolean {
     const { watches } = this.#dependencies;
     for (const { request } of watches.values()) if (request.startRevision > revision) return false;
@@ -172,6 +174,6 @@ export class WatchProgress {
   }
 
   readonly #requestProgress = ({ callId }: ServedWatch): void => {
-    if (callId !== 0) this.#dependencies.ports.askProgress(callId);
+    if (callId !== NO_CALL) this.#dependencies.ports.askProgress(callId);
   };
 }

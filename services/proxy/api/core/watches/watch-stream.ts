@@ -2,7 +2,8 @@
  * The state machine for one stream of etcd's service Watch, on which a client creates and cancels any number of
  * watches. Each watch is a call at the back end, which the router resumes at another node after a failure.
  *
- * The stream answers the requests in order, assigns the watch ids, and slows the back end down for a slow client.
+ * The stream answers the requests in order, assigns the watch ids, and slows the back end down for a slow client. A
+ * watch's *position* names a revision that it has seen, so that the back end can detect a wiped or restored cluster.
  * Source: etcd's API guarantees, and server/etcdserver/api/v3rpc/watch.go.
  */
 import { NO_BYTES } from '../../../../../core/session/frames.js';
@@ -21,7 +22,7 @@ import {
   type Headers,
   type Result,
 } from '../machine.js';
-import { ServedWatch } from './served-watch.js';
+import { NO_CALL, ServedWatch } from './served-watch.js';
 import { WatchBacklog, type UnreadLimit } from './watch-backlog.js';
 import { WatchProgress } from './watch-progress.js';
 import { formatCancelReason, REFUSALS, WatchResponses } from './watch-responses.js';
@@ -60,10 +61,7 @@ const PAUSE_MS = 250;
 
 type BackendEvent = Extract<CallEvent, { readonly id: number }>;
 
-/**
- * A request to create a watch. The back end begins at once, and its messages wait here until all earlier requests are
- * answered.
- */
+/** A request to create a watch. The back end's messages wait in `events` until earlier requests are answered. */
 interface Creation {
   readonly kind: 'create';
   readonly request: WatchCreateRequest;
@@ -186,9 +184,8 @@ export class WatchStream implements CallMachine {
   #beginCreation(request: WatchCreateRequest): Unanswered {
     if (request.startRevision < 0) return { kind: 'refuse', reason: REFUSALS.negativeRevision };
     const creation: Creation = { kind: 'create', request, events: [] };
-    // A client that reconnects resumes after a revision that it has seen. If this proxy has seen it too, the
-    // back end must have it, or else the cluster was replaced. Any other revision may simply be in the
-    // future.
+    // A client that reconnects resumes after a revision that it has seen. If this proxy has seen it too, the back end
+    // must have it, or else the cluster was replaced. Any other revision may simply be in the future.
     const seenRevision = request.startRevision - 1;
     const wasSeen = seenRevision > 0 && seenRevision <= this.#headers.highestRevision;
     const position = wasSeen ? encode(Position, { seenRevision }).slice() : undefined;
@@ -198,6 +195,7 @@ export class WatchStream implements CallMachine {
 
   /** Begins a watch at the back end. Returns the id of the call. */
   #startCall(request: WatchCreateRequest, position: Uint8Array | undefined): number {
+    // The proxy handles ids, fragments and progress notifications itself.
     const createRequest = { ...request, watchId: 0, fragment: false, progressNotify: false };
     // The request is copied out of the encoder's buffer, because the watch may last long.
     this.#ports.watch(
@@ -230,7 +228,9 @@ export class WatchStream implements CallMachine {
       this.#responses.writeRefused(refusal);
       return;
     }
+    // With the id 0, the client lets the server choose.
     const id = request.watchId === 0 ? this.#newId() : request.watchId;
+    // Only a replaced cluster gives a result here. The client sees a watch that is created and at once compacted.
     if (first.type === 'result') {
       this.#ports.cancel(first.id);
       this.#responses.writeCreated({ id, createdAt: this.#headers.revision });
@@ -322,7 +322,7 @@ export class WatchStream implements CallMachine {
     if (this.#responses.isFull) this.#backlog.holdWritten(update);
   }
 
-  /** While events wait for the progress of other watches, the back end gets no credit. */
+  /** Writes the responses, and lets the back end send more, unless events wait for the progress of other watches. */
   #send(watch: ServedWatch, responses: readonly EventGroup[]): void {
     for (const response of responses) this.#responses.writeEvents(watch, response);
     if (!watch.isUnacknowledged || (watch.holdsEvents && !watch.isGathering)) return;
@@ -394,7 +394,7 @@ export class WatchStream implements CallMachine {
 
   #endCall(watch: ServedWatch): void {
     if (this.#byCallId.delete(watch.callId)) this.#ports.cancel(watch.callId);
-    watch.callId = 0;
+    watch.callId = NO_CALL;
   }
 
   /**
@@ -426,9 +426,7 @@ function readCancelReason(result: Result): string {
     : formatCancelReason(result);
 }
 
-/**
- * Whether the token is no longer valid. A member of etcd reports that in a normal response when a paused watch resumes.
- */
+/** Whether the token is no longer valid. When a paused watch resumes, etcd reports that in a normal response. */
 function hasLostLogin(result: Result): boolean {
   if (result.outcome === 'ok') return readCancelReason(result).includes('invalid auth token');
   return result.code === 'login-expired' || result.code === 'not-authenticated';

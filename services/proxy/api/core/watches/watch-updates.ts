@@ -70,18 +70,12 @@ export function readEventRevision(event: EncodedEvent): number {
   return field === undefined ? 0 : (decodeViews(Event, field.content).kv?.modRevision ?? 0);
 }
 
-/**
- * A cache of parsed updates, for all streams of a proxy. Watches of the same keys get equal messages, one after the
- * other.
- */
+/** A cache of parsed updates for all streams, because watches of the same keys get equal messages in a row. */
 export class WatchUpdates {
-  /** The size of the past events that all watches have gathered (served-watch.ts). */
+  /** The size of the historical events that all watches buffer, to send them in batches (served-watch.ts). */
   gatheredBytes = 0;
   readonly #areEqual: (a: Uint8Array, b: Uint8Array) => boolean;
-  /**
-   * The newest entry is first. `payload` is the last copy that arrived, because the next watch often gets the same
-   * object.
-   */
+  /** The newest entry is first. `payload` is the latest copy, because the next watch often gets the same object. */
   readonly #recent: { payload: Uint8Array; readonly update: WatchUpdate }[] = [];
 
   /** `areEqual` compares bytes. It is passed in, because pure code can't use Node's much faster comparison. */
@@ -113,10 +107,7 @@ export class WatchUpdates {
   }
 }
 
-/**
- * Splits the events of one response into at least one fragment. Each has fewer bytes than `bytesMax`, or only one
- * event.
- */
+/** Splits events into one or more fragments. Each has fewer bytes than `bytesMax`, or only one event. */
 export function splitIntoFragments(
   events: readonly EncodedEvent[],
   bytesMax: number,

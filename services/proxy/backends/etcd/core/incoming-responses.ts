@@ -19,6 +19,7 @@ export class IncomingResponses {
    */
   set(response: object, bytes: number): boolean {
     this.#bytes -= this.#sizes.get(response) ?? 0;
+    // This takes the first entry. If there is none, this response is the oldest.
     const [[oldest, oldestBytes] = [response, 0]] = this.#sizes;
     const isLarge = bytes > SMALL_BYTES_MAX;
     const fits = oldest === response || this.#bytes - oldestBytes + bytes <= SHARED_BYTES_MAX;

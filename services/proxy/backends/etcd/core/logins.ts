@@ -23,8 +23,8 @@ const NAME_LENGTH_MAX = 256;
 const WRONG_PASSWORD_TEXT = 'authentication failed';
 
 interface Login extends Attempt {
-  /** Sends the login. Returns false if its client has left. Otherwise `finish` must follow for `turn`. */
-  readonly start: (turn: Login) => boolean;
+  /** Sends the login, or returns false if its client has left. `dequeued` is the queue's copy, for `finish`. */
+  readonly start: (dequeued: Login) => boolean;
   /** Fails the login, because too many others wait. */
   readonly refuse: (failure: Failure) => void;
 }
@@ -52,18 +52,18 @@ export class LoginThrottle {
   }
 
   /** Records the result of a login. `error` is etcd's error text, or empty after a success. */
-  finish(turn: Login, error: string, now: number): void {
+  finish(dequeued: Login, error: string, now: number): void {
     const wasWrong = error.includes(WRONG_PASSWORD_TEXT);
-    if (wasWrong) this.#ports.wrongPassword({ address: turn.address, user: turn.user });
-    this.#queue.done(turn, wasWrong, now);
+    if (wasWrong) this.#ports.wrongPassword({ address: dequeued.address, user: dequeued.user });
+    this.#queue.done(dequeued, wasWrong, now);
     this.tick(now);
   }
 
   /** Starts the logins that need not wait any longer. */
   tick(now: number): void {
     const queue = this.#queue;
-    for (let turn = queue.next(now); turn !== null; turn = queue.next(now)) {
-      if (!turn.start(turn)) queue.done(turn, false, now);
+    for (let dequeued = queue.next(now); dequeued !== null; dequeued = queue.next(now)) {
+      if (!dequeued.start(dequeued)) queue.done(dequeued, false, now);
     }
     this.#ports.wakeAt(queue.resumeAt);
   }
@@ -75,7 +75,7 @@ export class LoginCall implements CallMachine {
   readonly #ports: CallPorts;
   readonly #throttle: LoginThrottle;
   readonly #client: Omit<Attempt, 'user'>;
-  #turn: Login | null = null;
+  #sentLogin: Login | null = null;
   #isCancelled = false;
 
   constructor(ports: CallPorts, throttle: LoginThrottle, client: Omit<Attempt, 'user'>) {
@@ -89,10 +89,10 @@ export class LoginCall implements CallMachine {
     else if (event.type === 'cancelled') {
       this.#isCancelled = true;
       this.#ports.end(createFailure('cancelled', 'cancelled'));
-    } else if (event.type === 'result' && this.#turn !== null) {
+    } else if (event.type === 'result' && this.#sentLogin !== null) {
       const { result } = event;
       const isOk = result.outcome === 'ok';
-      this.#throttle.finish(this.#turn, isOk ? '' : result.message, now);
+      this.#throttle.finish(this.#sentLogin, isOk ? '' : result.message, now);
       if (this.#isCancelled) return;
       if (isOk) this.#ports.write([result.payload]);
       this.#ports.end(isOk ? null : result);
@@ -101,10 +101,10 @@ export class LoginCall implements CallMachine {
 
   #enqueue(request: Uint8Array, now: number): void {
     const { address, certificate } = this.#client;
-    const start = (turn: Login): boolean => {
+    const start = (dequeued: Login): boolean => {
       if (this.#isCancelled) return false;
-      this.#turn = turn;
-      // The request outlives the call. Otherwise an attacker could cancel each guess before it counts as
+      this.#sentLogin = dequeued;
+      // With `true`, the request outlives the call. Otherwise an attacker could cancel each guess before it counts as
       // wrong, and recognise the right one by the commit index.
       this.#ports.send(1, METHODS.Authenticate, request, true);
       return true;

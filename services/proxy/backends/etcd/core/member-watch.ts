@@ -30,7 +30,7 @@ const ALL_WATCHES = -1;
 export interface WatchOptions {
   /** The newest revision that a client can know. */
   readonly newest: number;
-  /** The current epoch of `EtcdHistory`, which goes into each position. */
+  /** A number that rises when etcd is wiped or restored (history.ts). It goes into each position. */
   readonly epoch: number;
   /** Whether the member answers a request for the progress of all watches only after it has sent their events. */
   readonly isOrdered: boolean;
@@ -52,7 +52,7 @@ export class MemberWatch {
   readonly #id: number;
   readonly #ports: MemberWatchPorts;
   readonly #options: WatchOptions;
-  /** How many more messages the router takes. In a request, 0 means that there is no limit. */
+  /** The *credit* is how many more messages the router takes. In the first request, 0 means no limit. */
   #credit: number;
   /** The first revision whose events were not sent yet. It is 0 until it is known. */
   #nextRevision: number;
@@ -77,6 +77,7 @@ export class MemberWatch {
     this.#nextRevision = resumesAt || (original?.startRevision ?? 0);
     const createRequest = {
       ...original,
+      // As in etcd, an empty key stands for the smallest key.
       key: original === undefined || original.key === '' ? '\0' : original.key,
       startRevision: this.#nextRevision,
       // Progress notifications keep the position of an idle watch up to date.
@@ -123,9 +124,9 @@ export class MemberWatch {
     const events = this.#skipsOldEvents
       ? update.events.filter((event) => readEventRevision(event) >= this.#nextRevision)
       : update.events;
-    const newest = events.at(-1);
-    if (newest !== undefined) {
-      this.#nextRevision = readEventRevision(newest) + 1;
+    const lastEvent = events.at(-1);
+    if (lastEvent !== undefined) {
+      this.#nextRevision = readEventRevision(lastEvent) + 1;
       this.#skipsOldEvents = false;
     } else if (update.events.length > 0) return;
     else this.#recordProgress(update);
@@ -135,6 +136,7 @@ export class MemberWatch {
   #recordProgress({ created, revision, watchId }: WatchUpdate): void {
     const { newest, isOrdered } = this.#options;
     if (created) {
+      // A watch without a start revision begins after all that its client can know, even if the member lags.
       this.#skipsOldEvents = this.#nextRevision === 0 && revision < newest;
       this.#nextRevision ||= Math.max(revision, newest) + 1;
     } else if (watchId !== ALL_WATCHES || isOrdered) {
@@ -145,6 +147,7 @@ export class MemberWatch {
   #forward(events: WatchUpdate['events'], { created, revision, watchId }: WatchUpdate): void {
     const reply = emptyReply(this.#id, Outcome.ok);
     reply.more = true;
+    // The session protocol numbers the first message of a watch 0, and all later ones 1.
     reply.number = this.#hasBegun ? 1 : 0;
     const response = encode(WatchResponse, {
       // etcd gives its newest revision, but the client must know up to where it has all events.
@@ -171,10 +174,7 @@ export class MemberWatch {
     this.#ports.reply(reply);
   }
 
-  /**
-   * Converts a cancellation by the member. A member that has restarted has forgotten all tokens, so the client must log
-   * in again.
-   */
+  /** Converts a cancellation by the member. A restarted member knows no tokens, so the client must log in again. */
   #toResult({ cancelReason, payload }: WatchUpdate): Reply {
     if (this.#hasBegun && cancelReason.includes('invalid auth token')) {
       return failure(this.#id, Outcome.refused, 'login-expired', cancelReason);

@@ -8,9 +8,7 @@ import {
   AuthenticateResponse,
 } from '../../../../../proto/generated/messages.js';
 
-/**
- * The next call to make: the caller's request with this token, which may be empty, or an encoded AuthenticateRequest.
- */
+/** The next call to make: the caller's request with this token (empty before a login), or a login. */
 export type LoginStep =
   | { readonly type: 'request'; readonly token: string }
   | { readonly type: 'authenticate'; readonly request: Uint8Array };

@@ -3,8 +3,8 @@
  * a connection or a state, so that clients never get a mix of two clusters' data.
  *
  * Two values identify a cluster. Its *id* follows from the settings, so a node with a wrong list of nodes has another
- * id. Its *origin* changes when the cluster is wiped or restored. The proxy chooses the first cluster in which a node
- * knows a leader, and chooses again when it has lost all nodes of that cluster.
+ * id. Its *origin* is a number (0 while unknown) that changes when the cluster is wiped or restored. The proxy chooses
+ * the first cluster in which a node knows a leader, and chooses again when it has lost all nodes of that cluster.
  */
 import type { NodeState } from '../../../../../core/session/frames.js';
 import { KnownRevisions } from '../../../api/core/known-revisions.js';
@@ -77,8 +77,8 @@ export class ClusterIdentity {
   }
 
   /**
-   * Checks whether a state comes from this cluster. It is `undecided` if it comes from another one while none is
-   * chosen. The router must not see an `ignored` state.
+   * Classifies a node's state, and may choose the cluster or reject the node. `undecided` means another cluster while
+   * none is chosen. The router must not see an `ignored` state. A `leader` of 0 means none.
    */
   checkState(node: number, { leader, origin }: NodeState): 'ours' | 'undecided' | 'ignored' {
     // A new cluster gets its origin just after its first leader. Responses before that would have another cluster id.

@@ -72,6 +72,7 @@ export class Exchange {
     }
     this.#assignment = null;
     this.#next = this.#resume(result);
+    // After a lost call, the protocol pauses until the router retries the write.
     if (result.type !== 'lost' || this.#next.done === true) this.#continue(assignment);
     else for (const reply of assignment.replies) reply(result);
   }
@@ -86,10 +87,7 @@ export class Exchange {
   }
 }
 
-/**
- * Repeats a call until etcd answers it. `wasLost` tells whether an earlier attempt may have been applied, or may still
- * be.
- */
+/** Repeats a call until etcd answers. With `wasLost`, an earlier attempt may have been applied, or may still be. */
 export function* repeat(step: Step): Protocol<{
   readonly result: Exclude<CallResult, { type: 'lost' }>;
   readonly wasLost: boolean;

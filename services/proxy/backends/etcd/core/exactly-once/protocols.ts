@@ -2,8 +2,9 @@
  * Chooses how each kind of write is sent to etcd, so that it takes effect at most once. Each protocol is a generator
  * that yields calls and gets their results. `Exchange` runs it.
  *
- * Writes to keys are deduplicated with records (records.ts). Compactions and most lease operations have simpler ways.
- * Everything else is sent once, and has an unknown outcome if its response is lost.
+ * Writes to keys are deduplicated with *records*: keys that show whether a write was applied (records.ts). Compactions
+ * and most lease operations have simpler ways. Everything else is sent once, and has an unknown outcome if its response
+ * is lost.
  */
 import type { Int64 } from '../../../../../../core/protobuf/index.js';
 import { repeat } from './exchange.js';
@@ -36,6 +37,7 @@ export function chooseProtocol(
     case 'Compact':
       return sendUntilDone(call, 'compacted', ports);
     case 'LeaseGrant':
+      // With the id 0, the client lets the server choose the id.
       return ports.codec.readLeaseId(method, message) === 0
         ? grantLease(call, ports)
         : sendOnce(call);
@@ -50,8 +52,9 @@ export function chooseProtocol(
 }
 
 /**
- * If etcd refuses the guarded transaction, it gets the write as the client wrote it. So clients get etcd's errors about
- * their own requests, users need no right to change records, and deletions make room in a full cluster.
+ * Wraps the write in a transaction that checks a record. If etcd refuses that, this sends the original write once. So
+ * clients get etcd's errors about their own requests, users need no right to change records, and deletions make room in
+ * a full cluster.
  */
 function* sendGuarded(call: EtcdCall, records: Records, ports: OncePorts): Protocol<WriteResult> {
   const transaction = ports.codec.transaction(call.method, call.message);
@@ -66,10 +69,7 @@ function* sendOnce({ method, token, message }: EtcdCall): Protocol<WriteResult> 
   return result.type === 'lost' ? { type: 'unknown', error: result.error } : result;
 }
 
-/**
- * Retries a write that etcd itself refuses the second time. After a lost attempt, the refusal `alreadyDone` means
- * success.
- */
+/** Retries a write that etcd refuses the second time. After a lost attempt, `alreadyDone` counts as success. */
 function* sendUntilDone(
   call: EtcdCall,
   alreadyDone: Reason,

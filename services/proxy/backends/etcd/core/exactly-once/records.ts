@@ -73,6 +73,7 @@ export class Records {
     try {
       for (let guards = 0; guards < GUARDS_MAX; guards++) {
         const guard = record.state ?? (yield* this.#create(record));
+        // `#create` returns a verdict if it has failed.
         if ('type' in guard) return guard;
         const verdict = yield* this.#attempt({ transaction, token, record, computeTag }, guard);
         if (verdict.type !== 'stale-guard') return verdict;
@@ -83,7 +84,7 @@ export class Records {
     }
   }
 
-  /** A missing record can't be a guard: if somebody deleted the record, the guard would hold a second time. */
+  /** Creates the record. "The record does not exist" is no safe guard, because it holds again after a deletion. */
   *#create(record: WriteRecord): Protocol<RecordState | Verdict> {
     const { codec } = this.#ports;
     const { result } = yield* repeat({
@@ -129,9 +130,9 @@ export class Records {
   }
 
   /**
-   * A refusal says nothing about earlier attempts. The fence finds out whether one was applied, and changes the record,
-   * so that those still on their way fail. It uses the proxy's rights, because etcd may have refused the client's
-   * token.
+   * Finds out whether an attempt was applied, which etcd's refusal does not tell. If one was lost, this also changes
+   * the record, so that the lost attempt fails if it arrives late. It uses the proxy's rights (`token: null`), because
+   * etcd may have refused the client's token.
    */
   *#fence(write: GuardedWrite, state: RecordState, wasLost: boolean): Protocol<Verdict> {
     const { codec } = this.#ports;

@@ -35,12 +35,12 @@ export class OnceSession {
   #lowestAwaited = 0;
 
   /**
-   * `created` is the revision at which record 1 was created. It is 0 if etcd refuses the records. Writes to keys are
-   * then never retried.
+   * A *record* is a key in etcd that shows whether a write was applied. `firstRecordRevision` is the revision that
+   * created the first one. It is 0 if etcd refused that. Writes to keys are then never retried.
    */
-  constructor(created: number, ports: OncePorts) {
+  constructor(firstRecordRevision: number, ports: OncePorts) {
     this.#ports = ports;
-    this.#records = created > 0 ? new Records(ports, created) : null;
+    this.#records = firstRecordRevision > 0 ? new Records(ports, firstRecordRevision) : null;
   }
 
   /** Sends or retries a write at this member. Calls `reply` once, perhaps before it returns. */

@@ -21,7 +21,7 @@ export interface EtcdCall {
 export interface Step extends Omit<EtcdCall, 'token'> {
   /** With null, the proxy calls with its own rights. */
   readonly token: string | null;
-  /** A retry could apply this call twice, so the protocol waits for its result, even if the write moves. */
+  /** A retry could apply this call twice, so the protocol waits for its result, even after a failover. */
   readonly isUnguarded?: true;
 }
 
@@ -58,10 +58,7 @@ export type WriteResult =
 /** Takes the result of one attempt. With `lost`, the write has no result yet, and may be retried. */
 export type Reply<Result> = (result: Result | Extract<CallResult, { type: 'lost' }>) => void;
 
-/**
- * Yields one call at a time, and gets its result. After a lost call, the next one waits until the router retries the
- * write.
- */
+/** Yields one call at a time, and gets its result. After a lost call, it pauses until the router retries. */
 export type Protocol<Result> = Generator<Step, Result, CallResult>;
 
 /** A record as etcd has it. etcd counts these numbers itself, so no client can set them. */
@@ -80,7 +77,7 @@ export interface Guard {
 
 export type Branch = 'success' | 'failure';
 
-/** etcd's response to a transaction with a guard. */
+/** etcd's response to a guarded transaction. `held` tells whether the guard's condition was true. */
 export type GuardResult =
   | { readonly held: true; readonly revision: number }
   /** `record` is null if it does not exist. */
@@ -122,10 +119,7 @@ export interface WriteCodec {
   transaction(method: MethodName, message: Uint8Array): Transaction | null;
   /** Builds a transaction that creates the record, unless it exists. */
   create(record: number): Uint8Array;
-  /**
-   * Builds a transaction with only this guard. With `changesRecord`, no attempt with this guard can be applied after
-   * it.
-   */
+  /** Builds a transaction that tests the guard. With `changesRecord`, it also makes that guard fail from then on. */
   fence(guard: Guard, changesRecord: boolean): Uint8Array;
   /** Reads the response to `create` or `fence`. */
   readResult(response: Uint8Array): GuardResult;
@@ -134,9 +128,7 @@ export interface WriteCodec {
   /** Returns the same grant with this lease id. */
   withLeaseId(grant: Uint8Array, lease: Int64): Uint8Array;
   encodeTimeToLive(lease: Int64): Uint8Array;
-  /**
-   * Builds the response to a grant from the response to `encodeTimeToLive`. Returns null if the lease does not exist.
-   */
+  /** Converts a LeaseTimeToLive response to a LeaseGrant response. Returns null if the lease does not exist. */
   toGrantResponse(timeToLive: Uint8Array): Uint8Array | null;
   /** Returns a response that has only the header of this one. */
   keepOnlyHeader(response: Uint8Array): Uint8Array;

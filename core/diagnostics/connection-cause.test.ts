@@ -34,9 +34,9 @@ test.each([
     /^\[fd00::14\]:2379 .* port 2379, or the address in RELEVO_ENDPOINTS/,
   ],
   [PROXY, 'refused', null, false, /Start the proxy.* PROXY_HOST/],
-] as const)('%j is %s, and its other port %s', (to, state, other, isMistake, text) => {
+] as const)('%j is %s, and its other port %s', (to, state, other, isMisconfigured, text) => {
   expect(explainFailedConnection(to, state, other)).toEqual({
-    isMistake,
+    isMisconfigured,
     text: expect.stringMatching(text) as string,
   });
 });

@@ -23,7 +23,7 @@ export interface Cause {
   /** The address, what happens there, and what to do. */
   readonly text: string;
   /** True if the setup is wrong. False if a host or a process that has not started yet would look the same. */
-  readonly isMistake: boolean;
+  readonly isMisconfigured: boolean;
 }
 
 const SETTING = { node: 'NODES', proxy: 'RELEVO_ENDPOINTS' } as const;
@@ -42,14 +42,14 @@ export function explainFailedConnection(
   const address = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   if (state === 'no-name') {
     const text = `the name ${host} does not resolve. Check it in ${SETTING[kind]}, and check the name server`;
-    return { text, isMistake: false };
+    return { text, isMisconfigured: false };
   }
   if (state === 'refused') return explainRefusal(to, address, other);
   if (other === 'open' || other === 'refused') {
     const text =
       `${address} does not answer, but port ${otherPort} of that host does. A firewall or security group drops ` +
       `TCP port ${port}: allow it`;
-    return { text, isMistake: true };
+    return { text, isMisconfigured: true };
   }
   const symptom =
     state === 'silent' ? `${address} does not answer` : `there is no route to ${address}`;
@@ -57,13 +57,13 @@ export function explainFailedConnection(
     const text =
       `${symptom}. ${host} is a public address: use the private one in ${SETTING[kind]}. If you mean the public one, ` +
       `allow TCP port ${port} in its firewall or security group`;
-    return { text, isMistake: true };
+    return { text, isMisconfigured: true };
   }
   const ports = otherPort === null ? `port ${port}` : `ports ${port} and ${otherPort}`;
   const text =
     `${symptom}. Its host is down, a firewall or security group drops TCP ${ports}, or the address in ` +
     `${SETTING[kind]} is wrong`;
-  return { text, isMistake: false };
+  return { text, isMisconfigured: false };
 }
 
 function explainRefusal(
@@ -76,10 +76,10 @@ function explainRefusal(
     const text =
       `${symptom}, but the node runs: its port ${otherPort} is open. Remove PORT from its settings, or use the same ` +
       'NODES on all hosts';
-    return { text, isMistake: true };
+    return { text, isMisconfigured: true };
   }
   const text =
     `${symptom}. Start the ${kind} there; if it does not start, its log says why. If it runs, compare its ` +
     `${LISTENING[kind]} with this address`;
-  return { text, isMistake: false };
+  return { text, isMisconfigured: false };
 }

@@ -1,8 +1,8 @@
 import { Outage } from './outage.js';
 
-const DOWN = { text: 'nothing listens', isMistake: false };
-const SILENT = { text: 'does not answer', isMistake: false };
-const DROPPED = { text: 'a firewall drops it', isMistake: true };
+const DOWN = { text: 'nothing listens', isMisconfigured: false };
+const SILENT = { text: 'does not answer', isMisconfigured: false };
+const DROPPED = { text: 'a firewall drops it', isMisconfigured: true };
 
 /** The lines of an outage whose cause is found every second, as `second level`. */
 function linesOf(causeAt: (second: number) => typeof DOWN, seconds: number): string[] {

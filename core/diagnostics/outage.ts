@@ -61,7 +61,7 @@ export class Outage {
     }
     // A new rejection was already logged when it arrived.
     const isLogged = failure.isRejection && !this.#logged.has(failure.message);
-    const level = this.#recordCause({ text: failure.message, isMistake: true }, now);
+    const level = this.#recordCause({ text: failure.message, isMisconfigured: true }, now);
     return isLogged ? null : level;
   }
 
@@ -69,7 +69,7 @@ export class Outage {
     this.#cause = cause;
     const isNew = !this.#logged.has(cause.text) && this.#logged.size < TEXTS_MAX;
     if (isNew) this.#logged.add(cause.text);
-    if (!cause.isMistake && now - this.#since < WARN_AFTER_MS) return isNew ? 'info' : null;
+    if (!cause.isMisconfigured && now - this.#since < WARN_AFTER_MS) return isNew ? 'info' : null;
     if (!isNew && this.#warnedAt !== null && now - this.#warnedAt < REPEAT_MS) return null;
     this.#warnedAt = now;
     return 'warn';

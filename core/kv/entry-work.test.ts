@@ -147,7 +147,7 @@ test('ranges above the limit of work are left to the caller', () => {
     usual(),
     write(steps(() => range('k', 'l', { minModRevision: 99 }))),
   );
-  expect(applied).toMatchObject({ readGone: true });
+  expect(applied).toMatchObject({ pairsOmitted: true });
   expect(applied).toHaveProperty(['results', 0, 'more'], false);
   expect(applied).toHaveProperty(['results', STEPS - 1, 'more'], true);
 });

@@ -71,7 +71,9 @@ export function* transact<Given extends Operation>(
   const execution = new Execution(state);
   const result = yield* perform(operation, branches[Symbol.iterator](), execution);
   execution.end();
-  return (execution.hasOmittedPairs ? { ...result, readGone: true } : result) as ResultOf<Given>;
+  return (
+    execution.hasOmittedPairs ? { ...result, pairsOmitted: true } : result
+  ) as ResultOf<Given>;
 }
 
 /** Returns an upper bound for the work of the range compares, in any branches. It is the same on all replicas. */
@@ -293,7 +295,7 @@ export class Execution {
     return this.#changes > 0 ? this.#revisionBefore + 1 : this.#revisionBefore;
   }
 
-  /** Whether pairs were left out because of the limits of `AnswerReader`. The result then needs the flag `readGone`. */
+  /** Whether pairs were left out because of the limits of `AnswerReader`. The result then needs the flag `pairsOmitted`. */
   get hasOmittedPairs(): boolean {
     return this.#reader.hasOmittedPairs;
   }

@@ -11,7 +11,7 @@ import { sized } from '../../testing/jest/size.js';
 
 /** Refusals are compared by code: their words are for people. */
 function plain(applied: Applied): Outcome {
-  if ('readGone' in applied) return { kind: 'gone', revision: applied.revision };
+  if ('pairsOmitted' in applied) return { kind: 'gone', revision: applied.revision };
   return applied.kind === 'refused' ? { kind: 'refused', code: applied.code } : applied;
 }
 

@@ -7,7 +7,7 @@
  * 2. Its compares and ranges together visit more keys than that: the result has the chosen branches, but no pairs.
  * 3. Its ranges exceed the size or the work that `AnswerReader` allows: the result omits the pairs that do not fit.
  *
- * In cases 2 and 3, the result has the flag `readGone`. The client or the proxy then fetches the omitted pairs with
+ * In cases 2 and 3, the result has the flag `pairsOmitted`. The client or the proxy then fetches the omitted pairs with
  * separate ranges. A range outside a transaction has no limit here: the node uses a `RangeCursor` if `Store.isLong`.
  */
 import type { Operation, OperationResult, Refused, Range } from './types.js';
@@ -61,7 +61,7 @@ export function executeRead(
   const bytesMax = operation.kind === 'range' ? Infinity : READ_BYTES_MAX;
   const execution = new Execution(state, at, bytesMax);
   const result = finish(perform(operation, branches[Symbol.iterator](), execution));
-  return execution.hasOmittedPairs ? { ...result, readGone: true } : result;
+  return execution.hasOmittedPairs ? { ...result, pairsOmitted: true } : result;
 }
 
 /** This is a fast path for the most frequent read: one key at the newest revision. */

@@ -134,13 +134,13 @@ describe('what is read in a transaction', () => {
   test('is left out where it is more than an answer holds, and what was done is done', () => {
     const driver = new Driver();
     for (let n = 0; n < 10; n++) driver.do(put(`k${String(n)}`, 'x'.repeat(500_000)));
-    expect(driver.do(remove('k', 'l', true))).toMatchObject({ deleted: 10, readGone: true });
+    expect(driver.do(remove('k', 'l', true))).toMatchObject({ deleted: 10, pairsOmitted: true });
     expect(driver.pairs()).toEqual([]);
   });
 
   test('is left out of a transaction that only reads: too many keys, too many bytes', () => {
     const { store } = filled(10_001);
-    const omitted = { readGone: true, results: [{ pairs: [], more: true }] };
+    const omitted = { pairsOmitted: true, results: [{ pairs: [], more: true }] };
     const before = store.workDone;
     expect(store.read(txn([], [range('k', 'l')]))).toMatchObject(omitted);
     expect(store.workDone - before).toBeLessThan(10);

@@ -160,10 +160,10 @@ export interface LeaseView {
 }
 
 /**
- * `readGone` is set if the result omits pairs that the operation has read, because they are too large, or because it
+ * `pairsOmitted` is set if the result omits pairs that the operation has read, because they are too large, or because it
  * answers a retry (`sessions/outline.ts`).
  */
-type MayOmitPairs = { readonly readGone?: true };
+type MayOmitPairs = { readonly pairsOmitted?: true };
 
 export type PutResult = MayOmitPairs & {
   readonly kind: 'put';

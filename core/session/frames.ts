@@ -116,7 +116,7 @@ export interface Reply {
   /** `payload` and `position` are those of the previous reply. Only the codec sets this, in its own copy. */
   sameData?: boolean | undefined;
   /** The request succeeded, but `payload` omits the key-value pairs that it read (core/api/omitted-pairs.ts). */
-  readGone?: boolean | undefined;
+  pairsOmitted?: boolean | undefined;
 }
 
 /** The status of a node (session.proto, NodeState). */
@@ -174,9 +174,9 @@ export interface LeaderTimeout {
   wrongSuspicions: number;
 }
 
-/** Why a process cannot connect to nodes. `isMistake` is true for a misconfiguration. */
+/** Why a process cannot connect to nodes. `isMisconfigured` is true for a misconfiguration. */
 export interface ConnectionProblems {
-  problems: { node: number; text: string; isMistake: boolean }[];
+  problems: { node: number; text: string; isMisconfigured: boolean }[];
 }
 
 /** The answer to the greeting, with the limits of the receiver (session.proto, Welcome). */
@@ -232,7 +232,7 @@ export function emptyReply(id: number, outcome: Outcome): Reply {
     number: 0,
     position: NO_BYTES,
     sameData: undefined,
-    readGone: undefined,
+    pairsOmitted: undefined,
     payload: NO_BYTES,
   };
 }

@@ -165,7 +165,7 @@ test('a write that was carried out is not called refused when its user loses the
   expect(state.write(put('ab', true), 'ada', 1)).toMatchObject({ kind: 'put' });
   const { revision } = state.store;
   state.write(change('revoke-role', { user: 'ada', role: 'some' }), 'root');
-  const again = { kind: 'put', revision, previous: null, readGone: true };
+  const again = { kind: 'put', revision, previous: null, pairsOmitted: true };
   expect(state.write(put('ab', true), 'ada', 1)).toEqual(again);
   // Another one is refused, and changes nothing: not even which answers the session awaits.
   const before = state.store.hash();

@@ -54,7 +54,7 @@ export interface WriteResult extends HasKind {
   /** The revision of the store after the write. */
   readonly revision: number;
   /** The result omits pairs that the write has read. */
-  readonly readGone?: true;
+  readonly pairsOmitted?: true;
 }
 
 /** An operation that can be an entry of the log. */

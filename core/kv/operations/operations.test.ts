@@ -287,11 +287,12 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
       const { request } = samples.find((each) => each.operation === operation) as Sample;
       const payload = encode(method.request, request as object);
       const whole =
-        'readGone' in again && mayOmitPairs(method.name)
+        'pairsOmitted' in again && mayOmitPairs(method.name)
           ? completed(restored, payload, sent, method.name)
           : sent;
       // No client sends a range by itself as a write.
-      if (operation.kind === 'range') expect(again).toMatchObject({ readGone: true, more: true });
+      if (operation.kind === 'range')
+        expect(again).toMatchObject({ pairsOmitted: true, more: true });
       else expect(whole).toEqual(responseOf(operation, first));
       run(restored, { kind: 'compact', revision: restored.store.revision }, root);
       const { workDone } = restored.store;

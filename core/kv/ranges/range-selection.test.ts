@@ -213,14 +213,15 @@ describe('bounds', () => {
     const large = filled(30, () => same);
     const query = all({ sortOrder: 'ascend', sortTarget: 'value', keysOnly: true });
     expect([large.isLong(all({ sortTarget: 'mod' })), large.isLong(query)]).toEqual([false, true]);
-    expect(large.read(txn([], [query]))).toMatchObject({ readGone: true });
+    expect(large.read(txn([], [query]))).toMatchObject({ pairsOmitted: true });
     expect(inParts(large, query).units.length).toBeGreaterThan(30);
   });
 
   test('only the pairs that are shown count for the size of the answer of a transaction', () => {
     const large = filled(10, () => 'v'.repeat(1 << 20));
     const newest = (limit: number) =>
-      'readGone' in large.read(txn([], [all({ sortOrder: 'descend', sortTarget: 'mod', limit })]));
+      'pairsOmitted' in
+      large.read(txn([], [all({ sortOrder: 'descend', sortTarget: 'mod', limit })]));
     expect([newest(3), newest(4), newest(0)]).toEqual([false, true, true]);
   });
 

@@ -73,7 +73,7 @@ test('for any transaction and its repeat, also between two changes of a range', 
     for (const each of 'ace') driver.do(put(each, 'later'));
     const again = driver.write(session, 1, operation) as TxnResult;
     const sent = encodeResponse(operation, again);
-    expect(again.readGone ? completed(driver, request, sent) : sent).toEqual(whole);
+    expect(again.pairsOmitted ? completed(driver, request, sent) : sent).toEqual(whole);
   };
   fc.assert(fc.property(steps, check), { numRuns: sized(300), examples: [[between]] });
 });

@@ -9,7 +9,7 @@ import type { Operation, OperationResult, RangeResult } from '../types.js';
 export type ResultOf<Given extends Operation> = Extract<OperationResult, Pick<Given, 'kind'>>;
 
 /**
- * Builds the outline from a summary, without reading the state. It has the flag `readGone` if the full result may have
+ * Builds the outline from a summary, without reading the state. It has the flag `pairsOmitted` if the full result may have
  * pairs. Returns null if the summary has another number of deletes or transactions than the operation.
  */
 export function buildOutline<Given extends Operation>(
@@ -49,7 +49,7 @@ export function buildOutline<Given extends Operation>(
   const result = visit(operation);
   if (progress.deletes !== counts.length || progress.txns !== branches.length) return null;
   if (progress.hasChanged) for (const each of beforeFirstChange) each.revision = revision - 1;
-  return (progress.omitsPairs ? { ...result, readGone: true } : result) as ResultOf<Given>;
+  return (progress.omitsPairs ? { ...result, pairsOmitted: true } : result) as ResultOf<Given>;
 }
 
 /** Returns the outline of a range. `more` shows that its pairs are missing. */
@@ -61,12 +61,17 @@ export function omittedRange(revision: number): RangeResult {
 export function withoutPairs(result: OperationResult): OperationResult {
   switch (result.kind) {
     case 'put':
-      return { ...result, previous: null, readGone: true };
+      return { ...result, previous: null, pairsOmitted: true };
     case 'delete':
-      return { ...result, previous: [], readGone: true };
+      return { ...result, previous: [], pairsOmitted: true };
     case 'range':
-      return { ...result, pairs: [], more: result.more || result.pairs.length > 0, readGone: true };
+      return {
+        ...result,
+        pairs: [],
+        more: result.more || result.pairs.length > 0,
+        pairsOmitted: true,
+      };
     case 'txn':
-      return { ...result, results: result.results.map(withoutPairs), readGone: true };
+      return { ...result, results: result.results.map(withoutPairs), pairsOmitted: true };
   }
 }

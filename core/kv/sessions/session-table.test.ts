@@ -33,7 +33,7 @@ describe('sessions', () => {
     driver.write(session, 5, txn([], [range('a')]));
     driver.compact(5);
     const again = driver.write(session, 1, put('a', '1', { prevKv: true }));
-    expect(again).toEqual({ kind: 'put', revision: 3, previous: null, readGone: true });
+    expect(again).toEqual({ kind: 'put', revision: 3, previous: null, pairsOmitted: true });
     expect(driver.write(session, 2, put('a', '2'))).toMatchObject({ kind: 'put', revision: 4 });
     expect(driver.write(session, 3, remove('a', '\0'))).toMatchObject({ deleted: 1, revision: 5 });
     expect(driver.write(session, 4, remove('a', '\0', true))).toMatchObject({ deleted: 0 });
@@ -44,7 +44,7 @@ describe('sessions', () => {
       kind: 'txn',
       succeeded: true,
       results: [{ pairs: [] }],
-      readGone: true,
+      pairsOmitted: true,
     });
   });
 

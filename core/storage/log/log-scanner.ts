@@ -40,7 +40,7 @@ export interface BadLine {
   readonly expected: number;
   readonly why: string;
   /** True if a crash cannot cause this fault, so it is corruption even if no note confirms the entry. */
-  readonly isImpossible: boolean;
+  readonly isCorrupt: boolean;
   /** True if a crash interrupted a truncation from this entry on (log/cut.json). */
   readonly isCut: boolean;
 }
@@ -64,7 +64,7 @@ export class Scan {
 
 /** Returns whether the log has an invalid line that no crash can explain. */
 export const isDamaged = ({ bad, confirmed }: Scan, rules: StorageRules): boolean =>
-  bad !== null && (bad.isImpossible || rules.isDamage(bad.expected, confirmed));
+  bad !== null && (bad.isCorrupt || rules.isDamage(bad.expected, confirmed));
 
 /** How many bytes are decoded, and kept as one piece, at a time. */
 const BLOCK_BYTES = 256 * 1024;
@@ -118,7 +118,7 @@ export class LogScanner {
    */
   #isReplacedBy(file: SegmentFile): boolean {
     const [after, snapshot] = [readSegmentHeader(file.bytes)?.after ?? null, this.#snapshot];
-    if (this.scan.bad === null || this.scan.bad.isImpossible || this.scan.bad.isCut) return false;
+    if (this.scan.bad === null || this.scan.bad.isCorrupt || this.scan.bad.isCut) return false;
     if (this.scan.confirmed >= this.scan.bad.expected) return false;
     if (after === null || snapshot === null || after.index + 1 !== file.first) return false;
     return after.index > this.scan.last.index && samePosition(after, snapshot);
@@ -292,7 +292,7 @@ export class LogScanner {
       offset,
       expected,
       why,
-      isImpossible: isCorruption,
+      isCorrupt: isCorruption,
       isCut,
     };
     if (!isCut) this.#searchConfirmations(bytes, offset);

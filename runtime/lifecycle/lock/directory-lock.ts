@@ -131,7 +131,7 @@ export class DirectoryLock implements DirectoryLease {
       device: target.device,
       isLocal: target.isLocal,
       socket: server === null ? null : socket,
-      sign: 0,
+      renewals: 0,
     };
     await writeRecord(file, record);
     return new DirectoryLock(target, file, server, record);
@@ -193,14 +193,15 @@ export class DirectoryLock implements DirectoryLease {
     const startedAtWallClock = Date.now();
     let found: LockFile;
     try {
-      this.#record = { ...this.#record, sign: this.#record.sign + 1 };
+      this.#record = { ...this.#record, renewals: this.#record.renewals + 1 };
       await writeRecord(this.#file, this.#record);
       found = await readLock(directory);
       if (found.record === null)
         found = await pause(EDITOR_SAVE_MS).then(() => readLock(directory));
-      const { token, sign } = this.#record;
-      // `sign` is the heartbeat counter. Our token with an old counter means that lock.json is a copy of the file we write.
-      if (found.record?.token === token && found.record.sign !== sign) await this.#adoptCopy();
+      const { token, renewals } = this.#record;
+      // `renewals` is the heartbeat counter. Our token with an old counter means that lock.json is a copy of the file we write.
+      if (found.record?.token === token && found.record.renewals !== renewals)
+        await this.#adoptCopy();
     } catch (error) {
       // A lack of file descriptors is temporary. The lease is not extended, but the lock is not lost either.
       if (isOutOfDescriptors(error)) {

@@ -25,7 +25,7 @@ export interface LockRecord {
   /** The file name of a Unix socket that accepts connections while the holder lives, or null if it could not be created. */
   readonly socket: string | null;
   /** The heartbeat counter. The holder increments it periodically, so that other hosts can see that the holder is alive. */
-  readonly sign: number;
+  readonly renewals: number;
 }
 
 export const describeHolder = (record: LockRecord | null): string =>

@@ -8,12 +8,12 @@ import { greetingMismatch } from '../peer/greeting.js';
 const NAMES = ['ada', 'bob', 'cy'];
 
 /** A cluster without a leader. `misses`: for the proxy and then for each node, the nodes that it cannot connect to. */
-function viewOf(misses: readonly (readonly number[])[], isMistake = true): ClusterView {
+function viewOf(misses: readonly (readonly number[])[], isMisconfigured = true): ClusterView {
   const problemsOf = (at: number) => ({
     problems: (misses[at] ?? []).map((node) => ({
       node,
       text: at === 0 ? '6787' : '16787',
-      isMistake,
+      isMisconfigured,
     })),
   });
   const nodes = NAMES.map((name, at) => ({
@@ -44,8 +44,8 @@ test.each([
   ['were never reached', 0, false, false],
   ['have answered before', 6_000, false, true],
   ['have answered before, and are now kept away by a mistake', 6_000, true, false],
-])('whether missing nodes may come back that %s', (_, silentMs, isMistake, expected) => {
-  const view = viewOf([[1, 2], [], [], [1, 2]], isMistake);
+])('whether missing nodes may come back that %s', (_, silentMs, isMisconfigured, expected) => {
+  const view = viewOf([[1, 2], [], [], [1, 2]], isMisconfigured);
   const nodes = view.nodes.map((node) => (node.connected ? node : { ...node, silentMs }));
   expect(mayNodeBeRestarting({ ...view, nodes })).toBe(expected);
 });

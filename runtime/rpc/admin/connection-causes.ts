@@ -1,6 +1,6 @@
 /**
  * Interprets the connection problems in the status of a cluster. The commands use it to explain why the cluster is
- * unavailable, and to decide whether waiting can help. The flag `isMistake` of a problem means a misconfiguration, as
+ * unavailable, and to decide whether waiting can help. The flag `isMisconfigured` of a problem means a misconfiguration, as
  * opposed to a node that may only be down.
  */
 import type { NodeView } from '../../../proto/generated/relevo/v1/admin.js';
@@ -18,9 +18,9 @@ export function connectionCauses(view: ClusterView): readonly string[] {
   };
   for (const { node, text } of proxyProblems) add('the proxy', node, text);
   for (const from of view.nodes) {
-    for (const { node, text, isMistake } of reportedProblems(from)) {
+    for (const { node, text, isMisconfigured } of reportedProblems(from)) {
       // If the target only seems to be down and the proxy already reports it, do not repeat that for every other node.
-      if (!isMistake && proxyProblems.some((each) => each.node === node)) continue;
+      if (!isMisconfigured && proxyProblems.some((each) => each.node === node)) continue;
       add(nodeName(idOf(from)), node, text);
     }
   }
@@ -43,7 +43,9 @@ export function isPartitioned(view: ClusterView): boolean {
 
 /** Returns true if some node has stopped responding, and no misconfiguration explains it. That node may be restarting. */
 export function mayNodeBeRestarting({ nodes, connectionProblems }: ClusterView): boolean {
-  const misconfigurations = (connectionProblems?.problems ?? []).filter((each) => each.isMistake);
+  const misconfigurations = (connectionProblems?.problems ?? []).filter(
+    (each) => each.isMisconfigured,
+  );
   return nodes.some((view) => {
     // `silentMs` is the time since the node's last message. A proxy reports 0 for a node that has never responded.
     const hasStopped = view.connected ? view.problem === 'silent' : view.silentMs > 0;

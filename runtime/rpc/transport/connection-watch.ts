@@ -58,7 +58,7 @@ export class ConnectionWatch {
     const problems = [...this.#outages.values()].flatMap(({ outage: { cause }, connection }) =>
       cause === null || connection.incoming !== undefined
         ? []
-        : [{ node: connection.node, text: cause.text, isMistake: cause.isMistake }],
+        : [{ node: connection.node, text: cause.text, isMisconfigured: cause.isMisconfigured }],
     );
     return problems.length === 0 ? undefined : { problems };
   }
@@ -112,14 +112,14 @@ export class ConnectionWatch {
   }
 }
 
-/** Chooses the best explanation. `probeResult` is null if a port of the node is open. `isMistake` marks a misconfiguration. */
+/** Chooses the best explanation. `probeResult` is null if a port of the node is open. `isMisconfigured` marks a misconfiguration. */
 function chooseCause(
   { incoming, rejection = '' }: MissingConnection,
   probeResult: Cause | null,
 ): Cause | null {
-  if (incoming !== undefined) return { text: incoming, isMistake: true };
-  if (probeResult === null || probeResult.isMistake || rejection === '') return probeResult;
-  return { text: `it does not run. Its last answer was: ${rejection}`, isMistake: true };
+  if (incoming !== undefined) return { text: incoming, isMisconfigured: true };
+  if (probeResult === null || probeResult.isMisconfigured || rejection === '') return probeResult;
+  return { text: `it does not run. Its last answer was: ${rejection}`, isMisconfigured: true };
 }
 
 const connectionKey = ({ node, incoming }: MissingConnection): string =>

@@ -134,7 +134,7 @@ export type Settlement =
       readonly servedBy: number;
       readonly linearizable: boolean;
       /** The request succeeded, but `payload` lacks the pairs that it read: they are too large, or it was a retry. */
-      readonly readGone: boolean;
+      readonly pairsOmitted: boolean;
       /** The id of a write, or null for a read. */
       readonly requestId: RequestId | null;
     }

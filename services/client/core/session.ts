@@ -361,14 +361,14 @@ export class ClientSession {
     }
     const { payload, servedBy, linearizable } = reply;
     const requestId = getRequestId(call);
-    const readGone = reply.readGone === true;
+    const pairsOmitted = reply.pairsOmitted === true;
     this.#settle(call, {
       outcome: 'ok',
       payload,
       messages,
       servedBy,
       linearizable,
-      readGone,
+      pairsOmitted,
       requestId,
     });
     this.#writeSession.release(call, /* succeeded */ true);

@@ -73,12 +73,11 @@ export async function callWithPairs<Name extends PairsMethod>(
     if (!isWrite && hasCode(error, 'response-too-large')) return send(RequestKind.write);
     throw error;
   });
-  // `readGone` means that the node has left the pairs out.
-  if (done.readGone) {
+  if (done.pairsOmitted) {
     const completion = completeResponse(name, encoded.payload, done, createReader(calls, options));
     // A write is done already, so a failed read must not make it fail.
     const payload = await (isWrite ? completion.catch(() => null) : completion);
-    if (payload !== null) done = { ...done, payload, readGone: false };
+    if (payload !== null) done = { ...done, payload, pairsOmitted: false };
     // The pairs can no longer be read at that revision. A read has no effect, so it starts again.
     else if (!isWrite) return callWithPairs(calls, name, request, options);
   }

@@ -48,7 +48,7 @@ async function compacted<Result>(
   const server = new AgreeingServer(({ id, method }) => [
     method === METHODS.HeldRange.number
       ? { ...emptyReply(id, Outcome.refused), code: 'revision-compacted' }
-      : { ...emptyReply(id, Outcome.ok), payload: outline, readGone: true },
+      : { ...emptyReply(id, Outcome.ok), payload: outline, pairsOmitted: true },
   ]);
   const client = await Relevo.over(server, ['server']);
   return call(client).finally(() => client.close());
@@ -95,20 +95,20 @@ test('a range has the pairs of all its responses, in order', async () => {
 test('a repeated write whose response is compacted is done, and says what is left out', async () => {
   const put = (client: Relevo) => client.put('k', 'v', { returnPrevious: true });
   const gone = await compacted(put, encode(PutResponse, { header }));
-  expect(gone).toMatchObject({ revision: 7, readGone: true });
+  expect(gone).toMatchObject({ revision: 7, pairsOmitted: true });
   expect(gone).not.toHaveProperty('previous');
   expect(await answered(put, { payload: encode(PutResponse, { header }) })).not.toHaveProperty(
-    'readGone',
+    'pairsOmitted',
   );
   const outline = encode(DeleteRangeResponse, { header, deleted: 2 });
   const deletion = compacted((client) => client.delete('k', { returnPrevious: true }), outline);
-  expect(await deletion).toMatchObject({ deleted: 2, readGone: true });
+  expect(await deletion).toMatchObject({ deleted: 2, pairsOmitted: true });
   const responses = [{ responseDeleteRange: outline }];
   const branch = encode(TxnResponse, { header, succeeded: true, responses });
   const success = [{ kind: 'delete', key: 'k', returnPrevious: true }] as const;
   expect(await compacted((client) => client.txn({ success }), branch)).toMatchObject({
     succeeded: true,
-    readGone: true,
+    pairsOmitted: true,
   });
 });
 

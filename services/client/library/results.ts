@@ -176,8 +176,7 @@ export function toWritten(done: Done, response: WithHeader): Written {
     linearizable: done.linearizable,
     requestId: formatRequestId(done.requestId),
   };
-  // `readGone` means that the response lacks the pairs that the write has read.
-  return done.readGone ? { ...written, readGone: true } : written;
+  return done.pairsOmitted ? { ...written, pairsOmitted: true } : written;
 }
 
 export function putResult(done: Done): PutResult {

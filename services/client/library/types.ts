@@ -233,7 +233,7 @@ export interface Written extends Served {
    * The write was done, but the pairs that it read (previous pairs, ranges of a transaction) are missing. They were
    * compacted before they could be read, usually because the write was repeated under its request id.
    */
-  readonly readGone?: true;
+  readonly pairsOmitted?: true;
 }
 
 export interface PutResult extends Written {

@@ -279,11 +279,11 @@ describe('a proxy before one real node', () => {
     const [read] = (await relevo.txn({ success: ranges })).results;
     expect(read?.kind === 'range' && read.pairs.map(({ keyText }) => keyText)).toEqual(keys);
 
-    const { previous, readGone } = await relevo.delete(
+    const { previous, pairsOmitted } = await relevo.delete(
       { prefix: 'big/' },
       { returnPrevious: true },
     );
-    expect([previous.map(({ text }) => text === value), readGone]).toEqual([
+    expect([previous.map(({ text }) => text === value), pairsOmitted]).toEqual([
       keys.map(() => true),
       undefined,
     ]);

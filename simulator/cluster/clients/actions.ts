@@ -18,7 +18,7 @@ import type { Action, Answer, Status } from '../oracle/history.js';
 
 type Done = Pick<
   Extract<Settlement, { outcome: 'ok' }>,
-  'payload' | 'messages' | 'servedBy' | 'readGone'
+  'payload' | 'messages' | 'servedBy' | 'pairsOmitted'
 >;
 
 export const PAIR_KEYS = ['/a', '/b'] as const;
@@ -96,7 +96,7 @@ export function answerOf(action: Action, done: Done): Answer {
     case 'cas': {
       const response = decode(TxnResponse, payload);
       const pairs = response.responses[0]?.responseRange?.kvs;
-      const status = pairs === undefined || done.readGone ? null : statusOf({ pairs }, false);
+      const status = pairs === undefined || done.pairsOmitted ? null : statusOf({ pairs }, false);
       return { ...answerAt(revisionOf(response)), succeeded: response.succeeded, status };
     }
   }

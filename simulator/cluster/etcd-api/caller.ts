@@ -38,7 +38,7 @@ export class ApiCaller extends ApiClient {
     const result = yield* this.call(methodWithNumber(method)?.name ?? 'Range', request);
     world.count(`etcd call ${result.outcome}`);
     if (result.outcome === 'ok') {
-      const done = { ...result, messages: [], servedBy: 0, readGone: false };
+      const done = { ...result, messages: [], servedBy: 0, pairsOmitted: false };
       call.answer = answerOf(action, done);
       call.newestRevision = this.newestRevision();
       history.settle(call, 'ok', '', world.now);

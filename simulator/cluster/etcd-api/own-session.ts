@@ -38,7 +38,7 @@ interface OwnCall extends Listener {
   readonly caller: Caller;
 }
 
-const READ_GONE = { outcome: 'unknown', code: 'read-gone', message: 'timed out' } as const;
+const PAIRS_OMITTED = { outcome: 'unknown', code: 'read-gone', message: 'timed out' } as const;
 
 export class OwnSession {
   private readonly session: ClientSession;
@@ -135,7 +135,7 @@ export class OwnSession {
     if (call === undefined || call.inbox.deferResult(settlement)) return;
     this.calls.delete(callId);
     const { name } = call.method;
-    if (settlement.outcome === 'ok' && settlement.readGone && mayOmitPairs(name)) {
+    if (settlement.outcome === 'ok' && settlement.pairsOmitted && mayOmitPairs(name)) {
       const reads = withPairs(name, call.payload, settlement.payload, false);
       this.host.soon(() => this.complete(call, reads));
     } else this.host.soon(() => call.result(resultOf(settlement)));
@@ -144,13 +144,13 @@ export class OwnSession {
   /** Reads the pairs that a response lacks, as services/proxy/backends/nodes/large-responses.ts does. */
   private complete(call: OwnCall, reads: Reads<Uint8Array | null>, next = reads.next()): void {
     if (next.done === true) {
-      call.result(next.value === null ? READ_GONE : { outcome: 'ok', payload: next.value });
+      call.result(next.value === null ? PAIRS_OMITTED : { outcome: 'ok', payload: next.value });
       return;
     }
     this.call(METHODS.HeldRange, next.value, call.caller, {
       result: (read) => {
         if (read.outcome === 'ok') this.complete(call, reads, reads.next(read.payload));
-        else call.result(READ_GONE);
+        else call.result(PAIRS_OMITTED);
       },
     });
   }

@@ -254,7 +254,7 @@ export interface Reply {
    * The request was carried out, but pairs that it has read are missing in `payload`: they are too large for a message, or the
    * write was a retry. Ranges at the revision of the response can read them, and at the one before.
    */
-  readGone?: boolean | undefined;
+  pairsOmitted?: boolean | undefined;
   /** The encoded response. It must stay the last field here, so that a long one can be sent without a copy. */
   payload: Uint8Array;
 }
@@ -331,7 +331,7 @@ export interface ConnectionProblem {
   /** The address, what happens there, and what to do. */
   text: string;
   /** True if the setup is wrong. False if a host or a process that is down would look the same. */
-  isMistake: boolean;
+  isMisconfigured: boolean;
 }
 
 function createBaseSessionRequests(): SessionRequests {
@@ -1009,7 +1009,7 @@ function createBaseReply(): Reply {
     number: 0,
     position: new Uint8Array(0),
     sameData: undefined,
-    readGone: undefined,
+    pairsOmitted: undefined,
     payload: new Uint8Array(0),
   };
 }
@@ -1052,8 +1052,8 @@ export const Reply: MessageFns<Reply> = {
     if (message.sameData !== undefined) {
       writer.uint32(104).bool(message.sameData);
     }
-    if (message.readGone !== undefined) {
-      writer.uint32(112).bool(message.readGone);
+    if (message.pairsOmitted !== undefined) {
+      writer.uint32(112).bool(message.pairsOmitted);
     }
     if (message.payload.length !== 0) {
       writer.uint32(26).bytes(message.payload);
@@ -1175,7 +1175,7 @@ export const Reply: MessageFns<Reply> = {
               break;
             }
 
-            message.readGone = reader.bool();
+            message.pairsOmitted = reader.bool();
             continue;
           }
           case 3: {
@@ -1654,7 +1654,7 @@ export const ConnectionProblems: MessageFns<ConnectionProblems> = {
 };
 
 function createBaseConnectionProblem(): ConnectionProblem {
-  return { node: 0, text: '', isMistake: false };
+  return { node: 0, text: '', isMisconfigured: false };
 }
 
 export const ConnectionProblem: MessageFns<ConnectionProblem> = {
@@ -1665,8 +1665,8 @@ export const ConnectionProblem: MessageFns<ConnectionProblem> = {
     if (message.text !== '') {
       writer.uint32(18).string(message.text);
     }
-    if (message.isMistake !== false) {
-      writer.uint32(24).bool(message.isMistake);
+    if (message.isMisconfigured !== false) {
+      writer.uint32(24).bool(message.isMisconfigured);
     }
     return writer;
   },
@@ -1705,7 +1705,7 @@ export const ConnectionProblem: MessageFns<ConnectionProblem> = {
               break;
             }
 
-            message.isMistake = reader.bool();
+            message.isMisconfigured = reader.bool();
             continue;
           }
         }

@@ -82,7 +82,7 @@ async function parseCondition(
   };
 }
 
-/** Prints the current value. `result.readGone` means that the cluster could not return that value. */
+/** Prints the current value. `result.pairsOmitted` means that the cluster could not return that value. */
 function reportMismatch({ print }: Invocation, name: string, result: TxnResult): ExitCode {
   const [read] = result.results;
   const pair: Pair | undefined = read?.kind === 'range' ? read.pairs[0] : undefined;
@@ -92,9 +92,9 @@ function reportMismatch({ print }: Invocation, name: string, result: TxnResult):
       succeeded: false,
       revision: result.revision,
       requestId: result.requestId,
-      ...(result.readGone ? { readGone: true } : foundJson(pair)),
+      ...(result.pairsOmitted ? { pairsOmitted: true } : foundJson(pair)),
     });
-  } else if (result.readGone) {
+  } else if (result.pairsOmitted) {
     print.note(
       `not written: ${name} has another value, which is too large to show or no longer stored`,
     );

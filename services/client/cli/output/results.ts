@@ -30,14 +30,20 @@ export function reportWritten(
   extraFields: Readonly<Record<string, unknown>> = {},
 ): void {
   const { print } = invocation;
-  // `readGone` is set if the write succeeded, but the pairs that it read are no longer available.
-  const { revision, requestId, readGone } = written;
+  // `pairsOmitted` is set if the write succeeded, but the pairs that it read are no longer available.
+  const { revision, requestId, pairsOmitted } = written;
   switch (print.format) {
     case 'raw':
       return;
     case 'json':
     case 'ndjson':
-      print.json({ ok: true, revision, requestId, ...extraFields, ...(readGone && { readGone }) });
+      print.json({
+        ok: true,
+        revision,
+        requestId,
+        ...extraFields,
+        ...(pairsOmitted && { pairsOmitted }),
+      });
       return;
     case 'table': {
       const took = `(${(invocation.cli.now() - startedMs).toFixed(1)} ms)`;

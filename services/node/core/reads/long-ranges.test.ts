@@ -7,7 +7,7 @@ import {
   type LongRead,
   type Part,
 } from './long-ranges.js';
-import { ReadShares } from './read-shares.js';
+import { ReadLimits } from './read-shares.js';
 
 const KEYS = 2_500;
 const ALL: Range = {
@@ -64,7 +64,7 @@ describe('LongRanges', () => {
 
   test('parts come one in each event, in turn', () => {
     const store = filled();
-    const counts = new ReadShares();
+    const counts = new ReadLimits();
     const ranges = new LongRanges(() => 0, counts);
     ranges.add(readOf(1, 1));
     ranges.add(readOf(2, 2));
@@ -113,7 +113,7 @@ describe('LongRanges', () => {
 
   test('one that is given up holds nothing any more', () => {
     const store = filled();
-    const counts = new ReadShares();
+    const counts = new ReadLimits();
     const ranges = new LongRanges(() => 0, counts);
     for (const id of [1, 2, 3]) ranges.add(readOf(id, id, { dueAt: id * 100 }));
     for (const now of [0, 10, 20]) ranges.next(store, now);
@@ -207,7 +207,7 @@ describe('LongRanges', () => {
 
   test('a range that is being sorted sends a part in each turn, so it does not count as stalled', () => {
     const store = filled();
-    const ranges = new LongRanges(() => 0, new ReadShares(), 10);
+    const ranges = new LongRanges(() => 0, new ReadLimits(), 10);
     const operation: Range = { ...ALL, sortOrder: 'descend', sortTarget: 'mod', limit: 1 };
     ranges.add(readOf(1, 1, { operation, dueAt: Infinity }));
     const pairs: number[] = [];

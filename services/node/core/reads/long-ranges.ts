@@ -19,7 +19,7 @@ import {
   type Store,
 } from '../../../../core/kv/index.js';
 import type { ConnectionId } from '../ports.js';
-import { ReadShares } from './read-shares.js';
+import { ReadLimits } from './read-shares.js';
 import { type WaitingRead, hasCredit } from './pending-reads.js';
 
 /** If no range could continue, the next attempt comes after this time. */
@@ -83,7 +83,7 @@ export interface Part {
 
 export class LongRanges {
   readonly #unread: (connection: ConnectionId) => number;
-  readonly #counts: ReadShares;
+  readonly #counts: ReadLimits;
   /** The maximum number of keys in one part. */
   readonly #keysMax: number | undefined;
   /** The queues, in the order of their turns. */
@@ -98,7 +98,7 @@ export class LongRanges {
   /** `unread` returns the bytes of replies in the send buffer of a connection. */
   constructor(
     unread: (connection: ConnectionId) => number,
-    counts = new ReadShares(),
+    counts = new ReadLimits(),
     keysMax?: number,
     pauseMs = 0,
   ) {

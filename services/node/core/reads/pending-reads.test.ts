@@ -1,4 +1,4 @@
-import { ReadShares } from './read-shares.js';
+import { ReadLimits } from './read-shares.js';
 import { NODE_RULES } from '../rules.js';
 import { PendingReads, type WaitingRead } from './pending-reads.js';
 
@@ -35,7 +35,7 @@ const ids = (reads: readonly WaitingRead[]): number[] => reads.map(({ id }) => i
 
 describe('rule 30: a read waits until its index is applied', () => {
   test('rule 30: not before, at once then, and once', () => {
-    const counts = new ReadShares();
+    const counts = new ReadLimits();
     const reads = new PendingReads(NODE_RULES, counts);
     reads.collect(read(1));
     reads.collect(read(2));
@@ -71,7 +71,7 @@ describe('rule 30: a read waits until its index is applied', () => {
 });
 
 test('reads that wait for revisions are each looked at when theirs comes, or their time is up', () => {
-  const counts = new ReadShares();
+  const counts = new ReadLimits();
   const reads = new PendingReads(NODE_RULES, counts);
   for (const [id, minRevision, dueAt] of [
     [1, 9, 50],
@@ -89,7 +89,7 @@ test('reads that wait for revisions are each looked at when theirs comes, or the
 });
 
 test('a connection that is gone is answered nothing, wherever its reads wait', () => {
-  const counts = new ReadShares();
+  const counts = new ReadLimits();
   const reads = new PendingReads(NODE_RULES, counts);
   const other = { connection: 2 };
   reads.collect(read(1));

@@ -9,7 +9,7 @@ import type { Caller } from '../../../../core/session/frames.js';
 import { Heap, type HeapEntry } from '../../../../core/collections/heap.js';
 import { IdMap } from '../../../../core/collections/id-map.js';
 import type { ConnectionId } from '../ports.js';
-import { ReadShares } from './read-shares.js';
+import { ReadLimits } from './read-shares.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';
 
 export interface WaitingRead {
@@ -59,10 +59,10 @@ export class PendingReads {
   readonly #byRevision = new Heap<WaitingRead>();
   readonly #byTime = new Heap<WaitingRead>();
   readonly #revisionWaiters = new Map<ConnectionId, Map<WaitingRead, HeapEntries>>();
-  readonly #counts: ReadShares;
+  readonly #counts: ReadLimits;
   #nextReadIndexId = 1;
 
-  constructor(rules: NodeRules = NODE_RULES, counts = new ReadShares()) {
+  constructor(rules: NodeRules = NODE_RULES, counts = new ReadLimits()) {
     this.#rules = rules;
     this.#counts = counts;
   }

@@ -46,7 +46,7 @@ import { Watches } from '../watches/watches.js';
 import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
 import { PendingReads, UNREAD_BYTES_MAX, type WaitingRead } from './pending-reads.js';
 import { encodePosition, isFromOtherHistory, resume, seenAt } from './positions.js';
-import { ReadShares } from './read-shares.js';
+import { ReadLimits } from './read-shares.js';
 
 const RETRY_MS = 20;
 /** A larger answer is sent in parts, in turn with others. */
@@ -63,7 +63,7 @@ export class ReadHandler {
   readonly #replies: Replies;
   readonly #rules: NodeRules;
   /** Counts all pending reads, in total and for each connection. */
-  readonly counts = new ReadShares();
+  readonly counts = new ReadLimits();
   readonly #pending: PendingReads;
   readonly #longRanges: LongRanges;
   readonly watches: Watches;

@@ -17,7 +17,7 @@ interface Usage {
   bytes: number;
 }
 
-export class ReadShares {
+export class ReadLimits {
   /** Has only open connections with pending reads. So if the connection of a pending read is missing, it is closed. */
   readonly #byConnection = new Map<ConnectionId, Usage>();
   #reads = 0;

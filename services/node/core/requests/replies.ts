@@ -249,8 +249,8 @@ export class Replies {
       sent = withoutPairs(result);
       payload = encodeResponse(operation, sent);
     }
-    this.response(to, payload, linearizable).readGone =
-      'readGone' in sent ? sent.readGone : undefined;
+    this.response(to, payload, linearizable).pairsOmitted =
+      'pairsOmitted' in sent ? sent.pairsOmitted : undefined;
   }
 
   #isSlowReader({ connection }: Requester): boolean {

@@ -2,7 +2,7 @@
  * Completes the responses that are too large for one reply of a node. `NodeCluster` uses it for puts, deletes,
  * transactions and the keys of a lease.
  *
- * A node may leave the key-value pairs out of a response, and then sets `readGone`. etcd's clients expect the pairs. So
+ * A node may leave the key-value pairs out of a response, and then sets `pairsOmitted`. etcd's clients expect the pairs. So
  * the proxy reads them from the history, within its memory for large responses (docs/decisions/large-responses.md).
  */
 import { Status } from '../../../../core/api/errors.js';
@@ -47,7 +47,7 @@ export class LargeResponses {
   /** Sends a put, a delete, or a writing transaction. It may repeat the reads of the pairs, but never the write. */
   write(name: PairsMethod, request: EncodedRequest, call: ApiCall): Promise<Uint8Array> {
     const read = (done: Done): Uint8Array | Promise<Uint8Array> =>
-      done.readGone || done.payload.length > SMALL_BYTES_MAX
+      done.pairsOmitted || done.payload.length > SMALL_BYTES_MAX
         ? this.#completeWrite(name, request, done, call)
         : this.#respond(done);
     // A promise that is resolved with another promise takes its result.
@@ -113,10 +113,10 @@ export class LargeResponses {
     const stripped = {
       ...writeReply,
       payload: withoutPairs(name, writeReply.payload),
-      readGone: true,
+      pairsOmitted: true,
     };
     // The first attempt empties this list, so that the pairs are not kept in memory during a wait.
-    const original = writeReply.readGone ? [] : [writeReply];
+    const original = writeReply.pairsOmitted ? [] : [writeReply];
     const attempt = async (reserve: ReserveMemory): Promise<Uint8Array> => {
       const done = original.pop() ?? stripped;
       const response = await this.#fillInPairs(name, request, done, call, reserve);
@@ -133,7 +133,7 @@ export class LargeResponses {
     call: ApiCall,
     reserve: ReserveMemory,
   ): Promise<Uint8Array | null> {
-    if (!done.readGone) return this.#respond(done);
+    if (!done.pairsOmitted) return this.#respond(done);
     const read = this.#createReader(call, reserve);
     const payload = await completeResponse(name, request.payload, done, read);
     return payload && this.#respond({ ...done, payload });

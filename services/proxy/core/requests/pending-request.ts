@@ -165,6 +165,6 @@ export function readdress(reply: Reply, id: number): Reply {
     leader: reply.leader,
     number: reply.number,
     position: reply.position,
-    readGone: reply.readGone,
+    pairsOmitted: reply.pairsOmitted,
   };
 }

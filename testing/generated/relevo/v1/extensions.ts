@@ -1589,7 +1589,7 @@ export const ExtensionsService = {
   },
   /**
    * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that
-   * a response has left out (session.proto, Reply.read_gone).
+   * a response has left out (session.proto, Reply.pairs_omitted).
    */
   heldRange: {
     path: "/relevo.v1.Extensions/HeldRange" as const,
@@ -1670,7 +1670,7 @@ export interface ExtensionsServer extends UntypedServiceImplementation {
   renewLeases: handleUnaryCall<RenewLeasesRequest, RenewLeasesResponse>;
   /**
    * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that
-   * a response has left out (session.proto, Reply.read_gone).
+   * a response has left out (session.proto, Reply.pairs_omitted).
    */
   heldRange: handleUnaryCall<RangeRequest, RangeResponse>;
   /** Returns all users and roles that the caller may see, at one moment. */
@@ -1756,7 +1756,7 @@ export interface ExtensionsClient extends Client {
   ): ClientUnaryCall;
   /**
    * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that
-   * a response has left out (session.proto, Reply.read_gone).
+   * a response has left out (session.proto, Reply.pairs_omitted).
    */
   heldRange(
     request: RangeRequest,

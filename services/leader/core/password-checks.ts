@@ -19,7 +19,7 @@ import { AuthenticateResponse } from '../../../proto/generated/messages.js';
 import { loginRecord } from '../../node/core/auth/audit.js';
 import type { ConnectionId, PasswordResult, Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import { validateRequest, wrongKindRefusal } from '../../node/core/requests/admission.js';
+import { validateRequest, wrongKindRefusal } from '../../node/core/requests/validation.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { Proposal, Proposals } from './proposals.js';
 

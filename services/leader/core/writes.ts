@@ -31,7 +31,7 @@ import { findUser } from '../../node/core/auth/users.js';
 import type { Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
 import type { ReplicaCounters } from '../../node/core/replica-counters.js';
-import { validateRequest, wrongKindRefusal } from '../../node/core/requests/admission.js';
+import { validateRequest, wrongKindRefusal } from '../../node/core/requests/validation.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
 import { NODE_RULES } from '../../node/core/rules.js';

@@ -11,7 +11,7 @@ import {
   type WriteOperation,
 } from '../../../core/kv/index.js';
 import { decode, type MessageType } from '../../../core/protobuf/index.js';
-import { validateRequest } from '../../../services/node/core/requests/admission.js';
+import { validateRequest } from '../../../services/node/core/requests/validation.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../../hostile-client/inputs/mutations.js';
 import { someEncodedRequest } from '../sources/payloads.js';

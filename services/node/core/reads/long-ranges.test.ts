@@ -7,7 +7,7 @@ import {
   type LongRead,
   type Part,
 } from './long-ranges.js';
-import { ReadLimits } from './read-shares.js';
+import { ReadLimits } from './read-limits.js';
 
 const KEYS = 2_500;
 const ALL: Range = {

@@ -19,7 +19,7 @@ import {
   type Store,
 } from '../../../../core/kv/index.js';
 import type { ConnectionId } from '../ports.js';
-import { ReadLimits } from './read-shares.js';
+import { ReadLimits } from './read-limits.js';
 import { type WaitingRead, hasCredit } from './pending-reads.js';
 
 /** If no range could continue, the next attempt comes after this time. */

@@ -1,4 +1,4 @@
-import { ReadLimits } from './read-shares.js';
+import { ReadLimits } from './read-limits.js';
 import { NODE_RULES } from '../rules.js';
 import { PendingReads, type WaitingRead } from './pending-reads.js';
 

@@ -9,7 +9,7 @@ import type { Caller } from '../../../../core/session/frames.js';
 import { Heap, type HeapEntry } from '../../../../core/collections/heap.js';
 import { IdMap } from '../../../../core/collections/id-map.js';
 import type { ConnectionId } from '../ports.js';
-import { ReadLimits } from './read-shares.js';
+import { ReadLimits } from './read-limits.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';
 
 export interface WaitingRead {

@@ -37,7 +37,7 @@ import { findUser } from '../auth/users.js';
 import type { ConnectionId, Ports } from '../ports.js';
 import { CLIENT_BOUNDS, clientUnitsPerEvent, type ReplicaConfig } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
-import { validateRequest, wrongKindRefusal } from '../requests/admission.js';
+import { validateRequest, wrongKindRefusal } from '../requests/validation.js';
 import { SMALL_BYTES_MAX, type Replies } from '../requests/replies.js';
 import type { RequestContext } from '../requests/request-context.js';
 import { type NodeRules, NODE_RULES } from '../rules.js';
@@ -46,7 +46,7 @@ import { Watches } from '../watches/watches.js';
 import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
 import { PendingReads, UNREAD_BYTES_MAX, type WaitingRead } from './pending-reads.js';
 import { encodePosition, isFromOtherHistory, resume, seenAt } from './positions.js';
-import { ReadLimits } from './read-shares.js';
+import { ReadLimits } from './read-limits.js';
 
 const RETRY_MS = 20;
 /** A larger answer is sent in parts, in turn with others. */

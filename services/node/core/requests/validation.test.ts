@@ -3,7 +3,7 @@ import { RequestKind } from '../../../../core/session/frames.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { TxnRequest } from '../../../../proto/generated/messages.js';
 import { encodeRequest } from '../../../client/core/encoded-request.js';
-import { validateRequest } from './admission.js';
+import { validateRequest } from './validation.js';
 
 const LIMITS = { requestBytesMax: 200, txnOperationsMax: 4 };
 

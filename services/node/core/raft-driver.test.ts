@@ -40,6 +40,7 @@ const config = {
     snapshot: { entriesMax: 100, bytesMax: 1 << 20, quietMs: 1_000_000 },
     history: { revisions: 100, bytesMax: 1 << 20, sparedMs: 0, recentMs: 0 },
     sessionTimeoutMs: 1_000_000,
+    loginTimeoutMs: 60_000,
   },
 } as unknown as ReplicaConfig;
 
@@ -178,6 +179,15 @@ describe('the measured commit time', () => {
 });
 
 describe('a leader with a full disk', () => {
+  test('does not spin if a login was in use', () => {
+    const leader = new Leader();
+    leader.openSession(100);
+    leader.handle({ type: 'login-used', token: 'any' }, 100);
+    leader.fillDisk(100);
+    leader.handle({ type: 'tick' }, 1_000_000);
+    expect(leader.replica.deadline()).toBeGreaterThan(1_000_000);
+  });
+
   test('hands over, refuses requests with the reason, and can stop at once', () => {
     const leader = new Leader();
     leader.openSession(100);

@@ -456,13 +456,18 @@ export class Replica {
     else this.#health.onTransferEnded();
   }
 
-  #tick(): void {
-    if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
+  /** Runs every timer that `#requests.deadline` covers. One that is left out would keep that deadline in the past. */
+  #tickRequests(): void {
     this.#requests.tick(this.#now);
     const { writes, logins } = this.#requests;
     const { passwords } = writes;
     if (this.#now >= passwords.deadline) passwords.tick(this.store.auth, this.#now);
     if (this.#now >= logins.deadline) logins.tick(this.#requestContext(), this.#now);
+  }
+
+  #tick(): void {
+    if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
+    this.#tickRequests();
     if (this.#now >= this.#leadership.deadline) this.#tickAsLeader();
     const { greeted } = this.#members;
     const identity = this.#firstLeadership?.begin(this.raft, this.store.appliedIndex, greeted);
@@ -565,7 +570,7 @@ export class Replica {
 
   /** After a storage failure, long ranges are still sent in parts, and end if they stall. */
   #continueStaleRanges(): void {
-    this.#requests.tick(this.#now);
+    this.#tickRequests();
     if (this.#requests.reads.isActive) this.#answerReads();
   }
 

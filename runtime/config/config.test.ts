@@ -117,6 +117,7 @@ test('R7 an election timeout is a range or a fixed time', () => {
   };
   expect(timeouts('10s')).toEqual([10_000, 10_000]);
   expect(timeouts('300-600ms')).toEqual([300, 600]);
+  expect(timeouts('1.001s-2.01s')).toEqual([1001, 2010]);
   expect(timeouts('500ms-2s')).toEqual([500, 2000]);
   for (const wrong of ['10', '2s-1s', '1-2', '0ms', 'fast', '1s-2s-3s', '10ms-20ms']) {
     expect(problemsOf(() => timeouts(wrong)).map(({ name }) => name)).toEqual(['ELECTION_TIMEOUT']);

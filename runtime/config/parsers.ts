@@ -209,7 +209,8 @@ function parseMs(text: string, defaultUnit: string | null): number | null {
   const match = /^\s*(\d{1,9}(?:\.\d+)?)\s*(ms|s|m|h)?\s*$/.exec(text);
   const unit = UNIT_MS[match?.[2] ?? defaultUnit ?? ''];
   if (match?.[1] === undefined || unit === undefined) return null;
-  const ms = Number(match[1]) * unit;
+  // In floating point, 2.01 * 1000 is not a whole number.
+  const ms = Number((Number(match[1]) * unit).toPrecision(15));
   return Number.isInteger(ms) ? ms : null;
 }
 

@@ -63,7 +63,7 @@ function parseGlobalOptions(words: readonly string[], cli: CliEnvironment): Sett
   }
 }
 
-/** Runs all lines. The exit code is that of the last line that did not end with 0. */
+/** Runs all lines. The exit code is that of the last line that failed, but nothing hides an unknown outcome. */
 async function runScript(
   settings: Settings,
   commands: readonly Command[],
@@ -76,7 +76,7 @@ async function runScript(
   for (const line of text.split('\n')) {
     if (signal.aborted) return finish(ExitCode.interrupted, connections);
     const lineExit = await runLine(line, { cli, settings, commands, connections, signal });
-    if (lineExit !== ExitCode.ok) exit = lineExit;
+    if (lineExit !== ExitCode.ok && exit !== ExitCode.unknown) exit = lineExit;
   }
   return finish(exit, connections);
 }

@@ -195,5 +195,6 @@ test('putJson refuses what would become an empty object', async () => {
 
 test('a key must be whole Unicode text', async () => {
   expect(await refusalOf(relevo, 'put', ['a\ud800', 'b'])).toContain('half of a surrogate pair');
+  expect(await refusalOf(relevo, 'delete', ['\ud800'])).toContain('half of a surrogate pair');
   await relevo.put('a\u{1f600}', 'b');
 });

@@ -125,7 +125,7 @@ function withSelector<Type extends Api.KeySelector>(
 
 const SELECTOR = withSelector<Api.KeySelector>({});
 const KEY_OR_SELECTOR: Check<Api.Data | Api.KeySelector> = (value) =>
-  isData(value) ? null : SELECTOR(value);
+  isData(value) ? DATA(value) : SELECTOR(value);
 
 const COMPARE_RESULT = oneOf('equal', 'not-equal', 'greater', 'less');
 const NUMBER_COMPARE = withSelector<Extract<Api.Compare, { number: number }>>({

@@ -210,6 +210,16 @@ describe('exit codes and messages', () => {
     expect(err).toContain('Nothing was changed');
   });
 
+  test('a later error in a script does not hide an unknown outcome', async () => {
+    world.node.mute = true;
+    world.input = 'set k v\nnonsense\n';
+    expect((await world.run('--timeout', '50ms')).exit).toBe(4);
+  });
+
+  test('a watch for no changes ends at once', async () => {
+    expect((await world.run('watch', '--count', '0')).exit).toBe(0);
+  });
+
   test('an unknown outcome is 4, and the printed command repeats that very write once', async () => {
     world.node.mute = true;
     const { exit, err } = await world.run('--timeout', '50ms', 'set', 'k', 'a b');

@@ -26,6 +26,7 @@ export const watch: Command<[string?], { from?: number; count?: number }> = {
   },
   async run(invocation, [argument = ''], { from = 0, count = Infinity }) {
     const prefix = invocation.key(argument);
+    if (count === 0) return ExitCode.ok;
     let remaining = count;
     const client = await invocation.client();
     let hasStarted = false;

@@ -17,10 +17,10 @@ test('no command writes a file or a stream by itself', () => {
       (path) => /(?<!\.test)\.ts$/.test(path) && WRITE.test(readFileSync(join(ROOT, path), 'utf8')),
     );
   expect(writers.sort()).toEqual([
-    // It carries out the operations of the storage, which has its own rules.
-    'services/client/cli/files/disk-operations.ts',
     // It measures the disk with a file that it removes.
     'services/client/cli/doctor/disk.ts',
+    // It carries out the operations of the storage, which has its own rules.
+    'services/client/cli/files/disk-operations.ts',
     'services/client/cli/output/standard-stream.ts',
   ]);
 });

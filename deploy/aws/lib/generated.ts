@@ -1,6 +1,6 @@
 /**
  * Generates the files in template/: plain CloudFormation templates for users without the CDK, and a diagram of each profile.
- * `npm run template` writes them, and a test checks that the committed files are up to date.
+ * `bin/template.ts` writes them, and a test checks that the committed files are up to date.
  */
 import { drawDeployment } from './picture.js';
 import { createPlan } from './plan.js';

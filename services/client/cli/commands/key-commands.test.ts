@@ -212,7 +212,7 @@ describe('exit codes and messages', () => {
 
   test('a later error in a script does not hide an unknown outcome', async () => {
     world.node.mute = true;
-    world.input = 'set k v\nnonsense\n';
+    world.input = Buffer.from('set k v\nnonsense\n');
     expect((await world.run('--timeout', '50ms')).exit).toBe(4);
   });
 

@@ -1,9 +1,9 @@
 /** One seed: the production protocol for writes in front of etcd, between random clients and a model of etcd. */
 import type { LeaseId } from '../../core/kv/index.js';
-import { OnceSession } from '../../services/proxy/backends/etcd/core/exactly-once/session.js';
+import { ExactlyOnceSession } from '../../services/proxy/backends/etcd/core/exactly-once/session.js';
 import type {
   Member,
-  OncePorts,
+  WritePorts,
 } from '../../services/proxy/backends/etcd/core/exactly-once/types.js';
 import { Random } from '../cluster/random.js';
 import type { EtcdWire } from './codecs.js';
@@ -83,7 +83,7 @@ class World {
   readonly #oracle: Oracle;
   readonly #network: Network;
   readonly #members: readonly Member[];
-  readonly #session: OnceSession;
+  readonly #session: ExactlyOnceSession;
   /** What happens next, in any order. */
   readonly #tasks: (() => void)[] = [];
   readonly #writes: Pending[] = [];
@@ -101,14 +101,14 @@ class World {
     const soon = (task: () => void): void => void this.#tasks.push(task);
     this.#network = new Network({ random, wire, etcd, oracle, soon, note });
     this.#members = [1, 2, 3].map(() => this.#network.member());
-    const ports: OncePorts = {
+    const ports: WritePorts = {
       codec: wire.codecFor(PROXY_LEASE),
       sign: secretTags(random.fork()),
       random: (bound) => random.below(bound),
     };
     for (const lease of [PROXY_LEASE, LIVE_LEASE]) etcd.apply({ kind: 'grant', lease, ttl: 600 });
     etcd.apply(wire.decodeRequest('Txn', ports.codec.create(1)));
-    this.#session = new OnceSession(etcd.revision, ports);
+    this.#session = new ExactlyOnceSession(etcd.revision, ports);
   }
 
   run(): string | null {

@@ -18,7 +18,7 @@ import {
 import { Position } from '../../proto/generated/messages.js';
 import { loadProxyConfig } from '../../runtime/config/index.js';
 import { hasOrderedProgress } from '../../services/proxy/backends/etcd/core/releases.js';
-import { startProxy, type Decorate } from '../../services/proxy/process/start.js';
+import { startProxy, type PortsDecorator } from '../../services/proxy/process/start.js';
 import { answers, EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
 import { EtcdConnection } from '../../tools/bench/etcd/etcd-connection.js';
 import { choosePort } from '../../tools/cluster/ports.js';
@@ -58,7 +58,7 @@ async function clientOf(address = '') {
 async function proxyBefore(
   members: readonly string[],
   settings: Record<string, string> = {},
-  decorate?: Decorate,
+  decorate?: PortsDecorator,
 ) {
   const port = await choosePort(0, 'random', new Set());
   const httpPort = await choosePort(0, 'random', new Set([port]));
@@ -110,7 +110,7 @@ async function watch(address: string, keys: Partial<WatchCreateRequest>): Promis
 /** Notes which member serves the only watch, and from which revision another member would continue it. */
 function watchPlace() {
   const place = { member: -1, next: 0 };
-  const decorate: Decorate = (ports) => ({
+  const decorate: PortsDecorator = (ports) => ({
     ...ports,
     toNode: (node, requests) => {
       if (requests.some(({ kind }) => kind === RequestKind.watch)) place.member = node - 1;

@@ -15,7 +15,7 @@ import { statusOfError } from './errors.js';
 import type { ApiCall, Responses } from './handler.js';
 
 /** The names of the gRPC statuses as Go spells them, by their number. */
-const CODES = [
+const STATUS_NAMES = [
   'OK',
   'Canceled',
   'Unknown',
@@ -37,11 +37,11 @@ const CODES = [
 const OK = 0;
 const TYPES = { unary: 'unary', serverStream: 'server_stream', duplex: 'bidi_stream' } as const;
 const LABELS = ['grpc_type', 'grpc_service', 'grpc_method'];
-/** Prometheus' default buckets, which etcd has here. */
-const BOUNDS_MS = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000];
-/** A client cancels at its deadline, which comes a little before the one that the server has computed. */
+/** Prometheus' default histogram buckets, which etcd also uses for call durations. */
+const BUCKET_BOUNDS_MS = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000];
+/** A cancellation this close to the deadline counts as a timeout, because the client's timer fires before ours. */
 const DEADLINE_SLACK_MS = 100;
-/** Only these versions of clients get a series, so a client can't cause more than 20 for each type. */
+/** Other client versions are labelled `unknown`, so that a client can't create unlimited time series. */
 const API_VERSIONS: ReadonlySet<unknown> = new Set(
   Array.from({ length: 20 }, (_, minor) => `3.${minor}`),
 );
@@ -50,11 +50,10 @@ class MethodCounters {
   readonly labels: Readonly<Record<string, string>>;
   readonly isTimed: boolean;
   started = 0;
-  /** The calls that have begun, by the version of their client. */
-  readonly byVersion = new Map<string, number>();
+  readonly startedByVersion = new Map<string, number>();
   /** The calls that have ended, by gRPC status. */
-  readonly handled = CODES.map(() => 0);
-  readonly durations = newDurations(BOUNDS_MS);
+  readonly handled = STATUS_NAMES.map(() => 0);
+  readonly durations = newDurations(BUCKET_BOUNDS_MS);
   messagesReceived = 0;
   messagesSent = 0;
   bytesReceived = 0;
@@ -63,7 +62,7 @@ class MethodCounters {
   constructor({ kind, method: { path, name } }: Endpoint) {
     const [, service = '', method = ''] = path.split('/');
     this.labels = { grpc_type: TYPES[kind], grpc_service: service, grpc_method: method };
-    // The time that a call waits for other clients would only set off the alert for slow requests.
+    // Lock and Campaign wait for other clients. Timing them would trigger the alert for slow requests.
     this.isTimed = kind === 'unary' && !BLOCKING_METHODS.has(name);
   }
 
@@ -80,11 +79,11 @@ class MethodCounters {
   }
 
   /** Counts a call now, and again at its end. Returns the same promise, so that the response is not delayed. */
-  count(call: ApiCall, handled: Promise<unknown>): Promise<unknown> {
+  trackCall(call: ApiCall, handled: Promise<unknown>): Promise<unknown> {
     const startedAt = performance.now();
     this.started += 1;
     const version = API_VERSIONS.has(call.apiVersion) ? String(call.apiVersion) : 'unknown';
-    this.byVersion.set(version, (this.byVersion.get(version) ?? 0) + 1);
+    this.startedByVersion.set(version, (this.startedByVersion.get(version) ?? 0) + 1);
     handled.then(
       (response) => {
         if (response instanceof Uint8Array || response instanceof LongMessage)
@@ -102,7 +101,7 @@ class MethodCounters {
       status =
         Date.now() + DEADLINE_SLACK_MS >= deadline ? Status.deadlineExceeded : Status.cancelled;
     }
-    const index = status < CODES.length ? status : Status.unknown;
+    const index = status < STATUS_NAMES.length ? status : Status.unknown;
     this.handled[index] = (this.handled[index] ?? 0) + 1;
     addDuration(this.durations, performance.now() - startedAt);
   }
@@ -124,9 +123,9 @@ export function measureEndpoints(endpoints: readonly Endpoint[], metrics: Metric
 
 function callsByVersion(all: readonly MethodCounters[], type: string) {
   const totals = new Map<string, number>();
-  for (const { labels, byVersion } of all) {
+  for (const { labels, startedByVersion } of all) {
     if ((labels['grpc_type'] === 'unary') !== (type === 'unary')) continue;
-    for (const [version, calls] of byVersion)
+    for (const [version, calls] of startedByVersion)
       totals.set(version, (totals.get(version) ?? 0) + calls);
   }
   return [...totals].map(([version, value]) => ({
@@ -146,11 +145,11 @@ function wrapEndpoint(endpoint: Endpoint, counters: MethodCounters): Endpoint {
   return intercept(endpoint, (next) => (input, call, responses) => {
     const counted =
       Symbol.asyncIterator in input ? countRequests(input) : counters.countRequest(input);
-    return counters.count(call, next(counted, call, responses && countResponses(responses)));
+    return counters.trackCall(call, next(counted, call, responses && countResponses(responses)));
   });
 }
 
-/** Each series is there from the start. Otherwise a rate would miss its first calls. */
+/** Exports every series from the start, even at zero. Otherwise Prometheus' `rate()` would miss the first calls. */
 function addCallMetrics(metrics: Metrics, all: readonly MethodCounters[]): void {
   type Count = 'started' | 'messagesReceived' | 'messagesSent';
   const addByMethod = (name: string, help: string, field: Count): void => {
@@ -175,7 +174,7 @@ function addCallMetrics(metrics: Metrics, all: readonly MethodCounters[]): void 
     'Calls that have ended, by status.',
     () =>
       all.flatMap(({ labels, handled }) =>
-        CODES.map((code, index) => ({
+        STATUS_NAMES.map((code, index) => ({
           labels: { ...labels, grpc_code: code },
           value: handled[index] ?? 0,
         })),
@@ -185,7 +184,7 @@ function addCallMetrics(metrics: Metrics, all: readonly MethodCounters[]): void 
   metrics.bucketed(
     'grpc_server_handling_seconds',
     'Time from the request of a unary call to its response.',
-    BOUNDS_MS.map((ms) => ms / 1_000),
+    BUCKET_BOUNDS_MS.map((ms) => ms / 1_000),
     LABELS,
     () =>
       all

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { METHODS, type MethodName } from '../../../core/api/methods.js';
 import { NO_BYTES } from '../../../core/session/frames.js';
 import type { CutOffReason } from '../core/types.js';
-import { CutOffCalls, NotBegun } from './cut-off-calls.js';
+import { CutOffCalls, RefusedCall } from './cut-off-calls.js';
 import { toApiFailure } from './errors.js';
 import { OpenCall } from './open-call.js';
 
@@ -53,7 +53,7 @@ class Calls {
       (error: unknown) => {
         const { status, code, message } = toApiFailure(error);
         this.ends[name] = `${status} ${code} ${message}`;
-        if (error instanceof NotBegun) this.notBegun.push(name);
+        if (error instanceof RefusedCall) this.notBegun.push(name);
       },
     );
     if (name === 'cancelled') call.end();

@@ -3,8 +3,8 @@
  * proxy. It wraps each endpoint. All other calls wait in the election queue.
  *
  * - Calls with the metadata `hasleader: true` get etcd's error. etcd's Go client sends it with each keep-alive stream,
- *   and Kubernetes with each watch. etcd refuses such calls during every election, but here they wait for its end.
- *   Source: etcd's v3rpc/interceptor.go.
+ *   and Kubernetes with each watch. etcd refuses such calls during every election, but here they wait for the new
+ *   leader. Source: etcd's v3rpc/interceptor.go.
  * - Other keep-alive streams end too, because the lease would expire while they wait.
  * - Other watches end only if the proxy reaches no node. That is what clients see when a member of etcd is down.
  * - The Go client logs in before it opens a stream, so its login must not wait. It retries the login by itself.
@@ -21,10 +21,10 @@ import type { ApiCall } from './handler.js';
 const REFUSAL_DELAY_MS = 250;
 
 /** After exactly this text, etcd's Go client retries any call at its next endpoint (`isSafeRetryMutableRPC`). */
-const CUT_OFF = 'there is no connection available';
+const NO_CONNECTION_MESSAGE = 'there is no connection available';
 
 /** The error of a call that was refused before its handler ran. gRPC may retry such a call by itself. */
-export class NotBegun extends RelevoError {
+export class RefusedCall extends RelevoError {
   constructor({ code, outcome, message }: RelevoError) {
     super(code, outcome, message);
   }
@@ -32,7 +32,7 @@ export class NotBegun extends RelevoError {
 
 export class CutOffCalls {
   #hasLeader = false;
-  #reason: CutOffReason | null = null;
+  #cutOffReason: CutOffReason | null = null;
   /** The open calls listen here for changes of the two fields above. */
   readonly #listeners = new Set<() => void>();
   readonly #endWatches: () => void;
@@ -43,12 +43,12 @@ export class CutOffCalls {
   }
 
   get isCutOff(): boolean {
-    return this.#reason !== null;
+    return this.#cutOffReason !== null;
   }
 
   /** Updates the state from a report of the router. */
   follow(report: RouterReport): void {
-    if (report.type === 'cut-off') this.#reason = report.reason;
+    if (report.type === 'cut-off') this.#cutOffReason = report.reason;
     else if (report.type === 'no-leader') this.#hasLeader = false;
     else if (report.type === 'leader' || report.type === 'through-follower') this.#hasLeader = true;
     else return;
@@ -62,45 +62,46 @@ export class CutOffCalls {
     const { name } = endpoint.method;
     // The error tells the client that nothing has happened, so a unary request is never ended after it was sent.
     // Only a login may be, because it is safe to retry.
-    const mayEndLater = endpoint.kind !== 'unary' || name === 'Authenticate';
+    const isInterruptible = endpoint.kind !== 'unary' || name === 'Authenticate';
     return intercept(endpoint, (next) => (input, call, responses) => {
-      if (mayEndLater) return this.#run(name, call, () => next(input, call, responses));
+      if (isInterruptible)
+        return this.#runUntilCutOff(name, call, () => next(input, call, responses));
       if (call.requiresLeader !== true || this.#hasLeader) return next(input, call);
       return this.#waitForLeader(call).then(() => next(input, call));
     });
   }
 
-  async #run<Output>(
+  async #runUntilCutOff<Output>(
     name: MethodName,
     call: ApiCall,
-    begin: () => Promise<Output>,
+    callHandler: () => Promise<Output>,
   ): Promise<Output> {
     if (call.requiresLeader !== true && this.#findError(name, call) !== null) {
       await sleep(REFUSAL_DELAY_MS);
       if (call.signal.aborted) throw apiError('cancelled');
     }
     const refusal = this.#findError(name, call);
-    if (refusal !== null) throw new NotBegun(refusal);
-    // Such a watch is ended by `endWatches`, which first reports its progress.
-    if (name === 'Watch' && call.requiresLeader !== true) return begin();
+    if (refusal !== null) throw new RefusedCall(refusal);
+    // A watch without `hasleader` is ended by `endWatches`, which first reports its progress.
+    if (name === 'Watch' && call.requiresLeader !== true) return callHandler();
     return new Promise((resolve, reject) => {
       this.#listen(call, () => {
         const error = this.#findError(name, call);
         if (error !== null) reject(error);
       });
-      begin().then(resolve, reject);
+      callHandler().then(resolve, reject);
     });
   }
 
   /** Returns the error that ends this call now, or null if it may continue. Only the Go client sends `apiVersion`. */
   #findError(name: MethodName, { requiresLeader, apiVersion }: ApiCall): RelevoError | null {
-    if (this.#reason === null) return null;
+    if (this.#cutOffReason === null) return null;
     if (requiresLeader === true) return apiError('leader-required');
-    const ends =
+    const mustEnd =
       name === 'LeaseKeepAlive' ||
       (name === 'Authenticate' && apiVersion !== undefined) ||
-      ((name === 'Watch' || name === 'Observe') && this.#reason === 'no-node');
-    return ends ? apiError('cut-off', CUT_OFF) : null;
+      ((name === 'Watch' || name === 'Observe') && this.#cutOffReason === 'no-node');
+    return mustEnd ? apiError('cut-off', NO_CONNECTION_MESSAGE) : null;
   }
 
   #waitForLeader(call: ApiCall): Promise<void> {

@@ -34,7 +34,10 @@ export type Endpoint = { readonly method: Method } & (
   | { readonly kind: 'duplex'; readonly handle: DuplexHandler }
 );
 
-/** These calls wait for other clients, so only their single steps count toward the concurrency limit (machines.ts). */
+/**
+ * These calls wait for other clients, so only the requests that they send count toward the concurrency limit
+ * (machines.ts).
+ */
 export const BLOCKING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
 
 /** Runs around each call of an endpoint. `next` calls the endpoint's handler. A unary call has no `responses`. */
@@ -50,7 +53,7 @@ export function intercept(endpoint: Endpoint, interceptor: Interceptor): Endpoin
   return { ...endpoint, handle: interceptor(endpoint.handle as AnyHandler) } as Endpoint;
 }
 
-/** Creates all endpoints. `handlers` are the back end's own. `unread` counts what clients have not read. */
+/** Creates all endpoints. `handlers` are the back end's own. `unread` counts the memory of unread responses. */
 export function createEndpoints(
   cluster: Cluster,
   handlers: Partial<Handlers<MethodName>>,
@@ -58,12 +61,12 @@ export function createEndpoints(
   watchStreams: WatchStreams,
   config: WatchConfig,
 ): readonly Endpoint[] {
-  const ownHandlers = {
+  const allHandlers = {
     ...createMachineHandlers(cluster, unread.events, watchStreams, config),
     ...handlers,
   };
   return ALL_METHODS.map((method): Endpoint => {
-    const handler = ownHandlers[method.name] as AnyHandler | undefined;
+    const handler = allHandlers[method.name] as AnyHandler | undefined;
     const handle = handler ? refuseRequestIds(method, handler) : forwardTo(cluster, method);
     if (method.requestStream) return { method, kind: 'duplex', handle: handle as DuplexHandler };
     if (method.responseStream) {

@@ -10,7 +10,7 @@ import { OUTCOME_TRAILER, statusOf, type Failure } from '../../../runtime/rpc/er
 import { INTERNAL_ERROR, requestErrors } from '../../../runtime/rpc/request-errors.js';
 import { RelevoError } from '../../client/index.js';
 
-/** An error as a client gets it. `code` and `outcome` go into the metadata. */
+/** An error as a client gets it. `outcome` says whether the request may have taken effect (`unknown`) or not. */
 export interface ApiFailure extends Failure {
   /** A gRPC status. */
   readonly status: number;
@@ -65,20 +65,20 @@ export function toApiFailure(error: unknown): ApiFailure {
     return { status: Status.unknown, code, outcome, message };
   }
   // etcd reports every unknown outcome as a timeout.
-  const text = `etcdserver: request timed out${CAUSES.get(code) ?? ''}`;
+  const text = `etcdserver: request timed out${TIMEOUT_SUFFIXES.get(code) ?? ''}`;
   return { status: Status.unavailable, code, outcome, message: text };
 }
 
 /** Returns the gRPC status of an error for the metrics. It logs nothing. */
 export function statusOfError(error: unknown): number {
-  const isKnown = [RelevoError, MalformedMessage, AdminFailed, AdjustedError].some(
-    (kind) => error instanceof kind,
+  const isExpected = [RelevoError, MalformedMessage, AdminFailed, AdjustedError].some(
+    (errorClass) => error instanceof errorClass,
   );
-  return isKnown ? toApiFailure(error).status : Status.internal;
+  return isExpected ? toApiFailure(error).status : Status.internal;
 }
 
-/** How etcd explains that a write may have been carried out. */
-const CAUSES = new Map([
+/** The cause that etcd appends to its timeout message, by our error code. */
+const TIMEOUT_SUFFIXES = new Map([
   ['leader-changed', ', possibly due to previous leader failure'],
   ['connection-lost', ', possibly due to connection lost'],
 ]);
@@ -94,8 +94,8 @@ function toRelevoError(error: unknown): RelevoError {
     const [outcome] = error.metadata.get(OUTCOME_TRAILER);
     if (outcome === 'not-done' || outcome === 'unknown')
       return statusError(status, error.message, outcome);
-    const isUnknown = status === Status.unknown || status === Status.deadlineExceeded;
-    return statusError(status, error.message, isUnknown ? 'unknown' : 'refused');
+    const isOutcomeUnknown = status === Status.unknown || status === Status.deadlineExceeded;
+    return statusError(status, error.message, isOutcomeUnknown ? 'unknown' : 'refused');
   }
   requestErrors.add('grpc', "etcd's API", error);
   return new RelevoError('internal', 'unknown', INTERNAL_ERROR);

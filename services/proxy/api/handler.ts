@@ -13,7 +13,7 @@ import type { Headers } from './core/machine.js';
 /** The context of one call. A handler may copy it with another deadline or signal, for a request of its own. */
 export interface ApiCall {
   readonly caller: KnownCaller;
-  /** The deadline in the time of `Date.now()`, or Infinity if there is none. */
+  /** The deadline as a Unix time in milliseconds, or Infinity if there is none. */
   readonly deadline: number;
   /** The signal aborts at the end of every call, also after a complete response. It takes any number of listeners. */
   readonly signal: CancelSignal;
@@ -25,9 +25,8 @@ export interface ApiCall {
   readonly apiVersion?: unknown;
 }
 
-/** The responses of a stream. */
 export interface Responses {
-  /** Returns false if the client should read before more is written. After the end of the call it does nothing. */
+  /** Returns false if the output buffer is full: wait for `drained`. After the end of the call it does nothing. */
   write(response: Uint8Array): boolean;
   /** Resolves when there is room again, or when the call has ended. */
   drained(): Promise<void>;
@@ -45,7 +44,7 @@ export type ServerStreamHandler = (
 
 /**
  * The client is slowed down while the handler takes no request. `requests` ends when the client has sent its last one,
- * or when the call ends. The adapter lets other clients run between the requests of a large packet.
+ * or when the call ends. The transport lets other clients run between the requests of a large packet.
  */
 export type DuplexHandler = (
   requests: AsyncIterable<Uint8Array>,
@@ -69,9 +68,8 @@ export interface Cluster extends Headers {
   /** Whether the back end knows the methods of extensions.proto. */
   readonly hasExtensions: boolean;
   /**
-   * Sends one request of a method that has a route. Resolves with the whole response, as the client may get it: with a
-   * complete header. Throws, or rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the
-   * signal.
+   * Sends one request through the router, and resolves with the whole response, including its header. Throws, or
+   * rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the signal.
    */
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array>;
   /** Works like `send`, but may leave a large response in parts, which saves a copy on its way to the client. */

@@ -24,15 +24,12 @@ import { ConcurrencyLimit } from './limits/concurrency-limit.js';
 type MachineFactory = (ports: CallPorts, call: ApiCall) => CallMachine;
 
 /** Limits the machines' requests. If they shared the limit of calls (dispatch.ts), a call could block itself. */
-const STEP_LIMIT = new ConcurrencyLimit();
-/**
- * Each candidate of a lock makes a node scan the keys of all others. If thousands did that at the same time, all would
- * time out.
- */
-const RANGES_PER_ADDRESS = 32;
-const RANGE_LIMIT = new ConcurrencyLimit(RANGES_PER_ADDRESS, 'address');
+const REQUEST_LIMIT = new ConcurrencyLimit();
+/** Each client that waits for a lock scans the keys of all others. Thousands of such scans at once would time out. */
+const CONCURRENT_RANGES_PER_ADDRESS = 32;
+const RANGE_LIMIT = new ConcurrencyLimit(CONCURRENT_RANGES_PER_ADDRESS, 'address');
 
-/** Tracks the open watch streams, so that the proxy can end them when it stops or is cut off. */
+/** Tracks the open watch streams, so that the proxy can end them when it stops or reaches no node. */
 export class WatchStreams {
   /** Each stream has a promise that settles at its end. */
   readonly #open = new Map<RunningCall, Promise<void>>();
@@ -86,21 +83,21 @@ export function createMachineHandlers(
   };
 }
 
-/** etcd's locks and elections pass on the text of a refusal, but not its status. */
+/** Rethrows a refusal with the gRPC status Unknown, as etcd's Lock and Election services do. */
 function withUnknownStatus(error: unknown): never {
   if (!(error instanceof RelevoError) || error.outcome !== 'refused') throw error;
   throw new AdjustedError(error, { status: Status.unknown });
 }
 
 /** Makes a unary handler from a state machine that writes one response. */
-export function unaryMachineHandler(cluster: Cluster, make: MachineFactory): UnaryHandler {
+export function unaryMachineHandler(cluster: Cluster, factory: MachineFactory): UnaryHandler {
   return async (request, call) => {
     let response: Uint8Array = NO_BYTES;
     const write = (written: Uint8Array): boolean => {
       response = written;
       return true;
     };
-    await new RunningCall(cluster, call, { write, drained: () => Promise.resolve() }, make).run(
+    await new RunningCall(cluster, call, { write, drained: () => Promise.resolve() }, factory).run(
       request,
     );
     return response;
@@ -126,17 +123,17 @@ class RunningCall implements CallPorts {
   readonly #ended: Promise<void>;
   #settle: (error: Error | null) => void = () => undefined;
   #hasEnded = false;
-  #isFull = false;
+  #isOutputFull = false;
   #timer: NodeJS.Timeout | undefined;
   #tickAt = Infinity;
   /** Resolves the promise for which the client's next request waits. */
   #onReady: (() => void) | null = null;
 
-  constructor(cluster: Cluster, call: ApiCall, responses: Responses, make: MachineFactory) {
+  constructor(cluster: Cluster, call: ApiCall, responses: Responses, factory: MachineFactory) {
     this.#cluster = cluster;
     this.#call = call;
     this.#responses = responses;
-    this.#machine = make(this, call);
+    this.#machine = factory(this, call);
     this.#ended = new Promise((resolve, reject) => {
       this.#settle = (error) => (error === null ? resolve() : reject(error));
     });
@@ -151,7 +148,7 @@ class RunningCall implements CallPorts {
       if (!this.#hasEnded) this.#handle({ type: 'cancelled' });
     });
     if (requests instanceof Uint8Array) this.#handle({ type: 'request', message: requests });
-    else this.#read(requests).catch((error: unknown) => this.#fail(error));
+    else this.#readRequests(requests).catch((error: unknown) => this.#fail(error));
     return this.#ended;
   }
 
@@ -161,10 +158,10 @@ class RunningCall implements CallPorts {
 
   readonly write: CallPorts['write'] = (parts) => {
     const hasRoom = this.#responses.write(Buffer.concat(parts));
-    if (!hasRoom && !this.#isFull) {
-      this.#isFull = true;
+    if (!hasRoom && !this.#isOutputFull) {
+      this.#isOutputFull = true;
       void this.#responses.drained().then(() => {
-        this.#isFull = false;
+        this.#isOutputFull = false;
         this.#handle({ type: 'drained' });
       });
     }
@@ -184,11 +181,11 @@ class RunningCall implements CallPorts {
       ? { caller, deadline: Infinity, signal: new CallSignal(), requestId: null }
       : { caller, deadline, signal, requestId: null };
     const send = (): Promise<Uint8Array> => this.#cluster.send(method, request, call);
-    const limit = method.name === 'Range' ? RANGE_LIMIT : STEP_LIMIT;
+    const limit = method.name === 'Range' ? RANGE_LIMIT : REQUEST_LIMIT;
     this.#deliverResult(id, () => limit.run(method, this.#call, send));
   };
 
-  watch(id: number, request: Uint8Array, from?: Uint8Array): void {
+  watch(id: number, request: Uint8Array, startPosition?: Uint8Array): void {
     const stop = new CallSignal();
     const watch: RunningWatch = { stop, open: null, isUnacknowledged: false, onAcknowledged: null };
     this.#watches.set(id, watch);
@@ -198,7 +195,7 @@ class RunningCall implements CallPorts {
       return waitForAcknowledgement(watch);
     };
     this.#deliverResult(id, () => {
-      watch.open = this.#cluster.watch(request, this.#call.caller, stop, onMessage, from);
+      watch.open = this.#cluster.watch(request, this.#call.caller, stop, onMessage, startPosition);
       return watch.open.ended;
     });
   }
@@ -216,12 +213,13 @@ class RunningCall implements CallPorts {
   }
 
   cancel(id: number): void {
+    // Unblock the back end, which may be waiting to deliver the next message.
     this.acknowledge(id);
     this.#watches.get(id)?.stop.end();
     this.#watches.delete(id);
   }
 
-  async #read(requests: AsyncIterable<Uint8Array>): Promise<void> {
+  async #readRequests(requests: AsyncIterable<Uint8Array>): Promise<void> {
     for await (const message of requests) {
       if (this.#hasEnded || this.#call.signal.aborted) return;
       this.#handle({ type: 'request', message });
@@ -231,7 +229,7 @@ class RunningCall implements CallPorts {
   }
 
   get #isReady(): boolean {
-    return this.#hasEnded || this.#machine.takesRequests;
+    return this.#hasEnded || this.#machine.acceptsRequests;
   }
 
   /** Gives the machine the result of a request, also if `start` throws. */
@@ -244,6 +242,7 @@ class RunningCall implements CallPorts {
         this.#handle({ type: 'result', id, result: { outcome: 'ok', payload } });
       }, fail);
     } catch (error) {
+      // Deferred, because a port must not call back into the machine synchronously.
       queueMicrotask(() => fail(error));
     }
   }

@@ -13,7 +13,7 @@ export const REQUEST_ID = 'relevo-request-id';
 export const HAS_LEADER = 'hasleader';
 /** etcd's Go client sends its version under this name, such as `3.7`. */
 export const API_VERSION = 'client-api-version';
-/** How many earlier responses of a session are kept for repeated writes (extensions.proto). */
+/** The cluster keeps this many earlier responses of a session, to answer retried writes (extensions.proto). */
 const RESPONSES_KEPT = 100;
 
 /** A light abort signal. An AbortController would take more time and memory than all the rest of a call. */
@@ -68,7 +68,7 @@ export class OpenCall extends CallSignal implements ApiCall {
   }
 }
 
-/** Returns the milliseconds until the deadline of the call, or 0 if it has none. */
+/** Returns the milliseconds until the deadline of the call, at least 1. The value 0 means "no deadline". */
 export function timeLeftMs({ deadline }: Pick<ApiCall, 'deadline'>): number {
   return Number.isFinite(deadline) ? Math.max(1, Math.ceil(deadline - Date.now())) : 0;
 }

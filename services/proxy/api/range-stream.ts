@@ -28,7 +28,7 @@ export function checkRangeStream(request: Uint8Array): void {
 /** The number of the field `kvs` in RangeResponse. */
 const PAIRS_FIELD = 2;
 /** As in etcd, a RangeStream with more pairs has more than one message. */
-const FIRST_PAIRS = 10;
+const FIRST_MESSAGE_PAIRS_MAX = 10;
 
 /** Returns a RangeResponse that has only the pairs of this one. */
 export function extractPairs(response: Uint8Array): Uint8Array {
@@ -40,8 +40,8 @@ export function extractPairs(response: Uint8Array): Uint8Array {
 export function splitPairs(response: Uint8Array): Uint8Array[] {
   const fields = splitFields(response);
   const pairs = fields.filter(({ number }) => number === PAIRS_FIELD);
-  if (pairs.length <= FIRST_PAIRS) return [response];
-  const first = pairs.slice(0, FIRST_PAIRS);
+  if (pairs.length <= FIRST_MESSAGE_PAIRS_MAX) return [response];
+  const first = pairs.slice(0, FIRST_MESSAGE_PAIRS_MAX);
   const rest = fields.filter((field) => !first.includes(field));
-  return [first, rest].map((some) => Buffer.concat(some.map(({ whole }) => whole)));
+  return [first, rest].map((group) => Buffer.concat(group.map(({ whole }) => whole)));
 }

@@ -9,7 +9,7 @@ import type { CancelSignal } from '../../client/index.js';
 import type { Responses } from './handler.js';
 
 /** After this many requests, other clients get a turn of the event loop. One packet can hold thousands of requests. */
-const REQUESTS_AT_ONCE = 32;
+const REQUESTS_PER_TURN = 32;
 
 /** Wraps a stream in object mode, which takes one encoded message with each write. */
 export function adaptResponses(stream: Writable, signal: CancelSignal): Responses {
@@ -28,7 +28,7 @@ export function adaptResponses(stream: Writable, signal: CancelSignal): Response
 
 /**
  * Yields the requests until the stream or the call ends. It pauses while the client does not read its responses,
- * because each request may cause another one.
+ * because each request may cause another response.
  */
 export async function* readRequests(
   stream: Readable,
@@ -43,7 +43,7 @@ export async function* readRequests(
       continue;
     }
     yield request;
-    if (++count % REQUESTS_AT_ONCE > 0) continue;
+    if (++count % REQUESTS_PER_TURN > 0) continue;
     await nextTurn();
     await responses.drained();
   }

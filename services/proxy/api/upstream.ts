@@ -1,8 +1,8 @@
 /**
  * Sends the requests of the API to the router, through the client library inside the proxy. Both back ends use it.
  *
- * etcd's clients have no session, so their writes use the proxy's own, unless they have a request id. A write that is
- * in flight when the leader dies is thus retried under the same sequence number, and applied once.
+ * etcd's clients have no session, so their writes use the proxy's session, unless a request id names another. A write
+ * that is in flight when the leader dies is thus retried under the same sequence number, and applied once.
  */
 import type { Method, Route } from '../../../core/api/methods.js';
 import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/session/frames.js';
@@ -45,16 +45,16 @@ export class Upstream {
     this.unread = unread;
   }
 
-  /** Sends a request whose response has one part. Resolves with what `read` makes of it. */
+  /** Sends a request whose response has one part. Resolves with the result of `mapResult`. */
   send<Result>(
     request: EncodedRequest,
     call: ApiCall,
-    read: (done: Done) => Result,
+    mapResult: (done: Done) => Result,
   ): Promise<Result> {
     const isWrite = request.kind === RequestKind.write;
-    // A thousand clients that log in at once may wait for minutes, because each password takes a tenth of a second.
+    // Logins get the longest timeout: each password check takes about 0.1 s, so a long queue takes minutes.
     const defaultMs = request.kind === RequestKind.login ? TIMEOUT_MS_MAX : 0;
-    return this.#calls.call(request, toCallSettings(call, isWrite, defaultMs), read);
+    return this.#calls.call(request, toCallSettings(call, isWrite, defaultMs), mapResult);
   }
 
   /** Sends a read of any size. `onPart` gets the parts before the last one, which is the result. */
@@ -85,7 +85,7 @@ export class Upstream {
     revision: number,
     ...[request, caller, signal, onMessage, position]: Parameters<Cluster['watch']>
   ): OpenWatch {
-    // With 0, the watch would need a leader.
+    // A `minRevision` of 0 means "not set", and the watch would then need a leader.
     const minRevision = Math.max(1, revision);
     return this.#streams.watch(request, signal, onMessage, { caller, minRevision, position });
   }

@@ -14,7 +14,7 @@ import type { Router, RouterConfig } from '../core/router.js';
 
 /** Carries the router's requests to the nodes. Their states and replies come back as `RouterEvent`s. */
 export interface Backend {
-  /** The first nodes to dial, and the defaults of the router that do not suit this back end. */
+  /** The first nodes to dial, and this back end's overrides of the router's defaults. */
   readonly routerConfig: Pick<RouterConfig, 'nodes'> & Partial<RouterConfig>;
   connect(): void;
   close(): void;
@@ -26,9 +26,9 @@ export interface Backend {
 
 /** What a back end knows about its cluster, for logs, metrics, `relevo cluster` and the dashboard. */
 export interface BackendStatus extends ServerReadings {
-  /** The id of the cluster. Until a node has connected, it is only a name. */
+  /** The id of the cluster. Until a node has connected, it is a placeholder. */
   readonly clusterId: string;
-  /** How long a session without writes lives. */
+  /** An idle session expires after this time. */
   readonly sessionTimeoutMs: number;
   /** The nodes, ascending by id, each with the `host:port` of its client port. */
   readonly list: readonly { readonly id: number; readonly address: string }[];

@@ -3,8 +3,7 @@
  * and not as an error. Requests also wait here while their nodes are at their limits.
  *
  * The router drains the queue after every event, for example when a new leader has reported its state. Clients take
- * turns. The requests of one client leave in the order of their arrival at the proxy, so those that came back from a
- * failed node go first.
+ * turns. The requests of one client leave in the order of their arrival at the proxy, so retries go first.
  *
  * The settings QUEUE_REQUESTS, QUEUE_BYTES and QUEUE_TIMEOUT limit the queue.
  */
@@ -42,7 +41,7 @@ export class ElectionQueue {
     return this.#bytes;
   }
 
-  /** Whether a new request of this size fits. A request that comes back from a node is added in any case. */
+  /** Whether a new request of this size fits. A retry skips this check. */
   hasRoom(bytes: number): boolean {
     const { queueRequestsMax, queueBytesMax } = this.#config;
     return this.#length < queueRequestsMax && this.#bytes + bytes <= queueBytesMax;
@@ -57,8 +56,8 @@ export class ElectionQueue {
     const byClient = this.#waiting[pending.type];
     const requests = byClient.get(pending.client) ?? new Heap();
     byClient.set(pending.client, requests);
-    // A stale read whose nodes keep failing may have to wait for a majority (requests/lost-attempts.ts).
-    // It goes last, so that it does not block the stale reads that need no majority.
+    // A stale (serializable) read that has lost several nodes may be crashing them, and may have to wait for a majority
+    // (requests/lost-attempts.ts). Infinity sorts it last, so that it does not block other stale reads.
     const goesLast = pending.type === 'stale' && (pending.losses?.length ?? 0) > 1;
     requests.add(goesLast ? Infinity : pending.order, pending);
     this.#length += 1;
@@ -72,8 +71,8 @@ export class ElectionQueue {
    * Offers the waiting requests to `trySend`, which returns false if no node takes that type of request now. Skips a
    * client while its first request fails `isReady`.
    *
-   * One call sends a limited amount, so that a long queue does not block the proxy. Returns true if it has stopped for
-   * that reason. The caller must then call again soon.
+   * One call sends a limited number of requests and bytes, so that a long queue does not block the proxy. Returns true
+   * if it has stopped for that reason. The caller must then call again soon.
    */
   drain(isReady: RequestFilter, trySend: (pending: PendingRequest) => boolean): boolean {
     const { queueRequestsAtOnce, queueBytesAtOnce } = this.#config;

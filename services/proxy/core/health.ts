@@ -24,7 +24,7 @@ import type { CutOffReason, Report, RouterConfig, RouterNodeView } from './types
  * The proxy is cut off after this time without a live node. Clients renew a lease of 10 s while it has more than 6 s
  * left, so they have time to move to another proxy.
  */
-const NO_NODE_MS = 1_500;
+const NO_NODE_TIMEOUT_MS = 1_500;
 /**
  * The proxy is also cut off after this many election timeouts without a leader, as in etcd (`maxNoLeaderCnt` in
  * v3rpc/interceptor.go), but never before `NO_LEADER_MS_MIN`.
@@ -54,7 +54,7 @@ export class TrackedNode implements RouterNodeView {
   isAlive = false;
   /** A suspected node gets no new request until it has reported its state again. */
   isSuspected = false;
-  /** Routing prefers nodes without these flags. A reply to a read clears the first, one to a write the second. */
+  /** Routing avoids stalled nodes. The next reply to a request of that kind clears the flag. */
   hasStalledReads = false;
   hasStalledWrites = false;
   /** How many reads and writes the node has answered, for the metrics. */
@@ -147,9 +147,9 @@ export class Health {
   #nodes: readonly TrackedNode[] = [];
   #checkAt = -Infinity;
   #cutOffReason: CutOffReason | null = null;
-  /** The time without a reachable node, and without a leader; null while there is one. Process pauses do not count. */
-  #withoutNode: Stopwatch | null = null;
-  #withoutLeader: Stopwatch | null = null;
+  /** Each is null while a node, or a leader, is reachable. Pauses of this process do not count. */
+  #noNodeTimer: Stopwatch | null = null;
+  #noLeaderTimer: Stopwatch | null = null;
 
   constructor(config: RouterConfig, report: Report) {
     this.#config = config;
@@ -197,15 +197,15 @@ export class Health {
   /** Updates `isCutOff` and reports a change. `writer` and `readers` are the nodes that get writes and reads. */
   checkCutOff(writer: TrackedNode | null, readers: readonly TrackedNode[], now: number): void {
     const reachable = this.#nodes.filter((node) => node.isReachable);
-    // A follower that serves reads knows a leader, and will soon forward writes. A learner never does.
+    // A follower that serves reads knows a leader, and will soon forward writes. A learner never forwards them.
     const seesLeader =
       writer !== null || readers.some(({ state }) => state?.role === NodeRole.follower);
-    this.#withoutNode = reachable.length > 0 ? null : startOrStep(this.#withoutNode, now);
-    this.#withoutLeader = seesLeader ? null : startOrStep(this.#withoutLeader, now);
+    this.#noNodeTimer = reachable.length > 0 ? null : startOrAdvance(this.#noNodeTimer, now);
+    this.#noLeaderTimer = seesLeader ? null : startOrAdvance(this.#noLeaderTimer, now);
     let reason = this.#cutOffReason;
-    if (this.#withoutNode === null) {
-      reason = this.#withoutLeader?.hasReached(noLeaderTimeoutMs(reachable)) ? 'no-leader' : null;
-    } else if (this.#withoutNode.hasReached(NO_NODE_MS)) {
+    if (this.#noNodeTimer === null) {
+      reason = this.#noLeaderTimer?.hasReached(noLeaderTimeoutMs(reachable)) ? 'no-leader' : null;
+    } else if (this.#noNodeTimer.hasReached(NO_NODE_TIMEOUT_MS)) {
       reason = 'no-node';
     }
     if (reason === this.#cutOffReason) return;
@@ -237,14 +237,14 @@ export class Health {
   }
 
   #cutOffDeadline(): number {
-    if (this.#withoutNode !== null) {
-      return this.#cutOffReason === 'no-node' ? Infinity : this.#withoutNode.nextStepAt;
+    if (this.#noNodeTimer !== null) {
+      return this.#cutOffReason === 'no-node' ? Infinity : this.#noNodeTimer.nextStepAt;
     }
-    return this.isCutOff ? Infinity : (this.#withoutLeader?.nextStepAt ?? Infinity);
+    return this.isCutOff ? Infinity : (this.#noLeaderTimer?.nextStepAt ?? Infinity);
   }
 }
 
-function startOrStep(stopwatch: Stopwatch | null, now: number): Stopwatch {
+function startOrAdvance(stopwatch: Stopwatch | null, now: number): Stopwatch {
   stopwatch?.step(now);
   return stopwatch ?? new Stopwatch(now);
 }

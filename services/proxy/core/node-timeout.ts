@@ -71,14 +71,14 @@ export class FixedTimeout implements NodeTimeout {
 export class AdaptiveTimeout implements NodeTimeout {
   readonly #detector = detection.newDetector(STATE_EVERY_MS);
   /** The latency of a read if no process pauses: one round trip to the node, and one from there to the leader. */
-  #readMs = 0;
+  #readLatencyMs = 0;
 
   get timeoutMs(): number {
     return STATE_EVERY_MS + this.#detector.marginMs;
   }
 
   get slackMs(): number {
-    return 2 * (this.#readMs + this.#detector.meanMs);
+    return 2 * (this.#readLatencyMs + this.#detector.meanMs);
   }
 
   get checkAt(): number {
@@ -86,6 +86,7 @@ export class AdaptiveTimeout implements NodeTimeout {
   }
 
   start(now: number): void {
+    // Discard the measurements of the previous connection.
     detection.stopWatching(this.#detector);
     detection.forget(this.#detector);
     detection.ignoreBurst(this.#detector, now);
@@ -99,6 +100,7 @@ export class AdaptiveTimeout implements NodeTimeout {
     detection.clearSuspicion(this.#detector, now, detection.DETECTOR_RULES);
     detection.recordMessage(
       this.#detector,
+      // Replies have no regular interval, so they only prove that the node is alive.
       isState ? STATE_EVERY_MS : null,
       now,
       detection.DETECTOR_RULES,
@@ -106,7 +108,7 @@ export class AdaptiveTimeout implements NodeTimeout {
   }
 
   recordReadLatency(ms: number): void {
-    this.#readMs = detection.nextRoundTrip(this.#readMs, ms);
+    this.#readLatencyMs = detection.nextRoundTrip(this.#readLatencyMs, ms);
   }
 
   isAlive(now: number): boolean {

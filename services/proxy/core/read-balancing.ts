@@ -1,5 +1,5 @@
 /**
- * Read balancing: reads go round-robin to the healthy followers, so that the leader has its time for writes.
+ * Read balancing: reads go round-robin to the healthy followers, which leaves the leader free for writes.
  *
  * The router calls `update` whenever the health of a node changes, and `pickNode` for each read. The choice of a node
  * affects only the speed: a follower makes each linearizable read safe by itself, with ReadIndex (Raft dissertation,
@@ -40,7 +40,8 @@ export class ReadBalancing {
   }
 
   /**
-   * Chooses the node for the next read. Returns null if no candidate has room. The read then waits in the queue.
+   * Chooses the node for the next read. Returns null if no candidate is below its request limit. The read then waits in
+   * the queue.
    *
    * This method is the whole balancing policy. Round-robin takes the candidate with the next higher id, and starts
    * again after the last one. It ignores the load of a node: `node.inFlight`, its number of unanswered requests. That
@@ -81,6 +82,7 @@ export class ReadBalancing {
     );
     const fallback = this.#config.readFromLeader && leader !== null ? [leader] : [];
     return firstNonEmpty(
+      // In order of preference. Nodes whose reads have stalled come last.
       followers.filter(answersReads),
       fallback.filter(answersReads),
       followers,

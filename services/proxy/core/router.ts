@@ -30,7 +30,7 @@ export { ROUTER_RULES, type RouterRules } from './rules.js';
 export { ROUTER_DEFAULTS, type RouterConfig, type RouterReport } from './types.js';
 
 export class Router {
-  /** How much the last event did. The simulator checks that this stays small. */
+  /** The messages and bytes handled in the last event. The simulator checks that they stay few. */
   readonly work: RouterWork = { received: 0, sent: 0, bytes: 0 };
   readonly #config: RouterConfig;
   readonly #ports: RouterPorts;
@@ -103,7 +103,7 @@ export class Router {
     return this.#isDraining ? -Infinity : Math.min(this.#dispatcher.sweepAt, this.#rerouteAt());
   }
 
-  /** The nodes of `view()`, for callers that need them for every response. */
+  /** The same as `view().nodes`, but cheap enough to call for every response. */
   get nodes(): RouterView['nodes'] {
     return this.#duties.health.nodes;
   }
@@ -148,7 +148,7 @@ export class Router {
         this.#reroute(now);
         return;
       case 'node-receiving':
-        // All replies wait behind the long message, so none of them is late.
+        // A large message is still arriving. Replies queue behind it, so they are not late, and the node is alive.
         node.requests.restartWait('read', now);
         node.requests.restartWait('write', now);
         this.#receiveReplies(node, [], now);

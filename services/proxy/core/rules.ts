@@ -2,8 +2,8 @@
  * The rules on which the router's promises depend, each as a named function. Production uses `ROUTER_RULES`. Tests and
  * lessons replace one rule to show what breaks without it.
  *
- * The rules for choosing a node stand in the files of their duties. The rules for retries stand here. An *attempt* is
- * one sending of a request to a node.
+ * The rules for choosing a node are in write-routing.ts and read-balancing.ts. The rules for retries are here. Each
+ * time a request is sent to a node is one *attempt*.
  */
 import { RequestKind } from '../../../core/session/frames.js';
 import type { NextId } from '../../../core/session/outgoing-calls.js';

@@ -33,14 +33,13 @@ export interface RouterConfig {
   /** One event sends waiting requests until it reaches one of these limits. The next event continues immediately. */
   readonly queueRequestsAtOnce: number;
   readonly queueBytesAtOnce: number;
-  /** What each client may have in flight and in the queue. The client's Welcome contains the same numbers. */
+  /** What each client may have in flight and in the queue. The handshake tells the client these limits. */
   readonly requestsPerConnection: number;
   readonly bytesPerConnection: number;
   /** How many sessions each connection may have open. An address may have 100 times as many. */
   readonly sessionsPerConnection: number;
-  /** How many watches may be open. */
   readonly watchesMax: number;
-  /** The timeout for requests that name none. */
+  /** The timeout for requests that set none. */
   readonly requestTimeoutMs: number;
   readonly requestBytesMax: number;
 }
@@ -92,7 +91,7 @@ export type RouterEvent =
   | { readonly type: 'node-replies'; readonly node: number; readonly replies: readonly Reply[] }
   /** A long message of the node is arriving slowly. Its other answers wait behind that message. */
   | { readonly type: 'node-receiving'; readonly node: number }
-  /** The proxy stops: new requests, and those that were never sent, get `stopping`. Requests in flight are finished. */
+  /** The proxy stops: new requests, and those that were never sent, fail. Requests in flight still finish. */
   | { readonly type: 'stop' };
 
 export interface RouterPorts {
@@ -115,7 +114,7 @@ export interface RouterWork {
   bytes: number;
 }
 
-/** Why the router takes requests back from a node. `lost`: its connection broke. `deposed`: it was replaced. */
+/** Why the router takes requests back from a node. `lost`: its connection broke. `deposed`: it no longer leads. */
 export type RetryReason = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'deposed';
 
 /** Why the clients of this proxy should try another one (health.ts). */
@@ -176,7 +175,7 @@ export interface RouterNodeView {
   readonly inFlight: number;
 }
 
-/** The state of the router, for metrics, `relevo cluster` and the dashboard. Counts run since the start. */
+/** The state of the router, for metrics, `relevo cluster` and the dashboard. Counters are cumulative. */
 export interface RouterView {
   readonly nodes: readonly RouterNodeView[];
   /** The node that gets writes: the leader, or a follower that forwards them. It is 0 if there is none. */
@@ -195,7 +194,6 @@ export interface RouterView {
   readonly overloaded: number;
   readonly timedOut: number;
   readonly served: RequestMetrics;
-  /** The failovers that this proxy has measured. */
   readonly failovers: number;
   readonly lastFailover: MeasuredFailover | null;
 }

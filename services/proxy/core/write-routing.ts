@@ -19,13 +19,13 @@ import type { Report, RouterConfig } from './types.js';
 const WRITE_STALL_MS = 1_500;
 
 /**
- * If the writes return to a leader this soon after they bypassed it, the leader was only busy. It has then got some
- * writes twice, which makes it even busier. So its timeouts double.
+ * If writes are rerouted through a follower and return to the leader within this time, the leader was only busy.
+ * Rerouting resends writes, which adds load. So each such false alarm doubles the timeouts for that leader.
  */
-const FALSE_ALARM_MS = 4_000;
+const FALSE_ALARM_WINDOW_MS = 4_000;
 const BACKOFF_FACTOR_MAX = 16;
 /** The longer timeouts apply for at least this time. */
-const BACKOFF_MS = 60_000;
+const BACKOFF_DURATION_MS = 60_000;
 
 /** The longer timeouts of a leader that was bypassed without need. */
 interface Backoff {
@@ -54,8 +54,8 @@ export class WriteRouting {
   #writer: TrackedNode | null = null;
   #writerSince = 0;
   #checkAt = Infinity;
-  /** The former writers whose time to answer has ended since the writer last changed. */
-  readonly #abandoned = new Set<TrackedNode>();
+  /** The former writers whose replies the proxy no longer waits for. It is cleared when the writer changes. */
+  readonly #abandonedWriters = new Set<TrackedNode>();
   readonly #backoffs = new WeakMap<TrackedNode, Backoff>();
 
   constructor(config: RouterConfig, rules: typeof WRITE_RULES, health: Health, report: Report) {
@@ -102,10 +102,7 @@ export class WriteRouting {
     this.#setWriter(chooseWriter(leader === null ? forwarders : [leader, ...forwarders]), now);
   }
 
-  /**
-   * Replaces a writer that has answered no write for too long, if another node can take the writes. `updateRoutes` must
-   * call `update`.
-   */
+  /** Replaces a writer that has stopped answering, if there is an alternative. `updateRoutes` must call `update`. */
   replaceStalledWriter(now: number, updateRoutes: (now: number) => void): void {
     const writer = this.#writer;
     if (writer === null || writer.hasStalledWrites || now < this.#stallsAt(writer)) return;
@@ -123,7 +120,7 @@ export class WriteRouting {
     if (this.#writer === null || this.#writer === node) return false;
     const stillWorks = node.isAlive && !node.hasStalledWrites && !this.hasMissedElection(node, now);
     if (stillWorks && now < this.#writerSince + node.timeoutMs) return false;
-    this.#abandoned.add(node);
+    this.#abandonedWriters.add(node);
     return true;
   }
 
@@ -145,7 +142,7 @@ export class WriteRouting {
     if (writer === null) return earliest;
     for (const node of this.#health.nodes) {
       const isFormerWriter = node !== writer && node.requests.writeCount > 0;
-      if (isFormerWriter && node.isAlive && !this.#abandoned.has(node)) {
+      if (isFormerWriter && node.isAlive && !this.#abandonedWriters.has(node)) {
         earliest = Math.min(earliest, this.#writerSince + node.timeoutMs);
       }
     }
@@ -157,7 +154,7 @@ export class WriteRouting {
     if (writer === previous) return;
     this.#writer = writer;
     this.#writerSince = now;
-    this.#abandoned.clear();
+    this.#abandonedWriters.clear();
     if (writer === null) {
       this.#report({ type: 'no-leader', previous: previous?.id ?? 0 });
       return;
@@ -203,9 +200,9 @@ export class WriteRouting {
     this.#backoffs.set(leader, backoff);
     if (leader !== newWriter) {
       backoff.bypassedAt = now;
-    } else if (now < backoff.bypassedAt + FALSE_ALARM_MS) {
+    } else if (now < backoff.bypassedAt + FALSE_ALARM_WINDOW_MS) {
       backoff.factor = Math.min(2 * backoff.factor, BACKOFF_FACTOR_MAX);
-      backoff.until = now + BACKOFF_MS;
+      backoff.until = now + BACKOFF_DURATION_MS;
       backoff.bypassedAt = -Infinity;
     } else if (now >= backoff.until) {
       backoff.factor = 1;
@@ -213,7 +210,7 @@ export class WriteRouting {
   }
 }
 
-/** Takes the first candidate that answers. A node with stalled reads may not receive writes either. */
+/** Prefers a candidate without stalled writes, and then one without stalled reads, which hint at a bad connection. */
 function chooseWriter(candidates: readonly TrackedNode[]): TrackedNode | null {
   const answering = candidates.filter((node) => !node.hasStalledWrites);
   return answering.find((node) => !node.hasStalledReads) ?? answering[0] ?? candidates[0] ?? null;

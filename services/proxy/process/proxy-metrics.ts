@@ -40,60 +40,60 @@ const NODE_METRICS = [
   ],
 ] as const;
 
-const metricKind = (name: string) => (name.endsWith('_total') ? 'counter' : 'gauge');
+const metricTypeOf = (name: string) => (name.endsWith('_total') ? 'counter' : 'gauge');
 
-/** Registers all metrics. `view` and `cluster` return the current state, and `nameOf` the label of a node. */
+/** Registers all metrics. `nameOf` returns the label of a node. */
 export function addProxyMetrics(
   metrics: Metrics,
-  view: () => RouterView,
-  cluster: () => ClusterView,
+  routerView: () => RouterView,
+  clusterView: () => ClusterView,
   nameOf: (node: number) => string,
 ): void {
   for (const [name, field, help] of NODE_METRICS) {
     const read = (): MetricValue =>
-      view().nodes.map((node) => ({
+      routerView().nodes.map((node) => ({
         labels: { node: nameOf(node.id), id: node.id },
         value: field === 'timeoutMs' ? node.timeoutMs / 1_000 : Number(node[field]),
       }));
-    metrics[metricKind(name)](`relevo_proxy_node_${name}`, help, read, ['node', 'id']);
+    metrics[metricTypeOf(name)](`relevo_proxy_node_${name}`, help, read, ['node', 'id']);
   }
-  addHealthMetrics(metrics, cluster);
-  addRequestMetrics(metrics, view);
-  addFailoverMetrics(metrics, view);
+  addHealthMetrics(metrics, clusterView);
+  addRequestMetrics(metrics, routerView);
+  addFailoverMetrics(metrics, routerView);
   for (const [name, field, help] of ROUTER_METRICS) {
-    metrics[metricKind(name)](`relevo_proxy_${name}`, help, () => view()[field]);
+    metrics[metricTypeOf(name)](`relevo_proxy_${name}`, help, () => routerView()[field]);
   }
   metrics.gauge(
     'relevo_proxy_has_leader',
     '1 if the proxy knows a leader to which it can send writes, otherwise 0.',
-    () => (view().leader === 0 ? 0 : 1),
+    () => (routerView().leader === 0 ? 0 : 1),
   );
   // etcd has this metric on its client port, so the proxy has it too. The nodes count the same watches.
-  metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => view().watches);
+  metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => routerView().watches);
 }
 
 /** Uses the same definition of health as `relevo cluster`. */
-function addHealthMetrics(metrics: Metrics, cluster: () => ClusterView): void {
+function addHealthMetrics(metrics: Metrics, clusterView: () => ClusterView): void {
   metrics.gauge(
     'relevo_cluster_serves',
     '1 if the cluster accepts writes, which needs a leader and a majority; otherwise 0.',
-    () => (cluster().health.serves ? 1 : 0),
+    () => (clusterView().health.serves ? 1 : 0),
   );
   metrics.gauge(
     'relevo_cluster_voters',
     'Number of voting nodes, including nodes that are down.',
-    () => cluster().health.voters,
+    () => clusterView().health.voters,
   );
   metrics.gauge(
     'relevo_cluster_failures_tolerated',
     'How many more voting nodes can fail before writes stop.',
-    () => cluster().health.failuresTolerated,
+    () => clusterView().health.failuresTolerated,
   );
   metrics.gauge(
     'relevo_cluster_node_healthy',
     '1 if the node is healthy. 0 if it has a problem, which the label `problem` names.',
     () =>
-      cluster().nodes.map(({ state, problem }) => ({
+      clusterView().nodes.map(({ state, problem }) => ({
         labels: { id: state?.nodeId ?? 0, node: state?.name ?? '', problem },
         value: problem === '' ? 1 : 0,
       })),
@@ -101,17 +101,17 @@ function addHealthMetrics(metrics: Metrics, cluster: () => ClusterView): void {
   );
 }
 
-function addFailoverMetrics(metrics: Metrics, view: () => RouterView): void {
+function addFailoverMetrics(metrics: Metrics, routerView: () => RouterView): void {
   metrics.counter(
     'relevo_proxy_failovers_total',
     'Number of changes of the leader that this proxy has measured.',
-    () => view().failovers,
+    () => routerView().failovers,
   );
   metrics.gauge(
     'relevo_proxy_last_failover_seconds',
     'Duration of the last failover, by phase: detection, election and resumption. 0: not measured.',
     () => {
-      const { detectionMs, electionMs, resumptionMs } = view().lastFailover ?? {};
+      const { detectionMs, electionMs, resumptionMs } = routerView().lastFailover ?? {};
       const phases = { detection: detectionMs, election: electionMs, resumption: resumptionMs };
       return Object.entries(phases).map(([phase, ms = 0]) => ({
         labels: { phase },
@@ -123,28 +123,28 @@ function addFailoverMetrics(metrics: Metrics, view: () => RouterView): void {
 }
 
 /** The value of the label `kind` for each type of request. */
-const KINDS = { write: 'write', read: 'read', stale: 'stale-read', watch: 'watch' } as const;
+const KIND_LABELS = { write: 'write', read: 'read', stale: 'stale-read', watch: 'watch' } as const;
 const OUTCOMES = [Outcome.ok, Outcome.notDone, Outcome.refused, Outcome.unknown];
 
-function addRequestMetrics(metrics: Metrics, view: () => RouterView): void {
+function addRequestMetrics(metrics: Metrics, routerView: () => RouterView): void {
   metrics.bucketed(
     'relevo_proxy_request_seconds',
     'Time from the arrival of an accepted request until its answer, for all outcomes.',
     LATENCY_BOUNDS_MS.map((ms) => ms / 1_000),
     ['kind'],
     () => {
-      const { served } = view();
-      return REQUEST_TYPES.map((type) => bucketReading(served[type], { kind: KINDS[type] }));
+      const { served } = routerView();
+      return REQUEST_TYPES.map((type) => bucketReading(served[type], { kind: KIND_LABELS[type] }));
     },
   );
   metrics.counter(
     'relevo_proxy_requests_total',
     'Number of answered requests, by outcome: ok, not-done, refused or unknown.',
     () => {
-      const { served } = view();
+      const { served } = routerView();
       return REQUEST_TYPES.flatMap((type) =>
         OUTCOMES.map((outcome) => ({
-          labels: { kind: KINDS[type], outcome: outcomeName(outcome) },
+          labels: { kind: KIND_LABELS[type], outcome: outcomeName(outcome) },
           value: served[type].outcomes[outcome] ?? 0,
         })),
       );

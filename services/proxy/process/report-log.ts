@@ -1,6 +1,6 @@
 /**
  * Turns the router's reports into log lines, because the router is pure code and can't log. The rest of the proxy logs
- * through it too, so that each line has the current term, and can be matched with the logs of the nodes.
+ * through it too, so that each line has the Raft term, and can be matched with the logs of the nodes.
  */
 import { loggedRequestId } from '../../../core/diagnostics/request-log.js';
 import { outcomeName } from '../../../runtime/rpc/errors.js';
@@ -41,7 +41,7 @@ export class ReportLog {
         return;
       case 'cut-off': {
         const { reason } = report;
-        // A proxy may start before its nodes. If they can't be reached for another reason, that has its own warning.
+        // It is normal for a proxy to start before its nodes. The back end warns about real connection problems.
         const isStarting = this.#term === 0 && reason === 'no-node';
         if (reason === null) this.line('info', 'no longer cut off', {});
         else this.line(isStarting ? 'info' : 'warn', 'cut off', { reason });

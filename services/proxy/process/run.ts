@@ -15,11 +15,11 @@ import {
   type ProxyConfig,
 } from '../../../runtime/config/index.js';
 import { runService } from '../../../runtime/lifecycle/index.js';
-import { startProxy, type Decorate } from './start.js';
+import { startProxy, type PortsDecorator } from './start.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** Runs a proxy until a signal stops it. `argv` has the arguments without the name of the program. */
-export function runProxy(argv: readonly string[], decorate?: Decorate): Promise<void> {
+export function runProxy(argv: readonly string[], decorate?: PortsDecorator): Promise<void> {
   const directory = settingsDirectory(process.env, process.cwd());
   return runService(
     argv,

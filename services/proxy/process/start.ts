@@ -72,12 +72,11 @@ import {
 /** The gRPC services that are not in the table of methods. Health checks and reflection list them too. */
 const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
 /** How long requests in flight may take to finish when the proxy stops. */
-const STOP_MS_MAX = 3_000;
+const DRAIN_TIMEOUT_MS = 3_000;
 const STOP_POLL_MS = 5;
-/** The versions in the Welcome for the clients inside the proxy. */
+/** The versions in the handshake with the clients inside the proxy. */
 const LOCAL_VERSIONS = { protocol: PROGRAM.protocolMax, release: PROGRAM.release };
-/** How long gRPC calls may take to end when the proxy stops. */
-const CLOSE_MS_MAX = 500;
+const SERVER_SHUTDOWN_TIMEOUT_MS = 500;
 
 /** Tells how many bytes for a node or a client still wait in this process. */
 export interface Unsent {
@@ -86,13 +85,13 @@ export interface Unsent {
 }
 
 /** Wraps the router's output callbacks, so that a test can observe them or inject faults. */
-export type Decorate = (ports: RouterPorts, unsent: Unsent) => RouterPorts;
+export type PortsDecorator = (ports: RouterPorts, unsent: Unsent) => RouterPorts;
 
 /** Starts a proxy. Rejects with a StartRefused if a port can't be opened. */
 export async function startProxy(
   config: ProxyConfig,
   log: Log,
-  decorate: Decorate = (ports) => ports,
+  decorate: PortsDecorator = (ports) => ports,
 ): Promise<RunningProxy> {
   const proxy = new RunningProxy(config, log, decorate);
   await proxy.start();
@@ -106,15 +105,14 @@ export class RunningProxy {
   readonly #config: ProxyConfig;
   readonly #log: Log;
   /** The proxy presents the certificate `server` to clients, and `client` to nodes. Each is null without TLS. */
-  readonly #identities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
-  /** How many connections each port accepts. */
-  readonly #limits: DescriptorBudget;
+  readonly #tlsIdentities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
+  readonly #connectionLimits: DescriptorBudget;
   readonly #server: GrpcServer;
   readonly #router: Router;
-  readonly #events: EventLoop<RouterEvent>;
+  readonly #eventLoop: EventLoop<RouterEvent>;
   readonly #backend: Backend & BackendStatus;
   readonly #services: BackendServices;
-  readonly #streams: ClientStreams;
+  readonly #clients: ClientStreams;
   readonly #localTransport: LocalTransport;
   /** The API's clients inside the proxy. `#localCalls` writes for all users, and `#localStreams` carries streams. */
   readonly #localCalls: Calls;
@@ -131,39 +129,40 @@ export class RunningProxy {
   readonly #monitoring: MonitoringDependencies;
   readonly #watchStreams = new WatchStreams();
   readonly #setServing: (isServing: boolean) => void;
-  #http: HttpPort | null = null;
+  #httpServer: HttpPort | null = null;
   readonly #dashboard: DashboardServer;
   #isStopping = false;
   #stopWatchingReadiness: () => void = () => undefined;
 
-  constructor(config: ProxyConfig, log: Log, decorate: Decorate) {
+  constructor(config: ProxyConfig, log: Log, decorate: PortsDecorator) {
     this.#config = config;
     const reportLog = new ReportLog(log, this.#nodeName);
     this.#log = reportLog.line;
-    this.#identities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
-    this.#limits = budgetDescriptors({
+    this.#tlsIdentities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
+    this.#connectionLimits = budgetDescriptors({
       clients: config,
       peers: NO_CONNECTIONS,
       http: HTTP_CONNECTIONS,
     });
-    const { warning } = this.#limits;
+    const { warning } = this.#connectionLimits;
     if (warning !== null) this.#log('warn', 'few open files', { message: warning });
     this.#server = this.#createServer();
-    this.#events = new EventLoop<RouterEvent>(crashProcess);
-    const handle = this.#events.handle.bind(this.#events);
+    this.#eventLoop = new EventLoop<RouterEvent>(crashProcess);
+    const handle = this.#eventLoop.handle.bind(this.#eventLoop);
     this.#backend =
       config.backend === null
-        ? new Nodes(config, this.#identities.client, handle, this.#log)
+        ? new Nodes(config, this.#tlsIdentities.client, handle, this.#log)
         : new OverEtcd(config.backend, handle, this.#log);
-    this.#streams = this.#createClientStreams();
+    this.#clients = this.#createClientStreams();
     this.#localTransport = new LocalTransport(
       () => ({ ...this.#welcome(), ...LOCAL_VERSIONS }),
       handle,
     );
     this.#router = this.#createRouter(decorate, reportLog);
-    this.#events.run(this.#router);
+    this.#eventLoop.run(this.#router);
 
     const { requestTimeoutMs } = config;
+    // `true` marks a proxy's session, which carries the writes of many users. The address is only a label.
     this.#localCalls = new Calls(['this proxy'], this.#localTransport, requestTimeoutMs, true);
     // Infinity allows any number of calls: the gRPC server limits their memory, and the router the watches.
     this.#localStreams = new Calls(
@@ -200,15 +199,15 @@ export class RunningProxy {
     const { metrics } = this.#monitoring;
     addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
     addProxyMetrics(metrics, () => this.view(), this.#clusterView, this.#nodeName);
-    addProcessMetrics(metrics, this.#events.durations, this.#identities);
+    addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);
     try {
-      this.#http = await startHttpPort({
+      this.#httpServer = await startHttpPort({
         host,
         port: httpPort,
         metrics,
         notReady: () => this.notReady(),
-        limit: new ConnectionLimit(this.#limits.http),
-        secure: chooseHttpIdentity(this.#identities.server, host, this.#config.plaintext),
+        limit: new ConnectionLimit(this.#connectionLimits.http),
+        secure: chooseHttpIdentity(this.#tlsIdentities.server, host, this.#config.plaintext),
         handleOtherPath: (request, response, keepOpen) =>
           answerMonitoring(request, response, this.#monitoring) ||
           this.#dashboard.answer(request, response, keepOpen),
@@ -217,7 +216,7 @@ export class RunningProxy {
       await this.stop();
       throw listenError(error, 'PROXY_HTTP_PORT', host, httpPort);
     }
-    this.httpPort = this.#http.port;
+    this.httpPort = this.#httpServer.port;
     this.#backend.connect();
     this.#stopWatchingReadiness = watchReadiness(
       () => this.notReady(),
@@ -253,25 +252,25 @@ export class RunningProxy {
     this.#isStopping = true;
     this.#stopWatchingReadiness();
     this.#setServing(false);
-    this.#events.handle({ type: 'stop' });
-    const end = performance.now() + STOP_MS_MAX;
+    this.#eventLoop.handle({ type: 'stop' });
+    const drainDeadline = performance.now() + DRAIN_TIMEOUT_MS;
     // `inFlight` does not count running watches. They end in the next step.
-    while (this.view().inFlight > 0 && performance.now() < end) await sleep(STOP_POLL_MS);
+    while (this.view().inFlight > 0 && performance.now() < drainDeadline) await sleep(STOP_POLL_MS);
     await this.#watchStreams.stop();
     this.#dashboard.close();
     this.#services.close?.();
     await Promise.all(
       [this.#localCalls, this.#localStreams].map((calls) => calls.close(STOP_POLL_MS)),
     );
-    this.#streams.close();
+    this.#clients.close();
     this.#gateway?.close();
     this.#gateway?.closeAllConnections();
     await shutDown(this.#server);
     this.#backend.close();
-    this.#events.close();
-    await this.#http?.close();
-    this.#identities.server?.close();
-    this.#identities.client?.close();
+    this.#eventLoop.close();
+    await this.#httpServer?.close();
+    this.#tlsIdentities.server?.close();
+    this.#tlsIdentities.client?.close();
     this.#log('info', 'stopped', {});
   }
 
@@ -279,8 +278,8 @@ export class RunningProxy {
     const { port, requestBytesMax, fastHttp2 } = this.#config;
     const channelOptions = { ...clientPortOptions(requestBytesMax), ...PROXY_KEEPALIVE };
     return new GrpcServer(channelOptions, {
-      limits: { ...SESSION_LIMITS, ...this.#limits.clients },
-      identity: this.#identities.server,
+      limits: { ...SESSION_LIMITS, ...this.#connectionLimits.clients },
+      identity: this.#tlsIdentities.server,
       http1: (socket) => this.#serveHttp1(socket),
       isShortOfMemory: this.#stalledReaders.isShortOfMemory,
       fastHttp2,
@@ -291,14 +290,14 @@ export class RunningProxy {
     });
   }
 
-  #createRouter(decorate: Decorate, reportLog: ReportLog): Router {
+  #createRouter(decorate: PortsDecorator, reportLog: ReportLog): Router {
     const ports: RouterPorts = {
       toNode: (node, requests) => this.#backend.send(node, requests),
       toClient: (connection, replies) => {
         // `LocalTransport` gives its connections negative ids.
         const isLocal = connection < 0;
         if (isLocal) this.#localTransport.reply(connection, replies);
-        else this.#streams.reply(connection, replies);
+        else this.#clients.reply(connection, replies);
       },
       report: (report) => {
         reportLog.report(report);
@@ -307,7 +306,7 @@ export class RunningProxy {
     };
     const unsent: Unsent = {
       toNode: (node) => this.#backend.pendingBytes(node),
-      toClient: (connection) => this.#streams.unread(connection),
+      toClient: (connection) => this.#clients.unread(connection),
     };
     const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
     return new Router(config, decorate(ports, unsent));
@@ -315,7 +314,7 @@ export class RunningProxy {
 
   /** Serves the session streams of Relevo's own clients. */
   #createClientStreams(): ClientStreams {
-    const events = this.#events;
+    const events = this.#eventLoop;
     return new ClientStreams(this.#server, {
       welcome: () => this.#welcome(),
       refused: ({ address, why, count }) =>
@@ -332,14 +331,14 @@ export class RunningProxy {
   #receiveRequests(connection: number, requests: Request[]): void {
     const refuse = this.#services.refuseSessionRequest;
     if (refuse === undefined) {
-      this.#events.handle({ type: 'client-requests', connection, requests });
+      this.#eventLoop.handle({ type: 'client-requests', connection, requests });
     } else {
-      this.#streams.reply(connection, requests.filter(({ kind }) => awaitsReply(kind)).map(refuse));
+      this.#clients.reply(connection, requests.filter(({ kind }) => awaitsReply(kind)).map(refuse));
     }
   }
 
   #createServices(): BackendServices {
-    const scheme = this.#identities.server === null ? 'http' : 'https';
+    const scheme = this.#tlsIdentities.server === null ? 'http' : 'https';
     const addresses = () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)];
     return this.#backend.createServices({
       router: this.#router,
@@ -361,10 +360,10 @@ export class RunningProxy {
       viewers: this.#services.viewers,
       calls: this.#localCalls,
       nodes: () => this.#backend.list,
-      identity: this.#identities.client,
+      identity: this.#tlsIdentities.client,
       view: () => this.view(),
       cluster: this.#clusterView,
-      hasTls: this.#identities.server !== null,
+      hasTls: this.#tlsIdentities.server !== null,
       clientPort: {
         endpoints: this.#endpoints,
         limits: { memory: this.#server.memory, shapeOf: requestShape },
@@ -416,6 +415,6 @@ function crashProcess(error: unknown): void {
 /** Gives calls in flight a moment to end, then closes the server. */
 async function shutDown(server: Server): Promise<void> {
   const ended = new Promise<void>((resolve) => server.tryShutdown(() => resolve()));
-  await Promise.race([ended, sleep(CLOSE_MS_MAX, undefined, { ref: false })]);
+  await Promise.race([ended, sleep(SERVER_SHUTDOWN_TIMEOUT_MS, undefined, { ref: false })]);
   server.forceShutdown();
 }

@@ -55,29 +55,30 @@ export class Bench {
     this.handle({ type: 'node-connected', node, welcome: createWelcome(node, requestsMax) });
   }
 
-  state(node: number, change: Partial<NodeState>): void {
-    this.handle({ type: 'node-state', node, state: nodeState(node, change) });
+  state(node: number, overrides: Partial<NodeState>): void {
+    this.handle({ type: 'node-state', node, state: nodeState(node, overrides) });
   }
 
   /** Connects all nodes, and makes `leader` the leader in `term`. */
   elect(leader: number, term = 1): void {
     for (const node of this.config.nodes) {
-      const link = this.router.view().nodes.find((view) => view.id === node);
-      if (!link?.connected) this.connect(node);
+      const nodeView = this.router.view().nodes.find((view) => view.id === node);
+      if (!nodeView?.connected) this.connect(node);
     }
     for (const node of this.config.nodes) {
       this.state(node, { role: roleOf(node === leader), term, leader });
     }
   }
 
-  /** Every connected node, except these, reports the same state again. */
-  heartbeat(except: number[] = []): void {
+  /** Every connected node, except `silentNodes`, reports the same state again. */
+  heartbeat(silentNodes: number[] = []): void {
     for (const { id: node, state } of this.router.view().nodes) {
-      if (state !== null && !except.includes(node))
+      if (state !== null && !silentNodes.includes(node))
         this.handle({ type: 'node-state', node, state });
     }
   }
 
+  /** Advances the clock, and delivers each tick that becomes due. */
   pass(ms: number): void {
     const end = this.now + ms;
     while (this.router.deadline() <= end) {
@@ -88,11 +89,11 @@ export class Bench {
     this.now = end;
   }
 
-  /** Time passes, while all nodes except these report their state every 100 ms. */
-  passWithHeartbeats(ms: number, except: number[] = []): void {
-    for (let rest = ms; rest > 0; rest -= 100) {
-      this.pass(Math.min(100, rest));
-      this.heartbeat(except);
+  /** Advances the clock, while all nodes except `silentNodes` report their state every 100 ms. */
+  passWithHeartbeats(ms: number, silentNodes: number[] = []): void {
+    for (let remainingMs = ms; remainingMs > 0; remainingMs -= 100) {
+      this.pass(Math.min(100, remainingMs));
+      this.heartbeat(silentNodes);
     }
   }
 
@@ -153,7 +154,7 @@ function roleOf(leads: boolean): number {
   return leads ? NodeRole.leader : NodeRole.follower;
 }
 
-export function nodeState(nodeId: number, change: Partial<NodeState>): NodeState {
+export function nodeState(nodeId: number, overrides: Partial<NodeState>): NodeState {
   return {
     nodeId,
     name: `n${nodeId}`,
@@ -181,15 +182,15 @@ export function nodeState(nodeId: number, change: Partial<NodeState>): NodeState
     dataBytes: 0,
     dataLimitBytes: 0,
     authEnabled: false,
-    ...change,
+    ...overrides,
   };
 }
 
-export function reply(id: number, change: Partial<Reply> = {}): Reply {
-  return { ...emptyReply(id, Outcome.ok), ...change };
+export function reply(id: number, overrides: Partial<Reply> = {}): Reply {
+  return { ...emptyReply(id, Outcome.ok), ...overrides };
 }
 
-export function write(id: number, sequence = id, change: Partial<Request> = {}): Request {
+export function write(id: number, sequence = id, overrides: Partial<Request> = {}): Request {
   return {
     id,
     kind: RequestKind.write,
@@ -201,12 +202,12 @@ export function write(id: number, sequence = id, change: Partial<Request> = {}):
     method: 0,
     payload: new Uint8Array([id % 256]),
     credit: 0,
-    ...change,
+    ...overrides,
   };
 }
 
-export function read(id: number, change: Partial<Request> = {}): Request {
-  return { ...write(id, 0), kind: RequestKind.read, session: 0, lowestAwaited: 0, ...change };
+export function read(id: number, overrides: Partial<Request> = {}): Request {
+  return { ...write(id, 0), kind: RequestKind.read, session: 0, lowestAwaited: 0, ...overrides };
 }
 
 export const sequences = (requests: Request[]): number[] =>

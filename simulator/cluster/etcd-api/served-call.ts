@@ -145,7 +145,7 @@ export class ServedCall implements CallPorts {
   }
 
   private passRequests(): void {
-    while (!this.isOver && this.machine.takesRequests) {
+    while (!this.isOver && this.machine.acceptsRequests) {
       const event = this.waiting.shift();
       if (event === undefined) return;
       this.machine.handle(event, this.server.host.clock());

@@ -4,7 +4,7 @@
  */
 import { decode, encode, type Int64 } from '../../../core/protobuf/index.js';
 import { FilterType, WatchResponse } from '../../../proto/generated/messages.js';
-import { wantsLogin } from '../../../services/proxy/backends/etcd/core/own-user.js';
+import { isTokenError } from '../../../services/proxy/backends/etcd/core/own-user.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { ReferenceStore } from '../oracle/index.js';
 import {
@@ -206,7 +206,7 @@ export class StreamWatcher extends ApiClient {
     { watchId, header, canceled, cancelReason }: WatchResponse,
   ): void {
     const watch = stream.creating.shift() ?? this.broken('got a watch that it did not ask for');
-    if (canceled && wantsLogin(cancelReason)) {
+    if (canceled && isTokenError(cancelReason)) {
       stream.end();
       return;
     }

@@ -20,7 +20,7 @@ import {
   type RangeStreamResponse,
 } from '../../generated/etcd/rpc.js';
 import { loadProxyConfig } from '../../../runtime/config/index.js';
-import { notConnected } from '../../../services/proxy/backends/etcd/failures.js';
+import { notConnectedError } from '../../../services/proxy/backends/etcd/failures.js';
 import { recordKey } from '../../../services/proxy/backends/etcd/reserved-keys.js';
 import {
   WriteSessions,
@@ -153,7 +153,7 @@ describe('a write whose answer is lost', () => {
     const [bad, good] = [expired.finish(), put('innocent', 'x')].map((message) =>
       write('Put', message),
     );
-    const unreachable = new WriteTarget(() => Promise.reject(notConnected()), ask);
+    const unreachable = new WriteTarget(() => Promise.reject(notConnectedError()), ask);
     await Promise.allSettled([bad?.(unreachable), good?.(unreachable)]);
     await Promise.all([expect(bad?.(working)).rejects.toThrow('lease not found'), good?.(working)]);
     expect(await read('innocent')).toEqual([['x', 1]]);
@@ -172,7 +172,7 @@ describe('a write whose answer is lost', () => {
     const { kvs } = RangeResponse.decode(await call('Range', range({ key })));
     const send = write('Put', put('forged', 'second'), session);
     await expect(
-      send(new WriteTarget(() => Promise.reject(notConnected()), ask)),
+      send(new WriteTarget(() => Promise.reject(notConnectedError()), ask)),
     ).rejects.toThrow();
     const replayed = { ...PutRequest.decode(NO_BYTES), key, value: kvs[0]?.value ?? NO_BYTES };
     await call('Put', PutRequest.encode(replayed).finish());

@@ -4,7 +4,7 @@
  * etcd" in etcd's documentation.
  */
 
-/** What one read of the cluster has shown. */
+/** The result of one test read from the cluster. */
 export type Probe =
   /** `alarms` has the names of the active alarms, such as NOSPACE. */
   | { readonly type: 'answered'; readonly alarms: readonly string[] }
@@ -21,7 +21,7 @@ export interface HealthPage {
 interface Check {
   /** The read that must succeed, or null if the check needs none. */
   readonly read: Consistency | null;
-  /** The alarm that makes it fail. */
+  /** The check fails while this alarm is active. */
   readonly alarm?: string;
 }
 
@@ -29,20 +29,20 @@ const CHECKS = {
   data_corruption: { read: 'serializable', alarm: 'CORRUPT' },
   serializable_read: { read: 'serializable' },
   linearizable_read: { read: 'linearizable' },
-  // A proxy serves all requests, whichever nodes are learners.
+  // This check always passes, because a proxy is never a learner.
   non_learner: { read: null },
 } as const satisfies Record<string, Check>;
 
 export type CheckName = keyof typeof CHECKS;
 
-const GROUPS = new Map<string, readonly CheckName[]>([
+const CHECKS_BY_PATH = new Map<string, readonly CheckName[]>([
   ['/livez', ['serializable_read']],
   ['/readyz', Object.keys(CHECKS) as CheckName[]],
 ]);
 
 /** Returns the checks for a path such as /readyz or /readyz/non_learner, or null for any other path. */
 export function findChecks(path: string, excluded: readonly string[]): readonly CheckName[] | null {
-  for (const [root, names] of GROUPS) {
+  for (const [root, names] of CHECKS_BY_PATH) {
     if (path === root) return names.filter((name) => !excluded.includes(name));
     const single = names.find((name) => path === `${root}/${name}`);
     if (single !== undefined) return [single];
@@ -50,7 +50,6 @@ export function findChecks(path: string, excluded: readonly string[]): readonly 
   return null;
 }
 
-/** Returns the reads that these checks need, each only once. */
 export function listRequiredReads(names: readonly CheckName[]): Consistency[] {
   return [...new Set(names.flatMap((name) => CHECKS[name].read ?? []))];
 }
@@ -90,6 +89,7 @@ export function renderHealth(probe: Probe, excluded: readonly string[]): HealthP
   return { isHealthy, text: isHealthy ? json : `${json}\n` };
 }
 
+/** Returns the field `reason` of /health, which is empty for a healthy cluster. */
 function explainFailure(probe: Probe, excluded: readonly string[]): string {
   if (probe.type === 'no-leader') return 'RAFT NO LEADER';
   if (probe.type === 'failed') return `RANGE ERROR:${probe.message}`;

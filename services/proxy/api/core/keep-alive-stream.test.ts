@@ -15,12 +15,12 @@ function streamWith(requests: number, hasBatches = false): RecordedCall {
 
 test('in front of etcd, requests wait while 64 are in flight, or the client does not read', () => {
   const call = streamWith(65);
-  expect(call.machine.takesRequests).toBe(false);
+  expect(call.machine.acceptsRequests).toBe(false);
   call.hasRoom = false;
   call.respond(LeaseKeepAliveResponse, { ID: 1 }, 1);
-  expect(call.machine.takesRequests).toBe(false);
+  expect(call.machine.acceptsRequests).toBe(false);
   call.tell('drained');
-  expect(call.machine.takesRequests).toBe(true);
+  expect(call.machine.acceptsRequests).toBe(true);
 });
 
 test('the stream ends after the response to its last request', () => {
@@ -70,8 +70,8 @@ test('requests that come while one is in flight follow in one batch, and each ge
 });
 
 test('requests wait while the next batch is full', () => {
-  expect(streamWith(500, true).machine.takesRequests).toBe(true);
-  expect(streamWith(501, true).machine.takesRequests).toBe(false);
+  expect(streamWith(500, true).machine.acceptsRequests).toBe(true);
+  expect(streamWith(501, true).machine.acceptsRequests).toBe(false);
 });
 
 test('if a batch is refused, the leases before the forbidden one are renewed', () => {
@@ -96,7 +96,7 @@ test('batches go on if the leases of a refused one are accepted one by one', () 
 test('a malformed request ends the stream after the responses to earlier ones', () => {
   const call = streamWith(1, true);
   call.machine.handle({ type: 'request', message: Uint8Array.of(0x08, 0xff) }, 0);
-  expect(call.machine.takesRequests).toBe(false);
+  expect(call.machine.acceptsRequests).toBe(false);
   expect(() => call.respond(LeaseKeepAliveResponse, { ID: 1 })).toThrow(MalformedMessage);
   expect(call.written).toHaveLength(1);
 });

@@ -23,42 +23,42 @@ import {
   type Result,
 } from './machine.js';
 
-/** How many requests of one stream are on their way to etcd at the same time. */
-const UNBATCHED_MAX = 64;
+const UNBATCHED_IN_FLIGHT_MAX = 64;
 
 export class KeepAliveStream implements CallMachine {
   readonly #ports: CallPorts;
   readonly #inFlightMax: number;
   readonly #batchMax: number;
-  /** How many of the waiting leases go one by one, because their batch was refused. */
+  /** How many of the queued leases must be renewed one by one, because their batch was refused. */
   #unbatchedLeft = 0;
   /** The error of a request that can't be decoded. It ends the stream after the responses to earlier requests. */
-  #malformed: Error | null = null;
+  #decodeError: Error | null = null;
   /** The requests to the back end by their id, the oldest first. */
-  readonly #inFlight = new Map<number, { readonly ids: readonly Int64[]; result?: Result }>();
-  readonly #waiting: Int64[] = [];
-  #lastId = 0;
+  readonly #inFlight = new Map<number, { readonly leaseIds: readonly Int64[]; result?: Result }>();
+  /** The ids of the leases that wait to be renewed. */
+  readonly #queue: Int64[] = [];
+  #lastRequestId = 0;
   /** The client must read its responses before it may send more. */
-  #isFull = false;
+  #isOutputFull = false;
   #hasAllRequests = false;
   #hasEnded = false;
 
   /** `hasBatches` tells whether the back end knows the method RenewLeases. */
   constructor(ports: CallPorts, hasBatches: boolean) {
     this.#ports = ports;
-    this.#inFlightMax = hasBatches ? 1 : UNBATCHED_MAX;
+    this.#inFlightMax = hasBatches ? 1 : UNBATCHED_IN_FLIGHT_MAX;
     this.#batchMax = hasBatches ? RENEWED_LEASES_MAX : 1;
   }
 
-  get takesRequests(): boolean {
-    return this.#waiting.length < this.#batchMax && !this.#isFull && this.#malformed === null;
+  get acceptsRequests(): boolean {
+    return this.#queue.length < this.#batchMax && !this.#isOutputFull && this.#decodeError === null;
   }
 
   handle(event: CallEvent): void {
     if (this.#hasEnded) return;
     if (event.type === 'request') this.#receiveRequest(event.message);
     else if (event.type === 'result') this.#receiveResult(event.id, event.result);
-    else if (event.type === 'drained') this.#isFull = false;
+    else if (event.type === 'drained') this.#isOutputFull = false;
     else if (event.type === 'requests-ended') this.#hasAllRequests = true;
     else if (event.type === 'cancelled') this.#end(null);
     this.#advance();
@@ -66,55 +66,56 @@ export class KeepAliveStream implements CallMachine {
 
   #receiveRequest(message: Uint8Array): void {
     try {
-      this.#waiting.push(decode(LeaseKeepAliveRequest, message).ID);
+      this.#queue.push(decode(LeaseKeepAliveRequest, message).ID);
     } catch (error) {
-      this.#malformed = error as Error;
+      this.#decodeError = error as Error;
     }
   }
 
   #advance(): void {
     if (this.#hasEnded) return;
-    if (this.#waiting.length > 0 && this.#inFlight.size < this.#inFlightMax) this.#send();
+    if (this.#queue.length > 0 && this.#inFlight.size < this.#inFlightMax) this.#send();
     if (this.#inFlight.size > 0) return;
-    if (this.#malformed !== null) throw this.#malformed;
+    if (this.#decodeError !== null) throw this.#decodeError;
     if (this.#hasAllRequests) this.#end(null);
   }
 
   #send(): void {
-    const ids = this.#waiting.splice(0, this.#unbatchedLeft > 0 ? 1 : this.#batchMax);
+    const leaseIds = this.#queue.splice(0, this.#unbatchedLeft > 0 ? 1 : this.#batchMax);
     this.#unbatchedLeft = Math.max(0, this.#unbatchedLeft - 1);
-    const leases = ids.map((ID) => ({ ID }));
+    const leases = leaseIds.map((ID) => ({ ID }));
     const [method, request] =
       leases.length === 1
         ? [METHODS.LeaseKeepAlive, encode(LeaseKeepAliveRequest, leases[0] ?? {})]
         : [METHODS.RenewLeases, encode(RenewLeasesRequest, { leases })];
-    this.#inFlight.set(++this.#lastId, { ids });
-    this.#ports.send(this.#lastId, method, request, false);
+    this.#inFlight.set(++this.#lastRequestId, { leaseIds });
+    this.#ports.send(this.#lastRequestId, method, request, false);
   }
 
   /** As in etcd, responses have the order of their requests. */
   #receiveResult(id: number, received: Result): void {
     const request = this.#inFlight.get(id);
     if (request !== undefined) request.result = received;
-    for (const [oldest, { ids, result }] of this.#inFlight) {
+    for (const [oldestRequestId, { leaseIds, result }] of this.#inFlight) {
       if (result === undefined || this.#hasEnded) return;
-      this.#inFlight.delete(oldest);
-      this.#answer(ids, result);
+      this.#inFlight.delete(oldestRequestId);
+      this.#answer(leaseIds, result);
     }
   }
 
-  #answer(ids: readonly Int64[], result: Result): void {
-    if (result.outcome === 'ok' && ids.length === 1) this.#write(result.payload);
+  #answer(leaseIds: readonly Int64[], result: Result): void {
+    if (result.outcome === 'ok' && leaseIds.length === 1) this.#write(result.payload);
     else if (result.outcome === 'ok') {
       const { header, leases } = decode(RenewLeasesResponse, result.payload);
+      // Concatenated protobuf messages merge into one, so the header is encoded only once.
       const encodedHeader = encode(LeaseKeepAliveResponse, { header });
       for (const lease of leases) this.#write(encodedHeader, encode(LeaseKeepAliveResponse, lease));
-    } else if (result.outcome === 'refused' && ids.length > 1) {
-      // As in etcd, the leases before the one that is refused are renewed.
-      this.#unbatchedLeft = ids.length;
-      this.#waiting.unshift(...ids);
+    } else if (result.outcome === 'refused' && leaseIds.length > 1) {
+      // Retry one by one, so that the leases before the refused one are renewed, as in etcd.
+      this.#unbatchedLeft = leaseIds.length;
+      this.#queue.unshift(...leaseIds);
     } else {
-      // In etcd, this is the only call that fails with "no leader" after waiting for one.
+      // etcd reports "no leader" for keep-alives, not a timeout. The code `leader-required` has that text.
       this.#end(
         result.code === 'no-leader' ? createFailure('leader-required', result.message) : result,
       );
@@ -122,7 +123,7 @@ export class KeepAliveStream implements CallMachine {
   }
 
   #write(...parts: Uint8Array[]): void {
-    if (!this.#ports.write(parts)) this.#isFull = true;
+    if (!this.#ports.write(parts)) this.#isOutputFull = true;
   }
 
   #end(failure: Failure | null): void {

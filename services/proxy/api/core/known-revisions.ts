@@ -22,10 +22,7 @@ export class KnownRevisions {
     if (revision > this.#highest) this.#highest = revision;
   }
 
-  /**
-   * Forgets `newest`, because the cluster may have been restored. A needless reset does no harm: the proxy then knows
-   * as much as after its own start.
-   */
+  /** Forgets `newest`, because the cluster may have been restored. A needless reset is as harmless as a restart. */
   reset(): void {
     this.#newest = 0;
   }

@@ -3,7 +3,7 @@
  * These elections are among clients, and have nothing to do with Raft's.
  *
  * Each candidate puts a key below the name of the lock, and the oldest key wins. The keys are those of etcd's Go client
- * (concurrency/mutex.go, election.go), so that both kinds of candidates exclude each other.
+ * (concurrency/mutex.go, election.go), so a lock taken here also excludes clients that lock with that library.
  */
 import { KEY_IN_USE, type ErrorCode } from '../../../../core/api/errors.js';
 import type { NewRequest } from '../../../../core/api/methods.js';
@@ -140,8 +140,9 @@ function* putCandidate(
   value: string,
 ): Procedure<{ isNew: boolean; rev: number }> {
   const success = [{ requestPut: { key, value, lease } }];
+  // `rev` is the expected create revision. The first attempt uses 0, which means that the key does not exist.
   for (let rev = 0; ;) {
-    // With `true`, the put outlives a cancelled call, which must know whether it has a key to delete.
+    // `true` detaches the put: its result arrives even if the call is cancelled, so the key can be withdrawn.
     const response = yield send('Txn', { compare: [compareCreatedAt(key, rev)], success }, true);
     const { succeeded, header } = decode(TxnResponse, response);
     if (succeeded) return { isNew: rev === 0, rev: rev || (header?.revision ?? 0) };
@@ -159,23 +160,23 @@ function* waitUntilOldest(name: string, key: string, rev: number): Procedure<Hea
   const order = { sortOrder: SortOrder.DESCEND, maxCreateRevision: rev, limit: 2 };
   for (;;) {
     const { header, kvs } = yield* readCandidates(name, order);
-    const [own, predecessor] = kvs;
-    if (own?.key !== key) fail('candidate-expired', 'mutex: session is expired');
+    const [ownCandidate, predecessor] = kvs;
+    if (ownCandidate?.key !== key) fail('candidate-expired', 'mutex: session is expired');
     if (predecessor === undefined) return header;
     yield* waitForChange({ key: predecessor.key }, header?.revision);
   }
 }
 
 /**
- * Sends the values that the leader has after this header, until its key is deleted or its events are compacted. Without
- * a leader, it follows the next candidate. Returns the newest value that it knows.
+ * Sends each value that the leader proclaims after the header's revision, until its key is deleted or its events are
+ * compacted. Without a leader, it follows the next candidate. Returns the newest value that it knows.
  */
 function* followLeader(
   name: string,
-  known: KeyValue | undefined,
+  knownLeader: KeyValue | undefined,
   header: Header,
 ): Procedure<KeyValue | undefined> {
-  let [leader, revision] = [known, header?.revision];
+  let [leader, revision] = [knownLeader, header?.revision];
   for (;;) {
     const keys = leader === undefined ? candidateRange(name) : { key: leader.key };
     const { events } = decode(WatchResponse, yield* waitForChange(keys, revision));
@@ -196,7 +197,7 @@ function* withdraw(key: string, modRevision: number): Procedure {
   try {
     yield send('Txn', { compare, success: [{ requestDeleteRange: { key } }] }, true);
   } catch {
-    // The key ends with its lease. The client gets the error that came first.
+    // The key is deleted anyway when its lease expires. The client gets the original error.
   }
 }
 

@@ -22,13 +22,13 @@ export type CallEvent =
   | { readonly type: 'request'; readonly message: Uint8Array }
   /** The client sends no further request. It still reads. */
   | { readonly type: 'requests-ended' }
-  /** There is room again, after `write` has returned false. */
+  /** The output buffer has room again, after `write` has returned false. */
   | { readonly type: 'drained' }
   /** The machine's `deadline` may have come. */
   | { readonly type: 'tick' }
   /** The proxy stops soon. Only watch streams get this, and end within a second. */
   | { readonly type: 'stopping' }
-  /** The client is gone, or its deadline has passed. The results of detached requests still follow. */
+  /** The client is gone, or its deadline has passed. The results of detached requests (see `send`) still follow. */
   | { readonly type: 'cancelled' }
   /** A message of a watch at the back end. The next message, or a successful result, waits for `acknowledge`. */
   | {
@@ -39,12 +39,11 @@ export type CallEvent =
     }
   | { readonly type: 'result'; readonly id: number; readonly result: Result };
 
-/**
- * The outputs of a machine. No port calls the machine before it returns. The machine chooses each `id`, and uses it
- * only once.
- */
+/** A machine's outputs. They never call back synchronously. The machine chooses a new `id` for each request. */
 export interface CallPorts {
-  /** Sends one response, which is these parts in a row. Returns false if the client should read first. */
+  /**
+   * Sends one response, which is the concatenation of `parts`. Returns false if the output is full: wait for `drained`.
+   */
   write(parts: readonly Uint8Array[]): boolean;
   /** Ends the call, with success if `failure` is null. Cancels its watches, and all but its detached requests. */
   end(failure: Failure | null): void;
@@ -73,12 +72,12 @@ export interface CallMachine {
    */
   handle(event: CallEvent, now: number): void;
   /** While this is false, further requests must wait. */
-  readonly takesRequests: boolean;
+  readonly acceptsRequests: boolean;
   /** When the event `tick` is due, in the time of `now`. If it is absent or Infinity, none is needed. */
   readonly deadline?: number;
 }
 
-/** What the proxy knows about the cluster. */
+/** The source of response headers and of the cluster's revision. */
 export interface Headers {
   /** Builds the header for a response that the proxy makes itself. */
   header(revision: number): ResponseHeader;

@@ -51,55 +51,55 @@ export function send<Name extends MethodName>(
   return { type: 'send', method, request: encode(type, request), isDetached };
 }
 
-const DONE: Result = { outcome: 'ok', payload: NO_BYTES };
+const EMPTY_SUCCESS: Result = { outcome: 'ok', payload: NO_BYTES };
 const CANCELLED = createFailure('cancelled', 'cancelled');
 
 const isDetached = (step: Step): boolean => step.type === 'send' && step.isDetached;
 
 export class ProcedureCall implements CallMachine {
-  readonly takesRequests = true;
+  readonly acceptsRequests = true;
   readonly #ports: CallPorts;
-  readonly #begin: (request: Uint8Array) => Procedure;
+  readonly #createProcedure: (request: Uint8Array) => Procedure;
   /** The step whose result the procedure waits for. It is null before the start and after the end. */
-  #waiting: { readonly procedure: Procedure; readonly step: Step } | null = null;
-  /** The id of that step. */
-  #id = 0;
+  #suspended: { readonly procedure: Procedure; readonly step: Step } | null = null;
+  #stepId = 0;
   #isCancelled = false;
 
-  constructor(ports: CallPorts, begin: (request: Uint8Array) => Procedure) {
+  constructor(ports: CallPorts, createProcedure: (request: Uint8Array) => Procedure) {
     this.#ports = ports;
-    this.#begin = begin;
+    this.#createProcedure = createProcedure;
   }
 
   handle(event: CallEvent): void {
     if (event.type === 'cancelled') this.#isCancelled = true;
-    if (event.type === 'request') this.#run(this.#begin(event.message), DONE);
-    else if (this.#waiting !== null) {
-      const { procedure, step } = this.#waiting;
-      const result = this.#findResult(step, event);
+    if (event.type === 'request') this.#resume(this.#createProcedure(event.message), EMPTY_SUCCESS);
+    else if (this.#suspended !== null) {
+      const { procedure, step } = this.#suspended;
+      const result = this.#handleStepEvent(step, event);
       if (result === null) return;
-      if (step.type === 'wait') this.#ports.cancel(this.#id);
-      this.#run(procedure, result);
+      if (step.type === 'wait') this.#ports.cancel(this.#stepId);
+      this.#resume(procedure, result);
     }
   }
 
   /** Returns the result of the step, or null if this event does not end it. */
-  #findResult(step: Step, event: CallEvent): Result | null {
+  #handleStepEvent(step: Step, event: CallEvent): Result | null {
     if (event.type === 'cancelled') return isDetached(step) ? null : CANCELLED;
-    if (event.type === 'drained') return step.type === 'respond' ? DONE : null;
-    if (event.type === 'result') return event.id === this.#id ? event.result : null;
-    if (event.type !== 'message' || event.id !== this.#id) return null;
+    if (event.type === 'drained') return step.type === 'respond' ? EMPTY_SUCCESS : null;
+    if (event.type === 'result') return event.id === this.#stepId ? event.result : null;
+    if (event.type !== 'message' || event.id !== this.#stepId) return null;
     if (parseUpdate(event.payload).events.length > 0)
       return { outcome: 'ok', payload: event.payload };
+    // A message without events does not end the wait, so let the watch send the next one.
     this.#ports.acknowledge(event.id);
     return null;
   }
 
   /** Gives the procedure the result of its last step, and runs it until it must wait. */
-  #run(procedure: Procedure, last: Result): void {
-    this.#waiting = null;
+  #resume(procedure: Procedure, lastResult: Result): void {
+    this.#suspended = null;
     try {
-      for (let result: Result | null = last; result !== null;) {
+      for (let result: Result | null = lastResult; result !== null;) {
         const next: IteratorResult<Step, void> =
           result.outcome === 'ok'
             ? procedure.next(result.payload)
@@ -108,8 +108,8 @@ export class ProcedureCall implements CallMachine {
           this.#ports.end(null);
           return;
         }
-        result = this.#start(next.value);
-        if (result === null) this.#waiting = { procedure, step: next.value };
+        result = this.#startStep(next.value);
+        if (result === null) this.#suspended = { procedure, step: next.value };
       }
     } catch (error) {
       if (!(error instanceof StepFailed)) throw error;
@@ -117,13 +117,13 @@ export class ProcedureCall implements CallMachine {
     }
   }
 
-  /** Returns the result of the step, or null if a later event will bring it. */
-  #start(step: Step): Result | null {
+  /** Starts the step. Returns its result, or null if a later event will bring it. */
+  #startStep(step: Step): Result | null {
     if (this.#isCancelled && !isDetached(step)) return CANCELLED;
-    this.#id += 1;
-    if (step.type === 'respond') return this.#ports.write([step.response]) ? DONE : null;
-    if (step.type === 'wait') this.#ports.watch(this.#id, step.request);
-    else this.#ports.send(this.#id, METHODS[step.method], step.request, step.isDetached);
+    this.#stepId += 1;
+    if (step.type === 'respond') return this.#ports.write([step.response]) ? EMPTY_SUCCESS : null;
+    if (step.type === 'wait') this.#ports.watch(this.#stepId, step.request);
+    else this.#ports.send(this.#stepId, METHODS[step.method], step.request, step.isDetached);
     return null;
   }
 }

@@ -36,7 +36,7 @@ export interface Reader {
 
 /** The memory of one response. Only `ResponseMemory` changes it. */
 export class Claim {
-  /** How much of the pool it holds. */
+  /** The bytes reserved in the pool. It is 0 while the claim holds the overflow slot. */
   bytes = 0;
 
   constructor(readonly reader: Reader) {}
@@ -51,7 +51,7 @@ interface Waiter {
 type WaitQueue = Map<Claim, Waiter>;
 
 /** Freed memory is offered to at most this many queues, so that thousands of ending reads do not block the proxy. */
-const QUEUES_AT_ONCE = 128;
+const QUEUES_SCANNED_MAX = 128;
 
 export class ResponseMemory {
   readonly #limits: ResponseLimits;
@@ -59,7 +59,7 @@ export class ResponseMemory {
   readonly #byConnection = new Map<string, number>();
   /** The queues in the order in which they get the overflow slot. That slot is never free while a claim waits. */
   readonly #queues = new Map<string | Claim, WaitQueue>();
-  #overflow: Claim | null = null;
+  #overflowHolder: Claim | null = null;
   #bytes = 0;
 
   constructor(limits = RESPONSE_LIMITS) {
@@ -76,16 +76,17 @@ export class ResponseMemory {
     return this.#queues.size > 0 || this.#bytes > this.#limits.poolBytes;
   }
 
-  /** Whether `force` has given this address more than the whole pool. Its writes are then refused in front of etcd. */
+  /** Whether `force` has let this address exceed the pool's size. The etcd back end then refuses its writes. */
   exceedsPool(address: string): boolean {
     return (this.#byAddress.get(address) ?? 0) > this.#limits.poolBytes;
   }
 
   /** Reserves memory for a response of this size. Returns false, and changes nothing, if there is no room. */
   grow(claim: Claim, bytes: number): boolean {
-    if (bytes <= Math.max(claim.bytes, SMALL_BYTES_MAX) || claim === this.#overflow) return true;
+    if (bytes <= Math.max(claim.bytes, SMALL_BYTES_MAX) || claim === this.#overflowHolder)
+      return true;
     if (this.#fits(claim, bytes)) this.#setBytes(claim, bytes);
-    else if (this.#overflow === null) this.#assignOverflow(claim);
+    else if (this.#overflowHolder === null) this.#assignOverflow(claim);
     else return false;
     return true;
   }
@@ -109,16 +110,16 @@ export class ResponseMemory {
   }
 
   release(claim: Claim): void {
-    const hasWaited = this.#queues.size > 0 && this.#dequeue(claim);
-    if (hasWaited || claim.bytes > 0 || claim === this.#overflow) this.#free(claim);
+    const wasWaiting = this.#queues.size > 0 && this.#dequeue(claim);
+    if (wasWaiting || claim.bytes > 0 || claim === this.#overflowHolder) this.#free(claim);
   }
 
   /** Frees the claim's memory, and starts the waiting reads that fit now. */
   #free(claim: Claim): void {
     this.#setBytes(claim, 0);
-    if (claim === this.#overflow) this.#overflow = null;
-    const starts = this.#overflow === null ? this.#passOverflow(claim.reader.address) : [];
-    for (const queue of this.#nextQueues(claim)) {
+    if (claim === this.#overflowHolder) this.#overflowHolder = null;
+    const starts = this.#overflowHolder === null ? this.#passOverflow(claim.reader.address) : [];
+    for (const queue of this.#queuesToScan(claim)) {
       for (const [next, { bytes, start }] of queue) {
         if (!this.#fits(next, bytes)) break;
         this.#setBytes(next, bytes);
@@ -129,24 +130,22 @@ export class ResponseMemory {
     for (const start of starts) start();
   }
 
-  /** Returns the first queues, and the queue of this claim. */
-  #nextQueues(claim: Claim): WaitQueue[] {
+  #queuesToScan(claim: Claim): WaitQueue[] {
     const queues: WaitQueue[] = [];
-    for (const queue of this.#queues.values()) if (queues.push(queue) === QUEUES_AT_ONCE) break;
+    for (const queue of this.#queues.values()) if (queues.push(queue) === QUEUES_SCANNED_MAX) break;
     const own = this.#queues.get(queueKey(claim));
     return own === undefined || queues.includes(own) ? queues : [...queues, own];
   }
 
   /**
-   * Gives the overflow slot to the next connection, if possible of another address than `lastAddress`. Returns the read
-   * to start.
+   * Passes the overflow slot on, preferably not to `lastAddress`. Returns the new holder's `start` callback, if any.
    */
   #passOverflow(lastAddress: string): (() => void)[] {
     let next: [Claim, Waiter] | undefined;
-    for (const [first] of this.#queues.values()) {
-      const isOther = first?.[0].reader.address !== lastAddress;
-      if (isOther || next === undefined) next = first;
-      if (isOther) break;
+    for (const [oldestWaiter] of this.#queues.values()) {
+      const isOtherAddress = oldestWaiter?.[0].reader.address !== lastAddress;
+      if (isOtherAddress || next === undefined) next = oldestWaiter;
+      if (isOtherAddress) break;
     }
     if (next === undefined) return [];
     const [claim, { start }] = next;
@@ -160,15 +159,15 @@ export class ResponseMemory {
   }
 
   #assignOverflow(claim: Claim): void {
-    this.#overflow = claim;
+    this.#overflowHolder = claim;
     this.#setBytes(claim, 0);
   }
 
   #dequeue(claim: Claim): boolean {
     const queue = this.#queues.get(queueKey(claim));
-    const hasWaited = queue?.delete(claim) ?? false;
+    const wasWaiting = queue?.delete(claim) ?? false;
     if (queue?.size === 0) this.#queues.delete(queueKey(claim));
-    return hasWaited;
+    return wasWaiting;
   }
 
   #fits({ reader: { address, connection }, bytes: held }: Claim, bytes: number): boolean {
@@ -179,6 +178,7 @@ export class ResponseMemory {
     return (
       this.#bytes + growth <= poolBytes &&
       (this.#byAddress.get(address) ?? 0) + growth <= addressBytes &&
+      // The connection's limit does not apply if this claim is its only one with memory.
       (connectionHeld === held || connectionHeld + growth <= connectionBytes)
     );
   }
@@ -188,14 +188,14 @@ export class ResponseMemory {
     const growth = bytes - claim.bytes;
     claim.bytes = bytes;
     this.#bytes += growth;
-    add(this.#byAddress, address, growth);
-    if (connection !== undefined) add(this.#byConnection, connection, growth);
+    addToSum(this.#byAddress, address, growth);
+    if (connection !== undefined) addToSum(this.#byConnection, connection, growth);
   }
 }
 
 const queueKey = (claim: Claim): string | Claim => claim.reader.connection ?? claim;
 
-function add(sums: Map<string, number>, key: string, growth: number): void {
+function addToSum(sums: Map<string, number>, key: string, growth: number): void {
   const sum = (sums.get(key) ?? 0) + growth;
   if (sum > 0) sums.set(key, sum);
   else sums.delete(key);

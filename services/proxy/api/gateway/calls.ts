@@ -23,13 +23,13 @@ import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
 import { toJson, toJsonChunks, UNSPLIT_BYTES_MAX } from './json-responses.js';
 import type { Failure, Output } from './responses.js';
 
-/** One request and its response. */
+/** The input, output and limits of one call. */
 export interface Exchange {
   readonly endpoint: Endpoint;
   readonly request: IncomingMessage;
   /** The JSON of the requests. */
   readonly body: Readable;
-  /** Emits `close` at the end. */
+  /** The HTTP response or the WebSocket. It is used only for its `close` event, which ends the call. */
   readonly response: EventEmitter;
   readonly output: Output;
   readonly limits: RequestLimits;
@@ -74,7 +74,7 @@ export function answerCall(exchange: Exchange): void {
   });
 }
 
-/** The response is a stream of JSON objects. */
+/** Runs a streaming call. Each response is sent as one JSON object. */
 function answerStream(
   exchange: Exchange,
   endpoint: Exclude<Endpoint, { kind: 'unary' }>,
@@ -97,7 +97,7 @@ function answerStream(
     reader.stop();
     results.end(() => output.endStream(failure));
   };
-  const endWith = (handled: Promise<void>): void => {
+  const endWhenSettled = (handled: Promise<void>): void => {
     handled.then(
       () => end(null),
       (error: unknown) => end(toApiFailure(error)),
@@ -106,14 +106,14 @@ function answerStream(
   const reader = new RequestReader(exchange, end);
   const responses = adaptResponses(results, call);
   if (endpoint.kind === 'serverStream') {
-    reader.readOne((message) => endWith(endpoint.handle(message, call, responses)));
+    reader.readOne((message) => endWhenSettled(endpoint.handle(message, call, responses)));
     return;
   }
   const messages = new Readable({ objectMode: true, read: () => body.resume() });
   reader.readMany((message) => {
     if (!messages.push(message)) body.pause();
   });
-  endWith(endpoint.handle(readRequests(messages, responses, call), call, responses));
+  endWhenSettled(endpoint.handle(readRequests(messages, responses, call), call, responses));
 }
 
 /** Converts a response to JSON. It never throws a `MalformedMessage`, which would blame the client's request. */
@@ -139,12 +139,12 @@ export function createCallMemory(
 /** Reads the messages in the body of a request, within the limits of the server. */
 class RequestReader {
   readonly #endpoint: Endpoint;
-  readonly #request: Readable;
+  readonly #bodyStream: Readable;
   readonly #memory: CallMemory;
   readonly #bodyBytesMax: number;
   readonly #refuse: (failure: Failure) => void;
   readonly #splitter = new ObjectSplitter();
-  readonly #body = new TextBuffer();
+  readonly #bodyText = new TextBuffer();
   #isStopped = false;
   /** Ends the stream of requests. It is null until the first request has arrived. */
   #endRequests: (() => void) | null = null;
@@ -154,7 +154,8 @@ class RequestReader {
     const { endpoint, body, response, bodyBytesMax } = exchange;
     this.#endpoint = endpoint;
     this.#bodyBytesMax = bodyBytesMax;
-    this.#request = body.setEncoding('latin1');
+    // Latin-1 gives one character per byte, so lengths are byte counts. The parser decodes UTF-8 itself.
+    this.#bodyStream = body.setEncoding('latin1');
     this.#refuse = (failure) => {
       this.stop();
       refuse(failure);
@@ -166,22 +167,22 @@ class RequestReader {
   /** Frees the memory, and drops the rest of the body. */
   stop(): void {
     this.#isStopped = true;
-    this.#body.clear();
+    this.#bodyText.clear();
     this.#splitter.rest.clear();
     this.#memory.release();
   }
 
   /** Reads the whole body as one request. */
   readOne(deliver: (message: Uint8Array) => void): void {
-    this.#request.on('data', (part: string) => {
+    this.#bodyStream.on('data', (part: string) => {
       if (this.#isStopped) return;
-      this.#body.add(part);
-      this.#countBuffered(this.#body.length);
+      this.#bodyText.add(part);
+      this.#enforceBufferLimits(this.#bodyText.length);
     });
-    this.#request.on('end', () => {
-      const text = this.#body.take();
-      this.#countBuffered(0);
-      this.#read([text], (message) => {
+    this.#bodyStream.on('end', () => {
+      const text = this.#bodyText.take();
+      this.#enforceBufferLimits(0);
+      this.#parseAndDeliver([text], (message) => {
         this.#memory.isUnfinished = false;
         deliver(message);
       });
@@ -198,22 +199,22 @@ class RequestReader {
       this.#endRequests ??= () => onMessage(null);
       onMessage(message);
     };
-    this.#request.on('data', (part: string) => {
-      this.#read(splitter.add(part), deliver);
-      if (!this.#isStopped) this.#countBuffered(splitter.rest.length);
+    this.#bodyStream.on('data', (part: string) => {
+      this.#parseAndDeliver(splitter.add(part), deliver);
+      if (!this.#isStopped) this.#enforceBufferLimits(splitter.rest.length);
     });
-    this.#request.on('end', () => {
-      if (splitter.rest.length > 0) this.#read([splitter.rest.take()], deliver);
+    this.#bodyStream.on('end', () => {
+      if (splitter.rest.length > 0) this.#parseAndDeliver([splitter.rest.take()], deliver);
       if (!this.#isStopped) deliver(null);
     });
   }
 
-  #countBuffered(bytes: number): void {
+  #enforceBufferLimits(bytes: number): void {
     if (bytes <= this.#bodyBytesMax) this.#memory.buffered(bytes);
     else this.#refuse(refusal('too-large', ERRORS['too-large'].etcdText ?? '', 413));
   }
 
-  #read(texts: Iterable<string>, deliver: (message: Uint8Array) => void): void {
+  #parseAndDeliver(texts: Iterable<string>, deliver: (message: Uint8Array) => void): void {
     if (this.#isStopped) return;
     try {
       for (const text of texts) {

@@ -11,11 +11,10 @@ const METADATA_PREFIX = 'grpc-metadata-';
 /** The timers of Node.js can't wait longer than this, which is about 24 days. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** An error message repeats at most this many characters of each header. */
-const QUOTED_TIMEOUT_MAX = 80;
-const QUOTED_ORIGIN_MAX = 200;
+const QUOTED_TIMEOUT_LENGTH_MAX = 80;
+const QUOTED_ORIGIN_LENGTH_MAX = 200;
 
-/** The units of the header `grpc-timeout`. */
-const UNIT_MS: Readonly<Record<string, number>> = {
+const MS_PER_TIMEOUT_UNIT: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
   S: 1_000,
@@ -40,16 +39,16 @@ export function readAuthorization(request: Pick<IncomingMessage, 'headers'>): st
 }
 
 /**
- * Returns the deadline in the time of `Date.now()`, or Infinity if there is none. Throws a RelevoError for a malformed
- * header. Source: "gRPC over HTTP2", Timeout.
+ * Returns the deadline as a Unix time in milliseconds, or Infinity if the timeout is absent, zero or too long for a
+ * timer. Throws a RelevoError for a malformed header. Source: "gRPC over HTTP2", Timeout.
  */
 export function readDeadline({ headers }: Pick<IncomingMessage, 'headers'>): number {
   const text = String(headers['grpc-timeout'] ?? '');
   if (text === '') return Infinity;
   const [, count, unit = ''] = /^(\d{1,18})([HMSmun])$/.exec(text) ?? [];
-  const unitMs = UNIT_MS[unit];
+  const unitMs = MS_PER_TIMEOUT_UNIT[unit];
   if (unitMs === undefined) {
-    throw apiError('invalid', `invalid grpc-timeout: ${text.slice(0, QUOTED_TIMEOUT_MAX)}`);
+    throw apiError('invalid', `invalid grpc-timeout: ${text.slice(0, QUOTED_TIMEOUT_LENGTH_MAX)}`);
   }
   const ms = Number(count) * unitMs;
   return ms === 0 || ms > TIMER_MS_MAX ? Infinity : Date.now() + ms;
@@ -64,13 +63,13 @@ export function checkOrigin(
   origins: readonly string[],
 ): string | null {
   if (origin === undefined || origins.includes('*') || origins.includes(origin)) return null;
-  const quoted = origin.slice(0, QUOTED_ORIGIN_MAX);
+  const quoted = origin.slice(0, QUOTED_ORIGIN_LENGTH_MAX);
   return `web pages from ${quoted} may not use this API; to allow them, set CORS=${quoted} on the proxy`;
 }
 
 /**
- * Whether the client's certificate logs it in. A browser presents its certificate for any page, so a page that only `*`
- * allows needs a token.
+ * Whether the client's certificate logs it in. A browser presents its certificate for any page, so the page's origin
+ * must be listed by name. The wildcard `*` is not enough.
  */
 export function usesCertificate(
   { headers: { origin } }: IncomingMessage,

@@ -24,7 +24,7 @@ export function encodeJson(type: MessageType, text: string): Uint8Array {
   return encode(type, tokens.peek() === '' ? {} : readMessage(type, tokens));
 }
 
-/** Parsing blocks the event loop, so values are limited. A transaction of 128 operations has about 1,000. */
+/** Parsing blocks the event loop, so the number of JSON values is limited. 128 operations need about 1,000. */
 const VALUES_MAX = 32_768;
 /** A string that needs no decoding: printable ASCII without escapes. */
 const PLAIN_STRING = /"[ !#-[\]-~]*"/y;
@@ -35,7 +35,7 @@ class Tokenizer {
   readonly #text: string;
   #offset = 0;
   #depth = 0;
-  #values = 0;
+  #valueCount = 0;
 
   constructor(text: string) {
     this.#text = text;
@@ -49,18 +49,18 @@ class Tokenizer {
     return this.#text.charAt(this.#offset);
   }
 
-  /** Reads an object. `member` must read one value. */
-  object(member: (name: string) => void): void {
+  /** Reads an object. `readMember` must read one value. */
+  object(readMember: (name: string) => void): void {
     this.#readItems('{', '}', () => {
       const name = this.string();
       this.#expect(':');
-      member(name);
+      readMember(name);
     });
   }
 
-  /** Reads an array. `item` must read one value. */
-  array(item: () => void): void {
-    this.#readItems('[', ']', item);
+  /** Reads an array. `readItem` must read one value. */
+  array(readItem: () => void): void {
+    this.#readItems('[', ']', readItem);
   }
 
   string(): string {
@@ -76,11 +76,11 @@ class Tokenizer {
       if (this.#offset === 0) throw new InvalidJson('the JSON ends within a string');
     } while (this.#isEscaped(this.#offset - 1));
     const bytes = Buffer.from(this.#text.slice(start, this.#offset), 'latin1');
-    if (!isUtf8(bytes)) throw this.#unexpected('UTF-8');
+    if (!isUtf8(bytes)) throw this.#syntaxError('UTF-8');
     try {
       return JSON.parse(bytes.toString()) as string;
     } catch {
-      throw this.#unexpected('a valid string');
+      throw this.#syntaxError('a valid string');
     }
   }
 
@@ -89,27 +89,27 @@ class Tokenizer {
     this.peek();
     LITERAL.lastIndex = this.#offset;
     const [literal] = LITERAL.exec(this.#text) ?? [];
-    if (literal === undefined) throw this.#unexpected('a value');
+    if (literal === undefined) throw this.#syntaxError('a value');
     this.#offset += literal.length;
     return literal;
   }
 
   skipValue(): void {
-    const first = this.peek();
-    if (first === '{') this.object(() => this.skipValue());
-    else if (first === '[') this.array(() => this.skipValue());
-    else if (first === '"') this.string();
+    const next = this.peek();
+    if (next === '{') this.object(() => this.skipValue());
+    else if (next === '[') this.array(() => this.skipValue());
+    else if (next === '"') this.string();
     else this.literal();
   }
 
-  #readItems(open: string, close: string, item: () => void): void {
+  #readItems(open: string, close: string, readItem: () => void): void {
     this.#expect(open);
-    // A list of messages takes two levels.
+    // One level of nested messages can take two levels of JSON: an array and an object.
     if (++this.#depth > 2 * DEPTH_MAX) throw new TooComplex();
     for (let isFirst = true; this.peek() !== close; isFirst = false) {
       if (!isFirst) this.#expect(',');
-      if (++this.#values > VALUES_MAX) throw new TooComplex(`${VALUES_MAX} values`);
-      item();
+      if (++this.#valueCount > VALUES_MAX) throw new TooComplex(`${VALUES_MAX} values`);
+      readItem();
     }
     this.#offset += 1;
     this.#depth -= 1;
@@ -122,11 +122,11 @@ class Tokenizer {
   }
 
   #expect(character: string): void {
-    if (this.peek() !== character) throw this.#unexpected(character);
+    if (this.peek() !== character) throw this.#syntaxError(character);
     this.#offset += 1;
   }
 
-  #unexpected(expected: string): InvalidJson {
+  #syntaxError(expected: string): InvalidJson {
     return new InvalidJson(`invalid JSON: expected ${expected} at byte ${this.#offset}`);
   }
 }
@@ -140,7 +140,7 @@ function readMessage(type: MessageType, tokens: Tokenizer): object {
     seen.add(name);
   };
   tokens.object((name) => {
-    // A field has its name of the .proto file, and the same in lowerCamelCase.
+    // A field may be named as in the .proto file, or in lowerCamelCase.
     const field = type.fields.find(
       (candidate) => candidate.protoName === name || candidate.name === name,
     );
@@ -162,37 +162,37 @@ function readList(field: Field, tokens: Tokenizer): unknown[] {
   return list.filter((value) => value !== undefined);
 }
 
-/** The type in the .proto file, for the kinds with another name. */
+/** The type in the .proto file, for the kinds of fields that our codec names differently. */
 const PROTO_TYPES: Partial<Record<Field['kind'], string>> = { id: 'int64', unsignedId: 'uint64' };
 
 /** Returns undefined for a value that is ignored, which is an unknown name in an enum. */
 function readValue(field: Field, tokens: Tokenizer): unknown {
   if (field.type !== null) return readMessage(field.type(), tokens);
   const type = PROTO_TYPES[field.kind] ?? field.kind;
-  const first = tokens.peek();
-  const value = first === '{' || first === '[' ? null : readScalar(type, field.values, tokens);
+  const next = tokens.peek();
+  const value = next === '{' || next === '[' ? null : readScalar(type, field.values, tokens);
   if (value === null) throw new InvalidJson(`invalid value for ${type} field ${field.protoName}`);
   return value;
 }
 
 /** `enumValues` is null unless the field is an enum. Returns null if the value does not fit the type. */
 function readScalar(type: string, enumValues: Field['values'], tokens: Tokenizer): unknown {
-  const isText = tokens.peek() === '"';
-  const value = isText ? tokens.string() : tokens.literal();
+  const isQuoted = tokens.peek() === '"';
+  const value = isQuoted ? tokens.string() : tokens.literal();
   if (enumValues !== null) {
-    if (!isText) return parseInteger(value, 'int32');
+    if (!isQuoted) return parseInteger(value, 'int32');
     return Object.hasOwn(enumValues, value) ? enumValues[value] : undefined;
   }
-  if (type === 'bytes') return isText ? parseBase64(value) : null;
-  if (type === 'string') return isText && !/\p{Surrogate}/u.test(value) ? value : null;
+  if (type === 'bytes') return isQuoted ? parseBase64(value) : null;
+  if (type === 'string') return isQuoted && !/\p{Surrogate}/u.test(value) ? value : null;
   if (type === 'bool')
-    return isText || !['true', 'false'].includes(value) ? null : value === 'true';
+    return isQuoted || !['true', 'false'].includes(value) ? null : value === 'true';
   return parseInteger(value, type);
 }
 
 /**
- * Decodes base64 with either alphabet of RFC 4648, with or without padding. Line breaks are skipped, but count for the
- * padding. Returns null for an invalid text.
+ * Decodes base64 with either alphabet of RFC 4648, with or without padding. Line breaks are skipped, but count toward
+ * the length that decides whether padding is expected. Returns null for an invalid text.
  */
 function parseBase64(text: string): Buffer | null {
   const data = text.replace(/[\r\n]/g, '');
@@ -222,8 +222,8 @@ function parseInteger(text: string, type: string): bigint | null {
   if (shift < 0 && digits % scale !== 0n) return null;
   const value = shift < 0 ? digits / scale : digits * scale;
   const size = Number(bits);
-  const fitted = unsigned === 'u' ? BigInt.asUintN(size, value) : BigInt.asIntN(size, value);
-  return fitted === value ? value : null;
+  const truncated = unsigned === 'u' ? BigInt.asUintN(size, value) : BigInt.asIntN(size, value);
+  return truncated === value ? value : null;
 }
 
 /** Cuts a stream of JSON objects into the texts of single objects. It looks at each character once. */

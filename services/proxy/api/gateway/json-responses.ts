@@ -21,8 +21,8 @@ export function toJson(type: MessageType, response: Uint8Array): string {
 export const UNSPLIT_BYTES_MAX = 256 * 1024;
 
 /**
- * Yields the same JSON in chunks, each made when it is needed. A long message is split at the elements of its list,
- * which then comes before its other fields.
+ * Yields the same JSON in chunks, each made when it is needed. A long message is split at the elements of its first
+ * repeated field, which then comes before its other fields.
  */
 export function* toJsonChunks(
   type: MessageType,
@@ -30,45 +30,46 @@ export function* toJsonChunks(
   unsplitBytesMax = UNSPLIT_BYTES_MAX,
 ): Iterable<string> {
   const isLong = message.length > unsplitBytesMax;
-  const list = type.fields.find(
+  const repeatedField = type.fields.find(
     (field) => field.isRepeated && (field.type !== null || field.kind === 'bytes'),
   );
-  if (isLong && list !== undefined) {
-    yield* splitAtList(type, list, message, unsplitBytesMax);
+  if (isLong && repeatedField !== undefined) {
+    yield* splitRepeatedField(type, repeatedField, message, unsplitBytesMax);
     return;
   }
-  // The result of an operation in a transaction has one field, which may have a list.
-  const [only, other] = isLong ? splitFields(message) : [];
-  const field = only && other === undefined ? type.byNumber[only.number] : undefined;
-  if (only && field?.type) {
+  // Descend into a message that only wraps another one, such as the result of an operation in a transaction.
+  const [firstField, secondField] = isLong ? splitFields(message) : [];
+  const field =
+    firstField && secondField === undefined ? type.byNumber[firstField.number] : undefined;
+  if (firstField && field?.type) {
     yield `{"${field.protoName}":`;
-    yield* toJsonChunks(field.type(), only.content, unsplitBytesMax);
+    yield* toJsonChunks(field.type(), firstField.content, unsplitBytesMax);
     yield '}';
   } else yield toJson(type, message);
 }
 
-function* splitAtList(
+function* splitRepeatedField(
   type: MessageType,
-  list: Field,
+  repeatedField: Field,
   message: Uint8Array,
   unsplitBytesMax: number,
 ): Iterable<string> {
   const otherFields: Uint8Array[] = [];
   let isEmpty = true;
   for (const { number, whole, content } of iterateFields(message)) {
-    if (number !== list.number) {
+    if (number !== repeatedField.number) {
       otherFields.push(whole);
       continue;
     }
-    yield isEmpty ? `{"${list.protoName}":[` : ',';
+    yield isEmpty ? `{"${repeatedField.protoName}":[` : ',';
     isEmpty = false;
-    if (list.type === null) yield JSON.stringify(toJsonValue(list, content));
-    else yield* toJsonChunks(list.type(), content, unsplitBytesMax);
+    if (repeatedField.type === null) yield JSON.stringify(toJsonValue(repeatedField, content));
+    else yield* toJsonChunks(repeatedField.type(), content, unsplitBytesMax);
   }
-  const rest = toJson(type, Buffer.concat(otherFields));
-  // The other fields continue the object that the list has opened, so their own `{` is dropped.
-  if (isEmpty) yield rest;
-  else yield rest === '{}' ? ']}' : `],${rest.slice(1)}`;
+  const otherFieldsJson = toJson(type, Buffer.concat(otherFields));
+  // The other fields continue the object that is already open, so their own `{` is dropped.
+  if (isEmpty) yield otherFieldsJson;
+  else yield otherFieldsJson === '{}' ? ']}' : `],${otherFieldsJson.slice(1)}`;
 }
 
 function toJsonObject({ fields }: MessageType, message: unknown): object {

@@ -28,23 +28,23 @@ export interface MonitoringDependencies {
 interface Page {
   readonly status: number;
   readonly text: string;
-  /** The content type. The default is plain text. */
+  /** The content type, by default plain text. */
   readonly type?: string;
 }
 
-type Read = (consistency: Consistency) => Promise<Probe>;
+type RunProbe = (consistency: Consistency) => Promise<Probe>;
 
 const PROBE_TIMEOUT_MS = 5_000;
 
-/** Answers the request and returns true, or returns false if its path is not one of these. */
+/** Answers the request and returns true, or returns false if its path is not a monitoring path. */
 export function answerMonitoring(
   request: IncomingMessage,
   response: ServerResponse,
   dependencies: MonitoringDependencies,
 ): boolean {
   const [path = '', query = ''] = (request.url ?? '').split('?', 2);
-  const read: Read = (consistency) => probe(dependencies, consistency, request);
-  const render = findRenderer(path, new URLSearchParams(query), dependencies.metrics, read);
+  const runProbe: RunProbe = (consistency) => probe(dependencies, consistency, request);
+  const render = findRenderer(path, new URLSearchParams(query), dependencies.metrics, runProbe);
   if (render === null) return false;
   if (request.method !== 'GET' && path !== '/metrics') {
     response.setHeader('allow', 'GET');
@@ -62,7 +62,7 @@ function findRenderer(
   path: string,
   query: URLSearchParams,
   metrics: Metrics,
-  read: Read,
+  runProbe: RunProbe,
 ): (() => Page | Promise<Page>) | null {
   const excluded = query.getAll('exclude');
   switch (path) {
@@ -77,16 +77,16 @@ function findRenderer(
       return async () => ({ status: 200, text: await metrics.text(), type: metrics.contentType });
     case '/health': {
       const consistency = query.get('serializable') === 'true' ? 'serializable' : 'linearizable';
-      return async () => withStatus(renderHealth(await read(consistency), excluded));
+      return async () => toHttpPage(renderHealth(await runProbe(consistency), excluded));
     }
   }
   const names = findChecks(path, excluded);
   if (names === null) return null;
   return async () => {
     const reads = listRequiredReads(names).map(
-      async (consistency) => [consistency, await read(consistency)] as const,
+      async (consistency) => [consistency, await runProbe(consistency)] as const,
     );
-    return withStatus(renderChecks(names, new Map(await Promise.all(reads)), query.has('verbose')));
+    return toHttpPage(renderChecks(names, new Map(await Promise.all(reads)), query.has('verbose')));
   };
 }
 
@@ -118,7 +118,7 @@ function memoryStatistics(): object {
   return { Alloc: heapUsed, HeapAlloc: heapUsed, HeapSys: heapTotal, Sys: rss };
 }
 
-const withStatus = ({ isHealthy, text }: HealthPage): Page => ({
+const toHttpPage = ({ isHealthy, text }: HealthPage): Page => ({
   status: isHealthy ? 200 : 503,
   text,
 });

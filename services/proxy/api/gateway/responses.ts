@@ -33,9 +33,9 @@ const JSON_HEADERS = { 'content-type': 'application/json', 'x-content-type-optio
 /** Responses are written in chunks of this size. A client counts as stalled if it does not read one in time. */
 const CHUNK_BYTES = 64 * 1024;
 /** If a client still sends its request this long after the response, its connection is closed. */
-const CLOSING_MS = 1_000;
+const CLOSE_DELAY_MS = 1_000;
 
-/** A connection is closed if its client takes nothing for this time while others need the memory of its response. */
+/** A connection is closed if its client reads nothing for `stalledReaderMs` while the proxy is short of memory. */
 export interface StalledReaders {
   readonly stalledReaderMs: number;
   isShortOfMemory(): boolean;
@@ -44,15 +44,15 @@ export interface StalledReaders {
 /** Where a call writes its responses: an HTTP response, or a WebSocket. */
 export type Output = Pick<GatewayResponse, keyof GatewayResponse>;
 
-/** One response. Everything after its end is ignored. */
+/** Writes one HTTP response. Writes after its end are ignored. */
 export class GatewayResponse {
   readonly #response: ServerResponse;
-  readonly #stalled: StalledReaders;
+  readonly #stallPolicy: StalledReaders;
   #isEnded = false;
 
-  constructor(response: ServerResponse, stalled: StalledReaders) {
+  constructor(response: ServerResponse, stallPolicy: StalledReaders) {
     this.#response = response;
-    this.#stalled = stalled;
+    this.#stallPolicy = stallPolicy;
   }
 
   /** Sends the complete response to a unary call. */
@@ -110,7 +110,7 @@ export class GatewayResponse {
     this.#write(Buffer.from(text), () => {
       response.end(() => {
         if (request.complete) return;
-        setTimeout(() => request.complete || request.socket.destroy(), CLOSING_MS).unref();
+        setTimeout(() => request.complete || request.socket.destroy(), CLOSE_DELAY_MS).unref();
       });
     });
     this.#isEnded = true;
@@ -120,10 +120,10 @@ export class GatewayResponse {
     if (this.#isEnded) return;
     const response = this.#response;
     const writeFrom = (start: number): void => {
-      for (let at = start; at < bytes.length; at += CHUNK_BYTES) {
+      for (let offset = start; offset < bytes.length; offset += CHUNK_BYTES) {
         if (response.destroyed || response.writableEnded) return;
-        if (response.write(bytes.subarray(at, at + CHUNK_BYTES))) continue;
-        this.#afterDrain(() => writeFrom(at + CHUNK_BYTES));
+        if (response.write(bytes.subarray(offset, offset + CHUNK_BYTES))) continue;
+        this.#afterDrain(() => writeFrom(offset + CHUNK_BYTES));
         return;
       }
       onSent();
@@ -134,12 +134,12 @@ export class GatewayResponse {
   #afterDrain(resume: () => void): void {
     const response = this.#response;
     const timer = setInterval(() => {
-      if (this.#stalled.isShortOfMemory()) response.destroy();
-    }, this.#stalled.stalledReaderMs).unref();
-    const stop = (): void => clearInterval(timer);
-    response.once('close', stop).once('drain', () => {
-      stop();
-      response.off('close', stop);
+      if (this.#stallPolicy.isShortOfMemory()) response.destroy();
+    }, this.#stallPolicy.stalledReaderMs).unref();
+    const stopTimer = (): void => clearInterval(timer);
+    response.once('close', stopTimer).once('drain', () => {
+      stopTimer();
+      response.off('close', stopTimer);
       resume();
     });
   }

@@ -22,48 +22,49 @@ export function createJsonGateway(
   endpoints: readonly Endpoint[],
   { memory, messageBytesMax }: Pick<GrpcServer, 'memory' | 'messageBytesMax'>,
   handleOtherPath: (request: IncomingMessage, response: ServerResponse) => boolean,
-  stalled: StalledReaders,
+  stallPolicy: StalledReaders,
   origins: readonly string[] = [],
 ): Server {
   const byPath = new Map<string, Endpoint>(
     endpoints.flatMap((each) => (each.method.http ?? []).map((path) => [`/v3/${path}`, each])),
   );
-  const portSettings = {
+  const sharedSettings = {
     limits: { memory, shapeOf: requestShape },
     bodyBytesMax: messageBytesMax,
     origins,
   };
-  const answer = (request: IncomingMessage, response: ServerResponse): void => {
+  const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const path = normalizePath(request);
     const endpoint = byPath.get(path);
-    const output = new GatewayResponse(response, stalled);
+    const output = new GatewayResponse(response, stallPolicy);
     addCorsHeaders(request, response, origins);
-    const problem = checkOrigin(request, origins);
-    if (request.method === 'OPTIONS' && problem === null) output.send('', 200, {});
+    const originError = checkOrigin(request, origins);
+    if (request.method === 'OPTIONS' && originError === null) output.send('', 200, {});
     else if (!path.startsWith('/v3/')) {
       if (!handleOtherPath(request, response)) send(response, 404, '404 page not found\n');
     } else if (endpoint === undefined) output.refuse(refusal('path-not-found', 'Not Found', 404));
-    else if (problem !== null) output.refuse(refusal('permission-denied', problem, 403));
+    else if (originError !== null) output.refuse(refusal('permission-denied', originError, 403));
     else if (request.method !== 'POST')
       output.refuse(refusal('unimplemented', 'Method Not Allowed', 501));
-    else answerCall({ ...portSettings, endpoint, request, body: request, response, output });
+    else answerCall({ ...sharedSettings, endpoint, request, body: request, response, output });
   };
   const isWebSocket = (request: IncomingMessage): boolean =>
     request.headers.upgrade?.toLowerCase() === 'websocket' &&
     byPath.has(normalizePath(request)) &&
     checkOrigin(request, origins) === null;
   const options = { ...HTTP_OPTIONS, IncomingMessage: restrictUpgrades(isWebSocket) };
-  const server = createServer(options, guardedHttp('the JSON gateway', answer));
+  const server = createServer(options, guardedHttp('the JSON gateway', handleRequest));
   const webSockets = new WebSocketServer({
     noServer: true,
     maxPayload: messageBytesMax,
+    // websocket.ts answers pings itself, and reads a browser's token from the subprotocols `Bearer, TOKEN`.
     autoPong: false,
     handleProtocols: (offered) => offered.has('Bearer') && 'Bearer',
   });
   server.on('upgrade', (request, socket, head) => {
     const endpoint = byPath.get(normalizePath(request)) as Endpoint;
     webSockets.handleUpgrade(request, socket, head, (webSocket) =>
-      answerWebSocket(webSocket, { ...portSettings, endpoint, request }, stalled),
+      answerWebSocket(webSocket, { ...sharedSettings, endpoint, request }, stallPolicy),
     );
   });
   server.once('close', () => webSockets.clients.forEach((each) => each.terminate()));

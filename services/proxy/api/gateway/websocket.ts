@@ -23,15 +23,15 @@ type Handshake = Omit<Exchange, 'body' | 'response' | 'output'>;
 export function restrictUpgrades(
   isWanted: (request: IncomingMessage) => boolean,
 ): typeof IncomingMessage {
-  const offered = new WeakSet<object>();
+  const upgradeRequests = new WeakSet<object>();
   class Request extends IncomingMessage {}
   Object.defineProperty(Request.prototype, 'upgrade', {
     get(this: IncomingMessage): boolean {
-      return offered.has(this) && isWanted(this);
+      return upgradeRequests.has(this) && isWanted(this);
     },
     set(this: IncomingMessage, isOffered: unknown) {
-      if (isOffered === true) offered.add(this);
-      else offered.delete(this);
+      if (isOffered === true) upgradeRequests.add(this);
+      else upgradeRequests.delete(this);
     },
   });
   return Request;
@@ -41,20 +41,21 @@ export function restrictUpgrades(
 export function answerWebSocket(
   socket: WebSocket,
   handshake: Handshake,
-  stalled: StalledReaders,
+  stallPolicy: StalledReaders,
 ): void {
   const { endpoint, request } = handshake;
   const fail = (error: unknown): void => {
     requestErrors.add('http', 'a WebSocket', error);
     socket.terminate();
   };
+  // Mark the connection as busy, so that the server does not close it as idle.
   findSlot(request.socket)?.setIdle(false);
   const body = new Readable({ read: () => socket.resume() });
   guardListeners(socket, fail);
   guardListeners(body, fail);
-  // The library closes the connection after a frame that is not valid.
+  // Errors need no handling: `ws` itself closes the connection after an invalid frame.
   socket.on('error', () => undefined);
-  const onMessageComplete = countUnfinished(socket, handshake);
+  const onMessageComplete = trackPartialMessage(socket, handshake);
   let hasAllRequests = false;
   socket.on('message', (message: Buffer) => {
     onMessageComplete();
@@ -69,21 +70,21 @@ export function answerWebSocket(
     if (socket.bufferedAmount === 0) socket.pong(data);
   });
   request.headers.authorization ??= readBearerToken(request);
-  answerCall({ ...handshake, body, response: socket, output: createOutput(socket, stalled) });
+  answerCall({ ...handshake, body, response: socket, output: createOutput(socket, stallPolicy) });
 }
 
-/** Counts an unfinished message toward the server's memory limit. Call the result when the message is complete. */
-function countUnfinished(socket: WebSocket, handshake: Handshake): () => void {
+/** Counts a partly received message toward the memory limit. Call the returned function when it is complete. */
+function trackPartialMessage(socket: WebSocket, handshake: Handshake): () => void {
   const memory = createCallMemory(handshake, () => socket.terminate());
   let bytes = 0;
-  let lastChunk = 0;
+  let lastChunkBytes = 0;
   handshake.request.socket.prependListener('data', ({ length }: Buffer) => {
-    lastChunk = length + CHUNK_OVERHEAD_BYTES;
-    memory.buffered((bytes += lastChunk));
+    lastChunkBytes = length + CHUNK_OVERHEAD_BYTES;
+    memory.buffered((bytes += lastChunkBytes));
   });
   socket.once('close', () => memory.release());
   // The last chunk may have the beginning of the next message.
-  return () => memory.buffered((bytes = lastChunk));
+  return () => memory.buffered((bytes = lastChunkBytes));
 }
 
 /** A browser can set no header, so it gives its token as the subprotocols `Bearer, TOKEN`. */
@@ -91,27 +92,27 @@ function readBearerToken({ headers }: IncomingMessage): string | undefined {
   return /^Bearer, *(.+)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1];
 }
 
-function createOutput(socket: WebSocket, stalled: StalledReaders): Output {
+function createOutput(socket: WebSocket, stallPolicy: StalledReaders): Output {
   // `fin` marks the last frame of a message. A client that does not read is dropped if memory is scarce.
-  const write = (text: string, sent: () => void, fin = true): void => {
+  const write = (text: string, done: () => void, fin = true): void => {
     const timer = setInterval(() => {
-      if (stalled.isShortOfMemory()) socket.terminate();
-    }, stalled.stalledReaderMs).unref();
+      if (stallPolicy.isShortOfMemory()) socket.terminate();
+    }, stallPolicy.stalledReaderMs).unref();
     socket.send(text, { fin }, (error) => {
       clearInterval(timer);
-      if (!error) sent();
+      if (!error) done();
     });
   };
   const end = (text: string): void => write(text, () => socket.close());
   return {
     send: end,
     sendInChunks: (chunks) =>
-      writeChunks(chunks, (text, sent) => write(text, sent, false)).then(end, (error: unknown) => {
+      writeChunks(chunks, (text, done) => write(text, done, false)).then(end, (error: unknown) => {
         socket.terminate();
         throw error;
       }),
     refuse: (failure) => end(JSON.stringify(toErrorBody(failure))),
-    sendResult: (json, sent) => write(`{"result":${json}}`, sent),
+    sendResult: (json, done) => write(`{"result":${json}}`, done),
     endStream: (failure) =>
       failure === null ? socket.close() : end(JSON.stringify({ error: toErrorBody(failure) })),
   };

@@ -17,7 +17,7 @@ import {
   asBuffer,
   type EncodedMessage,
 } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { NotBegun } from '../cut-off-calls.js';
+import { RefusedCall } from '../cut-off-calls.js';
 import type { Endpoint } from '../dispatch.js';
 import { toApiFailure } from '../errors.js';
 import type { UnaryHandler } from '../handler.js';
@@ -25,7 +25,7 @@ import { API_VERSION, HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
 import { readRequests, adaptResponses } from '../streams.js';
 
 type UnaryCall = ServerUnaryCall<Uint8Array, Uint8Array>;
-/** It has a `request` if the client sends only one. */
+/** A streaming call. `request` is set only for server streaming. */
 type StreamCall = ServerDuplexStream<Uint8Array, Uint8Array> & Pick<UnaryCall, 'request'>;
 
 /** What unary calls and streams have in common. */
@@ -92,7 +92,8 @@ async function answerStream(
     if (!call.aborted) stream.end();
   } catch (error) {
     if (call?.aborted === true) return;
-    if (error instanceof NotBegun && call !== undefined && redirect(stream, call)) return;
+    // `RefusedCall`: this proxy has lost the cluster, and has refused the call before its handler ran.
+    if (error instanceof RefusedCall && call !== undefined && tryRedirect(stream, call)) return;
     stream.emit('error', toGrpcError(error));
   } finally {
     call?.end();
@@ -106,12 +107,12 @@ async function answerStream(
  * etcd's Go client uses its endpoints round-robin. With two of them, and a login before each attempt, every attempt
  * would come here. So `sendAway` makes such a client use its other endpoints for some seconds.
  */
-function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
+function tryRedirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
   if (!(stream instanceof StreamingCall)) return false;
-  // This proxy refuses the Go client's logins now, so a token shows that the client knows another proxy.
+  // Only the Go client sends `apiVersion`. This proxy refuses its logins now, so its token came from another proxy.
   if (apiVersion !== undefined && caller.token !== undefined) stream.sendAway();
   return stream.refuse();
 }
 
-/** The shared codec `passThrough` would not do: the server neither measures nor decompresses its messages. */
+/** This is not the shared `passThrough`, because the server skips size checks and decompression for that codec. */
 const keepEncoded = (request: Buffer): Uint8Array => request;

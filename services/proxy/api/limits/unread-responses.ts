@@ -12,13 +12,13 @@ import { apiError } from '../errors.js';
 import type { ApiCall } from '../handler.js';
 import { UnreadEvents } from './unread-events.js';
 
-const BACKEND_PAUSE_MS = 100;
+const BACKEND_RETRY_DELAY_MS = 100;
 /**
- * The largest response is etcd's limit, or the size of the heap if that is less. A node with the same memory holds half
- * as much data, so only a transaction that reads the same keys many times reaches it.
+ * The largest response is etcd's limit, or the size of the heap if that is less. A node's data fills at most half of
+ * its heap, so with equal heaps only a transaction that reads the same keys many times reaches this size.
  */
 const RESPONSE_BYTES_MAX = Math.min(2 ** 31 - 1, getHeapStatistics().heap_size_limit);
-const TOO_LARGE = `the response has more than ${RESPONSE_BYTES_MAX} bytes, the most that this proxy can hold; read it in pages`;
+const TOO_LARGE_MESSAGE = `the response has more than ${RESPONSE_BYTES_MAX} bytes, the most that this proxy can hold; read it in pages`;
 
 /** Ends an attempt to read. The next attempt waits until `bytes` are free. */
 class NoRoom extends Error {
@@ -37,7 +37,7 @@ export class UnreadResponses {
   readonly memory = new ResponseMemory();
   readonly events = new UnreadEvents();
   /** Responses that were just read. `hold` takes over their memory, so that no waiting read gets it in between. */
-  readonly #finished = new Map<EncodedMessage, Claim>();
+  readonly #awaitingHold = new Map<EncodedMessage, Claim>();
 
   /** Whether memory is scarce. The server then ends the calls of clients that read nothing. */
   get isScarce(): boolean {
@@ -45,8 +45,8 @@ export class UnreadResponses {
   }
 
   /**
-   * Calls `attempt` until its response has room. An attempt must change nothing. Rejects with the error of an attempt,
-   * or if the call ends while it waits.
+   * Calls `attempt` until its response has room. An attempt must have no side effects. Rejects with the error of an
+   * attempt, or if the call ends while it waits.
    */
   async read<Response extends EncodedMessage>(
     call: ApiCall,
@@ -54,8 +54,8 @@ export class UnreadResponses {
   ): Promise<Response> {
     const claim = new Claim(call.caller);
     const reserve: ReserveMemory = (bytes, isComplete) => {
-      if (bytes > RESPONSE_BYTES_MAX) throw apiError('response-too-large', TOO_LARGE);
-      // The next attempt reserves twice as much, so a long range begins again only a few times.
+      if (bytes > RESPONSE_BYTES_MAX) throw apiError('response-too-large', TOO_LARGE_MESSAGE);
+      // Ask for twice the size so far, so that a growing response restarts only a few times.
       if (!this.memory.grow(claim, bytes)) throw new NoRoom(isComplete ? bytes : 2 * bytes);
     };
     try {
@@ -63,9 +63,9 @@ export class UnreadResponses {
         try {
           const response = await attempt(reserve);
           reserve(response.length, true);
-          return this.#finish(response, claim);
+          return this.#keepForHold(response, claim);
         } catch (error) {
-          if (error instanceof NoRoom) await this.#wait(claim, error.bytes, call);
+          if (error instanceof NoRoom) await this.#waitForMemory(claim, error.bytes, call);
           else if (hasCode(error, 'response-must-wait')) await this.#waitForBackend(claim, call);
           else throw error;
         }
@@ -80,7 +80,7 @@ export class UnreadResponses {
   async stream<Result>(call: ApiCall, bytes: number, run: () => Promise<Result>): Promise<Result> {
     const claim = new Claim(call.caller);
     try {
-      if (!this.memory.grow(claim, bytes)) await this.#wait(claim, bytes, call);
+      if (!this.memory.grow(claim, bytes)) await this.#waitForMemory(claim, bytes, call);
       return await run();
     } finally {
       this.memory.release(claim);
@@ -90,35 +90,35 @@ export class UnreadResponses {
   /** Counts a response until its call ends. */
   hold(response: EncodedMessage, { caller, signal }: ApiCall): void {
     if (response.length <= SMALL_BYTES_MAX || signal.aborted) return;
-    const claim = this.#finished.get(response) ?? new Claim(caller);
-    this.#finished.delete(response);
+    const claim = this.#awaitingHold.get(response) ?? new Claim(caller);
+    this.#awaitingHold.delete(response);
     this.memory.force(claim, response.length);
     signal.addEventListener('abort', () => this.memory.release(claim));
   }
 
-  #finish<Response extends EncodedMessage>(response: Response, claim: Claim): Response {
+  #keepForHold<Response extends EncodedMessage>(response: Response, claim: Claim): Response {
     if (response.length <= SMALL_BYTES_MAX) {
       this.memory.release(claim);
       return response;
     }
-    this.#finished.set(response, claim);
+    this.#awaitingHold.set(response, claim);
     // Free the memory if `hold` has not taken it over in this turn of the event loop.
     setImmediate(() => {
-      if (this.#finished.delete(response)) this.memory.release(claim);
+      if (this.#awaitingHold.delete(response)) this.memory.release(claim);
     });
     return response;
   }
 
   /**
-   * Waits because the back end is receiving too many large responses. Only one read at a time can reserve Infinity
-   * bytes, so such reads retry one after the other.
+   * Waits because the back end is receiving too many large responses. Infinity asks for the single slot that has no
+   * size limit, so such reads retry one after the other.
    */
   async #waitForBackend(claim: Claim, call: ApiCall): Promise<void> {
-    await this.#wait(claim, Infinity, call);
-    await sleep(BACKEND_PAUSE_MS);
+    await this.#waitForMemory(claim, Infinity, call);
+    await sleep(BACKEND_RETRY_DELAY_MS);
   }
 
-  #wait(claim: Claim, bytes: number, { signal }: ApiCall): Promise<void> {
+  #waitForMemory(claim: Claim, bytes: number, { signal }: ApiCall): Promise<void> {
     return new Promise((resolve, reject) => {
       const cancel = (): void => reject(new RelevoError('cancelled', 'not-done', 'cancelled'));
       if (signal.aborted) {

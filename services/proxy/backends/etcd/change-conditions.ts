@@ -1,7 +1,7 @@
 /**
  * Builds the conditions under which the operations of a transaction change anything, as comparisons that etcd
- * evaluates. write-codec.ts updates its record only under these conditions. So a write without an effect, such as the
- * deletion of a missing key, does not raise the revision, just as without the proxy.
+ * evaluates. write-codec.ts writes its deduplication key only under these conditions. So a write without an effect,
+ * such as the deletion of a missing key, does not raise the revision, just as without the proxy.
  */
 import { decodeViews, encode } from '../../../../core/protobuf/index.js';
 import {
@@ -19,8 +19,7 @@ const NESTED_TRANSACTIONS_MAX = 4;
 const CONDITIONS_MAX = 64;
 /** The conditions repeat keys and comparisons of the request, so their size has a limit too. */
 const BYTES_MAX = 256 * 1024;
-/** The overhead of one comparison, in addition to its encoded size. */
-const COMPARISON_BYTES = 64;
+const COMPARISON_OVERHEAD_BYTES = 64;
 
 /** What the conditions of one branch may still use. */
 interface Budget {
@@ -30,8 +29,8 @@ interface Budget {
 
 /**
  * Returns operations that execute `onChange` if `operations` change something. If the budget runs out, they may also
- * execute it without a change. They can follow `operations`, because etcd evaluates all comparisons before the first
- * operation.
+ * execute it without a change. The caller may append the result to `operations`, because etcd evaluates all comparisons
+ * before the first operation.
  */
 export function onlyIfChanged(
   operations: readonly Operation[],
@@ -39,32 +38,34 @@ export function onlyIfChanged(
   budget: Budget = { conditions: CONDITIONS_MAX, bytes: BYTES_MAX },
 ): Operation[] {
   if (operations.some(({ requestPut }) => requestPut !== undefined)) return [onChange];
-  const [inner, ...others] = operations.flatMap(({ requestTxn }) => requestTxn ?? []);
-  if (inner !== undefined) {
-    if (others.length >= NESTED_TRANSACTIONS_MAX || budget.conditions-- <= 0) return [onChange];
-    if (!spend(budget, inner.compare)) return [onChange];
-    const rest = operations.filter(({ requestTxn }) => requestTxn !== inner);
-    const [success, failure] = [inner.success, inner.failure].map((branch) =>
+  const [nestedTxn, ...otherNestedTxns] = operations.flatMap(({ requestTxn }) => requestTxn ?? []);
+  if (nestedTxn !== undefined) {
+    if (otherNestedTxns.length >= NESTED_TRANSACTIONS_MAX || budget.conditions-- <= 0)
+      return [onChange];
+    if (!trySpend(budget, nestedTxn.compare)) return [onChange];
+    // Repeat the nested comparisons, and analyse each branch together with the remaining operations.
+    const rest = operations.filter(({ requestTxn }) => requestTxn !== nestedTxn);
+    const [success, failure] = [nestedTxn.success, nestedTxn.failure].map((branch) =>
       onlyIfChanged([...branch, ...rest], onChange, budget),
     );
-    return buildNestedTxn(inner.compare, success, failure);
+    return buildNestedTxn(nestedTxn.compare, success, failure);
   }
   const deletions = operations
     .map((item) => item.requestDeleteRange)
     .filter((item) => item !== undefined);
   if (deletions.length === 0) return [];
-  if (!spend(budget, deletions)) return [onChange];
+  if (!trySpend(budget, deletions)) return [onChange];
   // A deletion changes nothing if its range is empty. Only a key that does not exist has version 0.
-  const areEmpty = deletions.map((deletion) => {
+  const emptyRangeChecks = deletions.map((deletion) => {
     const { key, rangeEnd } = decodeViews(DeleteRangeRequest, deletion);
     return encode(Compare, { key, rangeEnd, target: CompareTarget.VERSION, version: 0 });
   });
-  return buildNestedTxn(areEmpty, [], [onChange]);
+  return buildNestedTxn(emptyRangeChecks, [], [onChange]);
 }
 
-/** Takes one comparison for each message from the budget. Returns false if it is used up. */
-function spend(budget: Budget, messages: readonly Uint8Array[]): boolean {
-  for (const { length } of messages) budget.bytes -= COMPARISON_BYTES + length;
+/** Subtracts the size of one comparison per message from the budget. Returns false if the budget is exceeded. */
+function trySpend(budget: Budget, messages: readonly Uint8Array[]): boolean {
+  for (const { length } of messages) budget.bytes -= COMPARISON_OVERHEAD_BYTES + length;
   return budget.bytes >= 0;
 }
 

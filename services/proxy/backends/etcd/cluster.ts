@@ -1,6 +1,7 @@
 /**
  * Sends the requests of the API to an etcd cluster, through the router. Requests and responses pass unchanged, except
- * that the proxy hides its reserved keys. This class also decides whether a write may be retried, or is sent only once.
+ * that the proxy hides the keys that it reserves for deduplication. This class also decides whether a write may be
+ * retried, or is sent only once.
  */
 import { ERRORS } from '../../../../core/api/errors.js';
 import type { Method } from '../../../../core/api/methods.js';
@@ -46,11 +47,11 @@ export class EtcdCluster implements Cluster {
     return this.#members.header(revision);
   }
 
-  async send(method: Method, original: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+  async send(method: Method, clientRequest: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     if (method.path.startsWith(RELEVO_PACKAGE)) throw apiError('unimplemented', ONLY_ETCD);
     if (call.requestId !== null) throw apiError('unimplemented', NO_REQUEST_IDS);
-    const request = hideReservedKeys(method.name, original);
-    if (!this.#members.hasLeader && isLocal(method, request)) {
+    const request = hideReservedKeys(method.name, clientRequest);
+    if (!this.#members.hasLeader && needsNoLeader(method, request)) {
       return this.#members.invokeAny(method.name, request, call);
     }
     // Older releases of etcd skip some permission checks within transactions (core/releases.ts).
@@ -60,15 +61,16 @@ export class EtcdCluster implements Cluster {
     const envelope = createEnvelope(method, route === 'sentOnce' ? 'write' : route, request);
     const upstream = this.#upstream;
     if (route !== 'write' && route !== 'sentOnce') {
-      return upstream.unread.read(call, () => upstream.send(envelope, call, takePayload));
+      return upstream.unread.read(call, () => upstream.send(envelope, call, payloadOf));
     }
-    // The response to a write can't wait for memory, because etcd sends it only once.
+    // A write can't be repeated when memory is free, as a read can. So refuse it if the client holds too much memory.
     if (upstream.unread.memory.exceedsPool(call.caller.address)) throw apiError('overloaded');
+    // The request id `ONCE` sends the write without a session, so it is never retried.
     const sendOnce = () => upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
     if (route === 'sentOnce') return sendOnce();
     const response = upstream.send(envelope, call, this.#recordWrite);
     if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
-    // A full etcd refuses the put that makes a retry safe. Deletes must still free space, so they go without it.
+    // Over its quota, etcd refuses the put of the deduplication key. Deletes free space, so resend them without it.
     return response.catch((error: unknown) => {
       if (!isRefusedForSpace(error)) throw error;
       if (method.name === 'Txn' && hasPut(decodeTxn(request))) throw error;
@@ -76,10 +78,10 @@ export class EtcdCluster implements Cluster {
     });
   }
 
-  readonly watch: Cluster['watch'] = (request, ...others) =>
-    this.#upstream.watch(this.revision, hideReservedKeys('Watch', request), ...others);
+  readonly watch: Cluster['watch'] = (request, ...args) =>
+    this.#upstream.watch(this.revision, hideReservedKeys('Watch', request), ...args);
 
-  readonly alarms: Cluster['alarms'] = (...read) => this.#members.alarms(...read);
+  readonly alarms: Cluster['alarms'] = (...args) => this.#members.alarms(...args);
 
   /** Records the revision of a write, because a watch that begins after the write must not get its event. */
   readonly #recordWrite = ({ payload }: Done): Uint8Array => {
@@ -88,8 +90,7 @@ export class EtcdCluster implements Cluster {
   };
 }
 
-/** Whether any member answers this request by itself, also without a leader. */
-function isLocal({ name }: Method, request: Uint8Array): boolean {
+function needsNoLeader({ name }: Method, request: Uint8Array): boolean {
   return (
     name === 'Status' ||
     (name === 'MemberList' && !decodeViews(MemberListRequest, request).linearizable)
@@ -111,4 +112,4 @@ function hasPut({ success, failure }: Txn): boolean {
   );
 }
 
-const takePayload = ({ payload }: Done): Uint8Array => payload;
+const payloadOf = ({ payload }: Done): Uint8Array => payload;

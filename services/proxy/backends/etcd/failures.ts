@@ -13,11 +13,11 @@ export const ONLY_ETCD =
   "this proxy stands in front of an etcd cluster; use etcdctl or another client of etcd's API";
 
 /** The error texts of gRPC and etcd when a member stops, or closes its connections. */
-const SHUTDOWN_TEXTS =
+const SHUTDOWN_PATTERN =
   /RST_STREAM|stream terminated|context canceled|proposal dropped|raft: stopped|server stopped|GOAWAY/i;
 
 /** These statuses mean that etcd did not apply the request. With any other, the outcome is unknown. */
-const REFUSALS: ReadonlySet<unknown> = new Set([
+const REFUSAL_STATUSES: ReadonlySet<unknown> = new Set([
   status.INVALID_ARGUMENT,
   status.FAILED_PRECONDITION,
   status.OUT_OF_RANGE,
@@ -32,44 +32,41 @@ const REFUSALS: ReadonlySet<unknown> = new Set([
 /** Whether the error says that the request was not applied. */
 export function wasRefused(error: unknown): boolean {
   if (error instanceof RelevoError) return error.outcome !== 'unknown';
-  return !isLost(error) && REFUSALS.has((error as Partial<ServiceError>).code);
+  return !isMemberDown(error) && REFUSAL_STATUSES.has((error as Partial<ServiceError>).code);
 }
 
-/**
- * Whether a member can't answer now, so that the request may go to another. All other errors are about the request, and
- * go to the client.
- */
-export function isLost(error: unknown): boolean {
+/** Whether the member is unreachable or shutting down, so that another member may succeed with the request. */
+export function isMemberDown(error: unknown): boolean {
   if (error instanceof RelevoError) return false;
   const { code, details = '' } = error as Partial<ServiceError>;
-  return code === status.UNAVAILABLE || SHUTDOWN_TEXTS.test(details);
+  return code === status.UNAVAILABLE || SHUTDOWN_PATTERN.test(details);
 }
 
 export function isTimeout(error: unknown): boolean {
   return (error as Partial<ServiceError>).code === status.DEADLINE_EXCEEDED;
 }
 
-const REASONS: readonly (readonly [Reason, RegExp])[] = [
+const REASON_PATTERNS: readonly (readonly [Reason, RegExp])[] = [
   ['no-space', /database space exceeded/],
   ['lease-not-found', /requested lease not found/],
   ['compacted', /required revision has been compacted/],
 ];
 
-/** Converts an error for the protocol in core/exactly-once. */
+/** Converts an error for core/exactly-once. There, `lost` means any unknown outcome, even at a healthy member. */
 export function toCallResult(error: unknown): CallResult {
   if (!wasRefused(error)) return { type: 'lost', error };
-  const [reason = 'other'] = REASONS.find(([, text]) => text.test(errorText(error))) ?? [];
+  const [reason = 'other'] = REASON_PATTERNS.find(([, text]) => text.test(errorText(error))) ?? [];
   return { type: 'refused', reason, error };
 }
 
 /** Returns etcd's own error for a write that may or may not have been applied. */
-export function unknownOutcome(): RelevoError {
+export function unknownOutcomeError(): RelevoError {
   const text = 'etcdserver: request timed out, possibly due to previous leader failure';
   return statusError(status.UNAVAILABLE, text, 'unknown');
 }
 
 /** Returns an error like that of grpc-js for a member that is not connected. */
-export function notConnected(): Error {
+export function notConnectedError(): Error {
   const details = 'the member is not connected';
   return Object.assign(new Error(details), { code: status.UNAVAILABLE, details });
 }
@@ -79,7 +76,8 @@ export function notConnected(): Error {
  * retry is not safe, so the client gets any error.
  */
 export function toErrorReply(id: number, error: unknown, isSentOnce: boolean): Reply {
-  if (isLost(error) && !isSentOnce) {
+  if (isMemberDown(error) && !isSentOnce) {
+    // The leader may be the same, but this code makes the router retry.
     return failure(id, Outcome.unknown, 'leader-changed', errorText(error));
   }
   const { code, outcome, message } = toClientError(error);

@@ -25,7 +25,7 @@ import type { EtcdMembers } from './members.js';
 const NO_TIMEOUT = 0;
 
 /** The methods of etcd that have no route in the table of methods. The compiler demands a handler for each. */
-type WithoutRoute = {
+type UnroutedMethodName = {
   [Name in MethodName]: (typeof METHODS)[Name] extends
     { readonly overEtcd: string } | { readonly path: `${typeof RELEVO_PACKAGE}${string}` }
     ? never
@@ -39,7 +39,7 @@ export function createEtcdHandlers(
   cluster: Cluster,
   members: EtcdMembers,
   clientUrls: () => string[],
-): Handlers<Exclude<WithoutRoute, MachineMethodName>> & Partial<Handlers<MethodName>> {
+): Handlers<Exclude<UnroutedMethodName, MachineMethodName>> & Partial<Handlers<MethodName>> {
   /** Replaces the members' client URLs by those of the proxies, because clients take their endpoints from this list. */
   function withProxyUrls(method: MemberListMethod): UnaryHandler {
     return async (request, call) => {
@@ -83,7 +83,7 @@ interface MemberListMethod extends Method {
   readonly response: MessageType<unknown, { members: Member[]; member?: Member | undefined }>;
 }
 
-/** Defragments one member at a time, because a member answers nothing meanwhile. The leader comes last. */
+/** Defragments one member at a time, because that blocks the member. The leader comes last. */
 function createDefragmentHandler(members: EtcdMembers): UnaryHandler {
   return async (request, { caller }) => {
     const { connectedMembers } = members;
@@ -98,7 +98,7 @@ function createDefragmentHandler(members: EtcdMembers): UnaryHandler {
   };
 }
 
-/** Streams a snapshot. It prefers a follower, which has less load than the leader. */
+/** Streams a snapshot. `connectedMembers` lists the busy leader last, so a follower is preferred. */
 function createSnapshotHandler(members: EtcdMembers): ServerStreamHandler {
   return async (request, { caller, signal }, responses) => {
     const download = members.connectedMembers[0]?.downloadSnapshot(request, clientToken(caller));

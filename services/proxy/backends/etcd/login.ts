@@ -6,7 +6,7 @@ import { Metadata } from '@grpc/grpc-js';
 import type { MethodName } from '../../../../core/api/methods.js';
 import type { Caller } from '../../../../core/session/frames.js';
 import type { Field } from '../../../../runtime/rpc/http2/hpack.js';
-import { wantsLogin, type OwnUser } from './core/own-user.js';
+import { isTokenError, type OwnUser } from './core/own-user.js';
 
 /** This stands for the token of a client that has not logged in. */
 export const ANONYMOUS = 'nobody';
@@ -64,5 +64,5 @@ export async function invokeAsProxy(
 
 /** Returns advice to append to an error of the proxy's own call, or an empty string if there is none. */
 export function suggestRemedy(error: unknown): string {
-  return wantsLogin(error) ? '; set BACKEND_USER, because this cluster has users' : '';
+  return isTokenError(error) ? '; set BACKEND_USER, because this cluster has users' : '';
 }

@@ -1,6 +1,6 @@
 /**
  * Rebuilds the response of a transaction that etcd has applied, but whose response was lost in a failover. The write
- * must not run again. So write-codec.ts reads what it returned from etcd's history, just before and at its revision.
+ * must not run again. So its results are read from etcd's history, at its revision and the one before.
  */
 import { NO_BYTES } from '../../../../core/session/frames.js';
 import { decodeViews, encode, type Encodable } from '../../../../core/protobuf/index.js';
@@ -22,7 +22,7 @@ import {
   type OperationResult,
 } from './transactions.js';
 
-/** An operation other than a nested transaction. */
+/** A decoded range, put or delete: any operation except a nested transaction. */
 type SimpleOperation =
   | ({ readonly kind: 'range' } & RangeRequest<Uint8Array>)
   | ({ readonly kind: 'put' | 'delete'; readonly prevKv: boolean } & Keys);
@@ -34,31 +34,32 @@ type SimpleOperation =
 type HistoryRead = Uint8Array | 'nothing' | 'impossible';
 
 /**
- * Plans the reads for operations that were applied at `revision`. `respond` builds the client's response from their
- * results. A result that can't be rebuilt is empty.
+ * Plans the reads for operations that were applied at `revision`. `buildClientResponse` gets the rebuilt results. A
+ * result that can't be rebuilt is empty.
  */
 export function planHistoryReads(
   operations: readonly Operation[],
   revision: number,
-  respond: (results: OperationResult[]) => Uint8Array | null,
+  buildClientResponse: (results: OperationResult[]) => Uint8Array | null,
 ): RebuildPlan {
-  const simple = operations.flatMap((operation) => decodeSimple(operation) ?? []);
+  const decoded = operations.flatMap((operation) => decodeSimple(operation) ?? []);
   // The proxy does not know which branch a nested transaction took.
-  if (simple.length < operations.length) {
-    return { reads: null, response: () => respond(operations.map(() => ({}))) };
+  if (decoded.length < operations.length) {
+    return { reads: null, response: () => buildClientResponse(operations.map(() => ({}))) };
   }
-  const plans = simple.map((operation, index) => planRead(operation, revision, simple, index));
+  const plans = decoded.map((operation, index) => planRead(operation, revision, decoded, index));
   const success = plans.flatMap((plan) => (typeof plan === 'string' ? [] : { requestRange: plan }));
   return {
     reads: success.length === 0 ? null : encode(TxnRequest, { success }),
-    response: (read) => {
-      const ranges = read === null ? [] : [...decodeTxnResult(read).responses];
-      const results = simple.map(({ kind }, index) => {
+    response: (historyResponse) => {
+      const ranges =
+        historyResponse === null ? [] : [...decodeTxnResult(historyResponse).responses];
+      const results = decoded.map(({ kind }, index) => {
         if (plans[index] === 'impossible') return {};
         const range = plans[index] === 'nothing' ? NO_BYTES : ranges.shift()?.responseRange;
         return range === undefined ? {} : buildResponse(kind, range, revision);
       });
-      return respond(results);
+      return buildClientResponse(results);
     },
   };
 }
@@ -82,6 +83,7 @@ function buildResponse(
 ): OperationResult {
   const header = { revision };
   if (kind === 'range') {
+    // In protobuf, the appended header overrides the revision in the original header.
     return { responseRange: Buffer.concat([range, encode(AnyResponse, { header })]) };
   }
   const { kvs, count } = decodeViews(RangeResponse, range);
@@ -91,29 +93,29 @@ function buildResponse(
 }
 
 /**
- * Chooses the read for `all[index]`. A range saw the state before the transaction if no earlier operation has changed
- * its keys, and the state after it if no later one has.
+ * Chooses the read for `operations[index]`. A range saw the state before the transaction if no earlier operation has
+ * changed its keys, and the state after it if no later one has.
  */
 function planRead(
   operation: SimpleOperation,
   revision: number,
-  all: SimpleOperation[],
+  operations: SimpleOperation[],
   index: number,
 ): HistoryRead {
   const { key, rangeEnd } = operation;
   if (operation.kind === 'put') {
     return operation.prevKv ? encodeRange({ key, revision: revision - 1 }) : 'nothing';
   }
-  const isTouchedBy = (other: SimpleOperation): boolean =>
-    other.kind !== 'range' && overlap(operation, other);
-  const isChangedBefore = all.slice(0, index).some(isTouchedBy);
+  const writesSameKeys = (other: SimpleOperation): boolean =>
+    other.kind !== 'range' && rangesOverlap(operation, other);
+  const isChangedBefore = operations.slice(0, index).some(writesSameKeys);
   if (operation.kind !== 'range') {
     if (isChangedBefore) return 'impossible';
     return encodeRange({ key, rangeEnd, revision: revision - 1, countOnly: !operation.prevKv });
   }
   if (operation.revision > 0) return encodeRange(operation);
   if (!isChangedBefore) return encodeRange({ ...operation, revision: revision - 1 });
-  return all.slice(index + 1).some(isTouchedBy)
+  return operations.slice(index + 1).some(writesSameKeys)
     ? 'impossible'
     : encodeRange({ ...operation, revision });
 }
@@ -123,11 +125,11 @@ function encodeRange(range: Encodable<RangeRequest<Uint8Array>>): Uint8Array {
   return encode(RangeRequest, { ...range, serializable: false });
 }
 
-function overlap(first: Keys, other: Keys): boolean {
-  return includes(first, other.key) || includes(other, first.key);
+function rangesOverlap(first: Keys, other: Keys): boolean {
+  return rangeContains(first, other.key) || rangeContains(other, first.key);
 }
 
-function includes({ key, rangeEnd }: Keys, candidate: Uint8Array): boolean {
+function rangeContains({ key, rangeEnd }: Keys, candidate: Uint8Array): boolean {
   if (rangeEnd.length === 0) return Buffer.compare(key, candidate) === 0;
   // In etcd's API, a range that ends with a single zero byte has no upper bound.
   const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;

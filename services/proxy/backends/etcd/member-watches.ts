@@ -22,10 +22,9 @@ import { hasOrderedProgress } from './core/releases.js';
 import { toErrorReply } from './failures.js';
 import { createAuthMetadata, clientToken } from './login.js';
 
-/** A new stream takes grpc-js about a millisecond, so thousands in one turn would block the event loop. */
+/** A new stream takes grpc-js about a millisecond, so thousands at once would block the event loop. */
 const WATCHES_PER_TURN = 16;
 
-/** What the watches use of their `EtcdMember`. */
 interface WatchedMember {
   readonly client: Client | null;
   readonly status: StatusResponse | null;
@@ -33,7 +32,6 @@ interface WatchedMember {
   reply(reply: Reply): void;
 }
 
-/** What the watches use of `EtcdMembers`. */
 interface WatchedCluster extends Pick<MemberWatchPorts, 'recordHeader'> {
   readonly history: EtcdHistory;
 }
@@ -63,7 +61,7 @@ export class MemberWatches {
 
   /** Ends all watches with an error, because the cluster was wiped or restored. */
   failAll(): void {
-    for (const [id, watch] of this.#open) watch.end(clusterReplaced(id));
+    for (const [id, watch] of this.#open) watch.end(clusterReplacedReply(id));
   }
 
   /** Forgets all watches after the loss of the connection. The router resumes them at another member. */
@@ -82,14 +80,15 @@ export class MemberWatches {
     const { client } = member;
     if (client === null) return;
     try {
-      // The position says what a resumed watch has seen. A cluster that lacks this was wiped or restored.
+      // The position names the last revision that a resumed watch has seen. A cluster without it was wiped or restored.
+      // `contains` returns null if only a read of the current revision can decide.
       const seen = decode(Position, request.position ?? NO_BYTES);
       const isSameHistory =
         this.#cluster.history.contains(seen) ?? seen.seenRevision <= (await member.readRevision());
-      // If the connection was lost during the read, the router has taken the watch back.
+      // If the connection was lost during the read, the router resumes the watch at another member.
       if (member.client !== client) return;
       if (isSameHistory) this.#openStream(client, request);
-      else member.reply(clusterReplaced(request.id));
+      else member.reply(clusterReplacedReply(request.id));
     } catch (error) {
       if (member.client === client) member.reply(toErrorReply(request.id, error, false));
     }
@@ -115,10 +114,11 @@ export class MemberWatches {
     const fail = (error: unknown): void => watch.end(toErrorReply(request.id, error, false));
     stream.on('data', (response: Uint8Array) => watch.receive(response));
     stream.on('error', fail);
+    // `toErrorReply` recognises this text as a shutdown of the member, so the router resumes the watch elsewhere.
     stream.on('end', () => fail({ details: 'stream terminated' }));
   }
 }
 
-function clusterReplaced(id: number): Reply {
+function clusterReplacedReply(id: number): Reply {
   return failure(id, Outcome.refused, 'cluster-replaced', CLUSTER_REPLACED);
 }

@@ -45,7 +45,7 @@ import { apiError } from '../../api/errors.js';
 import type { IncomingResponses } from './core/incoming-responses.js';
 import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
-import { isTimeout, notConnected, toErrorReply, errorText } from './failures.js';
+import { isTimeout, notConnectedError, toErrorReply, errorText } from './failures.js';
 import type { EtcdHistory } from './core/history.js';
 import type { OwnUser } from './core/own-user.js';
 import {
@@ -118,26 +118,25 @@ export class EtcdMember {
   readonly watches: MemberWatches;
   readonly #cluster: MemberContext;
   readonly #log: Log;
-  readonly #target: WriteTarget;
+  readonly #writeTarget: WriteTarget;
   #client: Client | null = null;
   /** Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. It opens lazily. */
   #fastConnection: ClientConnection | null = null;
   /** The replies of this turn of the event loop, which become one event of the router. */
   #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
-  #isUp = false;
+  #isConnected = false;
   /** The newest revision seen before this connection. It becomes null when `#checkHistory` has compared it. */
   #seenBeforeDial: SeenRevision | null = null;
   /** The number of polls that have timed out since the member last answered anything. */
   #pollTimeouts = 0;
-  readonly #elections = new ElectionWatch();
-  /** The number of failures since the last successful connection. */
-  #failures = 0;
+  readonly #electionWatch = new ElectionWatch();
+  #backoffDoublings = 0;
   #isClosed = false;
   /** The bytes of requests without an answer. */
   pendingBytes = 0;
   /** The last error of a poll, so that it is logged only once. */
-  #pollError = '';
+  #lastPollError = '';
   /** Connections that have failed or broken since the start. */
   failuresTotal = 0;
   /** The last status that the member has reported. It is null while it is not connected. */
@@ -150,7 +149,7 @@ export class EtcdMember {
     this.watches = new MemberWatches(this, cluster);
     this.#log = log;
     // These calls have no timeout, because several attempts of a write may wait for the same call.
-    this.#target = new WriteTarget((...call) => this.invoke(...call, 0), this.asProxy(0));
+    this.#writeTarget = new WriteTarget((...call) => this.invoke(...call, 0), this.asProxy(0));
   }
 
   /** The current gRPC channel. Each attempt to connect has a new one. */
@@ -177,7 +176,7 @@ export class EtcdMember {
 
   #disconnect(): void {
     clearTimeout(this.#timer);
-    this.#elections.close();
+    this.#electionWatch.close();
     this.#client?.close();
     this.#client = null;
     this.#fastConnection?.destroy('the connection to the member was closed');
@@ -205,7 +204,7 @@ export class EtcdMember {
     tryReserve?: (bytes: number) => boolean,
   ): Promise<Uint8Array> {
     const client = this.#client;
-    if (client === null) return Promise.reject(notConnected());
+    if (client === null) return Promise.reject(notConnectedError());
     const { path } = METHODS[method];
     const isFrequent = method === 'LeaseKeepAlive' || path.startsWith('/etcdserverpb.KV/');
     if (this.#cluster.fastHttp2 && isFrequent) {
@@ -276,7 +275,7 @@ export class EtcdMember {
     if (request.kind !== RequestKind.write) return this.#read(request, method, token);
     // A write without a session is not deduplicated.
     if (request.session === 0) return this.invoke(method, message, token, timeoutMs);
-    return this.#cluster.sessions.write(request, { method, message, token }, this.#target);
+    return this.#cluster.sessions.write(request, { method, message, token }, this.#writeTarget);
   }
 
   /** Reads within the memory for incoming responses. If there is no room, the API retries the read later. */
@@ -310,7 +309,7 @@ export class EtcdMember {
 
   /** Gives a reply to the router, together with the others of this turn of the event loop. */
   reply(reply: Reply): void {
-    if (!this.#isUp) return;
+    if (!this.#isConnected) return;
     if (reply.outcome === Outcome.ok) this.#pollTimeouts = 0;
     reply.servedBy = this.id;
     if (this.#replies.push(reply) === 1) process.nextTick(() => this.#flushReplies());
@@ -329,19 +328,19 @@ export class EtcdMember {
       const status = decode(StatusResponse, message);
       await this.#checkHistory(status);
       if (this.#client !== client) return;
-      this.#pollError = '';
+      this.#lastPollError = '';
       this.#pollTimeouts = 0;
       this.status = status;
-      if (status.leader !== 0) this.#elections.open(client);
+      if (status.leader !== 0) this.#electionWatch.open(client);
       this.#cluster.recordStatus(this.id, status);
-      if (!this.#isUp) this.#onConnected(client, status);
+      if (!this.#isConnected) this.#onConnected(client, status);
       this.#cluster.emit({ type: 'node-state', node: this.id, state: this.#toNodeState(status) });
       this.watches.progress.step(status.header?.revision ?? 0, performance.now());
     } catch (error) {
       if (this.#client !== client) return;
       this.#logPollError(error);
       if (isTimeout(error)) this.#pollTimeouts += 1;
-      if (!this.#isUp || this.#pollTimeouts >= POLL_TIMEOUTS_MAX) {
+      if (!this.#isConnected || this.#pollTimeouts >= POLL_TIMEOUTS_MAX) {
         this.#onLost();
         return;
       }
@@ -353,7 +352,7 @@ export class EtcdMember {
 
   /**
    * Checks whether the cluster was wiped or restored. This must happen before the router learns of a leader, because
-   * its waiting writes would raise the revision and hide that it has fallen.
+   * its waiting writes would raise the revision and hide that the revision went back.
    */
   async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
     const before = this.#seenBeforeDial;
@@ -372,14 +371,14 @@ export class EtcdMember {
 
   #logPollError(error: unknown): void {
     const message = extractCause(errorText(error)) + suggestRemedy(error);
-    if (message === this.#pollError) return;
-    this.#pollError = message;
+    if (message === this.#lastPollError) return;
+    this.#lastPollError = message;
     this.#log('warn', 'member does not answer', { member: this.address, message });
   }
 
   #onConnected(client: Client, { header, version }: StatusResponse): void {
-    this.#isUp = true;
-    this.#failures = 0;
+    this.#isConnected = true;
+    this.#backoffDoublings = 0;
     this.#log('info', 'member connected', {
       member: this.address,
       id: String(header?.memberId),
@@ -409,15 +408,15 @@ export class EtcdMember {
     this.#disconnect();
     this.status = null;
     this.watches.clear();
-    if (this.#isUp) {
-      this.#isUp = false;
+    if (this.#isConnected) {
+      this.#isConnected = false;
       this.#log('warn', 'member lost', { member: this.address });
       this.#cluster.emit({ type: 'node-lost', node: this.id });
     }
     if (this.#isClosed) return;
     this.failuresTotal += 1;
-    this.#timer = setTimeout(() => this.dial(), BACKOFF_MS_MIN * 2 ** this.#failures);
-    this.#failures = Math.min(this.#failures + 1, BACKOFF_DOUBLINGS_MAX);
+    this.#timer = setTimeout(() => this.dial(), BACKOFF_MS_MIN * 2 ** this.#backoffDoublings);
+    this.#backoffDoublings = Math.min(this.#backoffDoublings + 1, BACKOFF_DOUBLINGS_MAX);
   }
 
   /** Converts etcd's status to the state of a node. Fields that etcd does not have stay empty. */
@@ -425,7 +424,8 @@ export class EtcdMember {
     const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
     const isLeader = leader !== 0 && leader === header?.memberId;
     const voterRole = isLeader ? NodeRole.leader : NodeRole.follower;
-    // Each member reports all alarms. An alarm is no `problem`, or no member would get the request to disarm it.
+    // Each member reports all alarms. They must not set `problem`: the router would then avoid every member, even for
+    // the request that disarms the alarm.
     const corruption = status.errors.find(
       (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
     );
@@ -445,13 +445,13 @@ export class EtcdMember {
       dataBytes: status.dbSizeInUse,
       dataLimitBytes: status.dbSizeQuota,
       authEnabled: false,
-      electionTimeoutMs: this.#elections.electionTimeoutMs,
+      electionTimeoutMs: this.#electionWatch.electionTimeoutMs,
       ...(corruption !== undefined && { stateDifference: corruption }),
     };
   }
 }
 
-/** Cuts the cause out of an error text of grpc-js. The rest has a timestamp, which would make each error look new. */
+/** Extracts the cause from an error text of grpc-js. The rest has a timestamp, which would make each error look new. */
 function extractCause(text: string): string {
   const [, reason = text] =
     /Last error: (.*?)(?:\s*\([-\d:.TZ]+\))?\. Resolution note/s.exec(text) ?? [];

@@ -38,29 +38,28 @@ import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
 
 /** A member counts as failed after this silence, which is about three polls of its status. */
-const SILENCE_MS = 500;
+const SILENCE_TIMEOUT_MS = 500;
 const REFRESH_INTERVAL_MS = 5_000;
 const CALL_TIMEOUT_MS = 5_000;
 
 export class EtcdMembers implements BackendStatus, MemberContext {
   readonly sessionTimeoutMs = SESSION_TTL_SECONDS * 1_000;
   readonly fastHttp2: boolean;
-  readonly #handle: (event: RouterEvent) => void;
+  readonly #notifyRouter: (event: RouterEvent) => void;
   readonly #log: Log;
   readonly hostNames: HostNames;
   readonly identity: TlsIdentity | null;
   readonly user: OwnUser;
   readonly sessions: WriteSessions;
   readonly incoming = new IncomingResponses();
-  #lastId = 0;
-  /** The connections by node id. */
-  readonly #nodes = new Map<number, EtcdMember>();
+  #lastNodeId = 0;
+  readonly #byNodeId = new Map<number, EtcdMember>();
   readonly logins: LoginThrottle = new LoginThrottle({
     wrongPassword: ({ user, address }) => this.#log('warn', 'wrong password', { user, address }),
     wakeAt: (time) => this.#setLoginTimer(time),
   });
   #loginTimer: NodeJS.Timeout | undefined;
-  readonly viewers = new EtcdViewers(this.#nodes);
+  readonly viewers = new EtcdViewers(this.#byNodeId);
   /** The member id for each node id. It stays known when the connection is lost. */
   readonly #memberIds = new Map<number, Int64>();
   /** The last list of members that etcd has sent. */
@@ -71,12 +70,12 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   #leaderTerm = 0;
   leadersSeen = 0;
   readonly history = new EtcdHistory(() => this.#onReplaced());
-  /** The highest term in any header. Clients such as Patroni take a lower one for a sign of stale data. */
+  /** The highest term in any header. Clients such as Patroni treat a lower term as stale data. */
   #highestTerm = 0;
 
-  constructor(config: EtcdBackend, handle: (event: RouterEvent) => void, log: Log) {
+  constructor(config: EtcdBackend, notifyRouter: (event: RouterEvent) => void, log: Log) {
     this.fastHttp2 = config.fastHttp2;
-    this.#handle = handle;
+    this.#notifyRouter = notifyRouter;
     this.#log = log;
     this.sessions = new WriteSessions(log);
     this.identity = loadIdentity(config.tls, log);
@@ -86,14 +85,14 @@ export class EtcdMembers implements BackendStatus, MemberContext {
         log('warn', 'name does not resolve', { host, message, dialsInstead: addresses });
       },
     });
-    for (const address of config.addresses) this.#add(address);
+    for (const address of config.addresses) this.#addMember(address);
   }
 
   get routerConfig(): Backend['routerConfig'] {
     return {
-      nodes: [...this.#nodes.keys()],
-      nodeSilenceMs: SILENCE_MS,
-      // etcd answers a large range in one piece.
+      nodes: [...this.#byNodeId.keys()],
+      nodeSilenceMs: SILENCE_TIMEOUT_MS,
+      // etcd sends a large range as one message, so a read may be silent for long.
       readStallMs: 3_000,
       // Followers of etcd may need some seconds to notice that their leader is gone.
       unreachableFactor: 8,
@@ -104,7 +103,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   }
 
   get list(): BackendStatus['list'] {
-    return [...this.#nodes.values()];
+    return [...this.#byNodeId.values()];
   }
 
   get clusterId(): string {
@@ -112,8 +111,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   }
 
   connect(): void {
-    this.#handle({ type: 'nodes', nodes: [...this.#nodes.keys()] });
-    for (const node of this.#nodes.values()) node.dial();
+    this.#notifyRouter({ type: 'nodes', nodes: [...this.#byNodeId.keys()] });
+    for (const node of this.#byNodeId.values()) node.dial();
     this.#refreshTimer = setInterval(
       () => void this.#refreshMembers(),
       REFRESH_INTERVAL_MS,
@@ -122,16 +121,16 @@ export class EtcdMembers implements BackendStatus, MemberContext {
 
   close(): void {
     clearInterval(this.#refreshTimer);
-    for (const node of this.#nodes.values()) node.close();
+    for (const node of this.#byNodeId.values()) node.close();
     this.identity?.close();
   }
 
   send(node: number, requests: Request[]): void {
-    this.#nodes.get(node)?.send(requests);
+    this.#byNodeId.get(node)?.send(requests);
   }
 
   pendingBytes(node: number): number {
-    return this.#nodes.get(node)?.pendingBytes ?? 0;
+    return this.#byNodeId.get(node)?.pendingBytes ?? 0;
   }
 
   displayName(node: number): string {
@@ -153,24 +152,24 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   }
 
   emit(event: RouterEvent): void {
-    this.#handle(event);
+    this.#notifyRouter(event);
     if (event.type === 'node-connected') void this.#refreshMembers();
   }
 
   /** Whether all connected members check all rights within transactions. It is false while none is connected. */
   get checksRightsWithinTransactions(): boolean {
-    const versions = [...this.#nodes.values()].flatMap(({ status }) => status?.version ?? []);
+    const versions = [...this.#byNodeId.values()].flatMap(({ status }) => status?.version ?? []);
     return versions.length > 0 && versions.every(checksRightsWithinTransactions);
   }
 
   /** The members that are connected, with the leader last. */
   get connectedMembers(): readonly EtcdMember[] {
-    const up = [...this.#nodes.values()].filter(({ status }) => status !== null);
-    return up.sort((a, b) => Number(a.isLeader) - Number(b.isLeader));
+    const connected = [...this.#byNodeId.values()].filter(({ status }) => status !== null);
+    return connected.sort((a, b) => Number(a.isLeader) - Number(b.isLeader));
   }
 
   get hasLeader(): boolean {
-    for (const { status } of this.#nodes.values())
+    for (const { status } of this.#byNodeId.values())
       if (status !== null && status.leader !== 0) return true;
     return false;
   }
@@ -184,7 +183,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   }
 
   get sendFailures(): BackendStatus['sendFailures'] {
-    return [...this.#nodes].flatMap(([node, { address, failuresTotal }]) => {
+    return [...this.#byNodeId].flatMap(([node, { address, failuresTotal }]) => {
       const hasAddress = ({ clientURLs }: Member): boolean =>
         clientURLs.flatMap(parseAddress).includes(address);
       const id = this.#memberIds.get(node) ?? this.#listedMembers.find(hasAddress)?.ID;
@@ -195,19 +194,16 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   /** Calls the leader, or else any connected member, directly, without the router. Rejects with a RelevoError. */
   async invokeAny(method: MethodName, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const timeoutMs = timeLeftMs(call) || CALL_TIMEOUT_MS;
-    const answer = this.#preferredMember().invoke(
+    const response = this.#preferredMember().invoke(
       method,
       request,
       clientToken(call.caller),
       timeoutMs,
     );
-    return answer.catch((error: unknown) => Promise.reject(toClientError(error)));
+    return response.catch((error: unknown) => Promise.reject(toClientError(error)));
   }
 
-  /**
-   * Implements `Cluster.alarms`, with the proxy's own rights. The linearizable read is a list of the members, because that
-   * needs a majority, but no right to a key.
-   */
+  /** Reads the alarms as the proxy's user. MemberList is the linearizable read, because it needs no key permission. */
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
     const invoke = this.#preferredMember().asProxy(timeLeftMs(call));
     try {
@@ -237,11 +233,11 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     this.#highestTerm = Math.max(this.#highestTerm, header?.raftTerm ?? 0);
   }
 
-  #add(address: string): EtcdMember {
+  #addMember(address: string): EtcdMember {
     // An id is never used again, because the router may still have requests of a removed member.
-    const id = ++this.#lastId;
+    const id = ++this.#lastNodeId;
     const member = new EtcdMember(id, address, this, this.#log);
-    this.#nodes.set(id, member);
+    this.#byNodeId.set(id, member);
     return member;
   }
 
@@ -257,7 +253,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     const message = 'etcd was wiped or restored; watches from before end with an error';
     this.#log('warn', 'cluster replaced', { message });
     this.#leaderTerm = this.#highestTerm = 0;
-    for (const node of this.#nodes.values()) node.watches.failAll();
+    for (const node of this.#byNodeId.values()) node.watches.failAll();
   }
 
   recordStatus(id: number, { header, leader, raftTerm }: StatusResponse): void {
@@ -273,17 +269,17 @@ export class EtcdMembers implements BackendStatus, MemberContext {
 
   /** Asks for the list of the members, and follows it: dials new ones, and forgets those that were removed. */
   async #refreshMembers(): Promise<void> {
-    // A learner does not answer this, and a member that is cut off has an old list.
+    // Prefer the leader, which is last: a partitioned follower has an old list. Learners refuse the call.
     const source = this.connectedMembers.findLast(({ status }) => status?.isLearner === false);
     if (source === undefined) return;
     try {
-      const answer = await source.asProxy(CALL_TIMEOUT_MS)('MemberList', NO_BYTES);
-      this.#listedMembers = decode(MemberListResponse, answer).members;
+      const response = await source.asProxy(CALL_TIMEOUT_MS)('MemberList', NO_BYTES);
+      this.#listedMembers = decode(MemberListResponse, response).members;
     } catch (error) {
       this.#log('debug', 'list of members not read', { member: source.address, error });
       return;
     }
-    const connections = [...this.#nodes].map(
+    const connections = [...this.#byNodeId].map(
       ([node, { address, status, failuresTotal }]): Connection => {
         const unconnectedState = failuresTotal === 0 ? 'new' : 'down';
         const state = status === null ? unconnectedState : 'up';
@@ -297,12 +293,12 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     const { close, dial } = planConnections(connections, listed);
     if (close.length + dial.length === 0) return;
     for (const id of close) {
-      this.#nodes.get(id)?.close();
-      this.#nodes.delete(id);
+      this.#byNodeId.get(id)?.close();
+      this.#byNodeId.delete(id);
       this.#memberIds.delete(id);
     }
-    const added = dial.map((address) => this.#add(address));
-    this.#handle({ type: 'nodes', nodes: [...this.#nodes.keys()] });
+    const added = dial.map((address) => this.#addMember(address));
+    this.#notifyRouter({ type: 'nodes', nodes: [...this.#byNodeId.keys()] });
     for (const member of added) member.dial();
   }
 }

@@ -2,8 +2,8 @@
  * Keeps clients away from the keys and leases that the proxies reserve in etcd. The keys are the *records* with which a
  * proxy deduplicates writes (core/exactly-once/README.md). `EtcdCluster` passes every request through here.
  *
- * The reserved keys sort last, so the proxy can truncate any range before them. Our decoder reads the same fields in a
- * message as etcd's, or refuses it. So a client can't show one key to the proxy, and another to etcd.
+ * The reserved keys sort last, so the proxy can truncate any range before them. Our decoder either reads a message
+ * exactly as etcd does, or refuses the message. So a client can't show one key to the proxy, and another to etcd.
  */
 import type { MethodName } from '../../../../core/api/methods.js';
 import { isReservedLease, RECORDS_PREFIX } from '../../../../core/api/reserved.js';
@@ -61,9 +61,9 @@ export interface Keys {
   readonly rangeEnd: Uint8Array;
 }
 
-/** Appends a new end of the range. If a field comes twice in protobuf, the last value counts. */
+/** Ends the range before the reserved keys, by appending a second `rangeEnd`: in protobuf, the last value wins. */
 function truncateRange(type: MessageType<unknown, Keys>, message: Uint8Array): Uint8Array {
-  if (!reachesRecords(decodeViews(type, message))) return message;
+  if (!checkNeedsTruncation(decodeViews(type, message))) return message;
   return Buffer.concat([message, encode(type, { rangeEnd: RECORDS })]);
 }
 
@@ -92,7 +92,7 @@ function sanitizeOperation(operation: Operation): Operation {
 
 function sanitizeWatch(request: Uint8Array): Uint8Array {
   const { createRequest } = decodeViews(WatchRequest, request);
-  if (createRequest === undefined || !reachesRecords(createRequest)) return request;
+  if (createRequest === undefined || !checkNeedsTruncation(createRequest)) return request;
   return encode(WatchRequest, { createRequest: { ...createRequest, rangeEnd: RECORDS } });
 }
 
@@ -102,7 +102,7 @@ function checkLease(type: MessageType<unknown, { ID: Int64 }>, request: Uint8Arr
 }
 
 /** Whether the range extends into the reserved keys. Throws if it begins there. */
-function reachesRecords({ key, rangeEnd }: Keys): boolean {
+function checkNeedsTruncation({ key, rangeEnd }: Keys): boolean {
   checkKey(key);
   // In etcd's API, a range end of one zero byte means that there is no upper bound.
   const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;

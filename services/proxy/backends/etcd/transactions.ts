@@ -46,10 +46,11 @@ const SHALLOW_TYPES = new Map<MessageType, MessageType>(
 
 for (const type of SHALLOW_TYPES.keys()) {
   const fields = type.fields.map((field): Field => {
-    const inner = field.type?.();
-    if (inner === undefined) return field;
-    if (!SHALLOW_TYPES.has(inner)) return { ...field, kind: 'bytes', type: null };
-    return { ...field, type: () => toShallowType(inner) };
+    const fieldType = field.type?.();
+    if (fieldType === undefined) return field;
+    if (!SHALLOW_TYPES.has(fieldType)) return { ...field, kind: 'bytes', type: null };
+    // The lookup is lazy, because the types are recursive, and the copy may not exist yet.
+    return { ...field, type: () => toShallowType(fieldType) };
   });
   const byNumber: Field[] = [];
   for (const field of fields) byNumber[field.number] = field;
@@ -69,7 +70,7 @@ export const decodeTxnResult = (response: Uint8Array): TxnResult =>
   decodeViews(toShallowType(etcd.TxnResponse), response) as TxnResult;
 
 /**
- * Reads or writes only the header of any response, because a CompactionResponse has no other field. A header that is
- * appended to a response replaces the one in it.
+ * Reads or writes only the header of any response, because a CompactionResponse has no other field. If such a message
+ * is appended to a response, its fields override those of the original header.
  */
 export const AnyResponse = etcd.CompactionResponse;

@@ -43,13 +43,12 @@ import {
   type TxnResult,
 } from './transactions.js';
 
-/** How many operations etcd allows in a transaction within another, less one for the record. */
+/** etcd's default limit is 128 operations. This leaves room for the tag and for the nesting that the wrapper adds. */
 const OPERATIONS_MAX = 125;
 
 export class EtcdWriteCodec implements WriteCodec {
   readonly #lease: number;
-  /** The cached keys, by the number of their record. */
-  readonly #keys: Uint8Array[] = [];
+  readonly #keyByRecord: Uint8Array[] = [];
 
   /** `lease` is the lease to which the session's records are attached. */
   constructor(lease: number) {
@@ -66,7 +65,7 @@ export class EtcdWriteCodec implements WriteCodec {
   }
 
   create(record: number): Uint8Array {
-    // Only a key that does not exist has the revision 0.
+    // The guard "revision 0" holds only for a missing key. `true` then puts the record, with an empty tag.
     return this.fence({ record, modRevision: 0 }, true);
   }
 
@@ -101,7 +100,7 @@ export class EtcdWriteCodec implements WriteCodec {
 
   /** Builds a transaction that carries out `success` if the guard holds, and otherwise reads the record. */
   encodeGuarded({ record, modRevision }: Guard, success: Operation[]): Uint8Array {
-    const key = this.#key(record);
+    const key = this.#recordKey(record);
     return encode(TxnRequest, {
       compare: [{ key, target: CompareTarget.MOD, modRevision }],
       success,
@@ -110,12 +109,12 @@ export class EtcdWriteCodec implements WriteCodec {
   }
 
   putTag(record: number, tag: string): Operation {
-    const put = { key: this.#key(record), value: tag, lease: this.#lease };
+    const put = { key: this.#recordKey(record), value: tag, lease: this.#lease };
     return { requestPut: encode(PutRequest, put) };
   }
 
-  #key(record: number): Uint8Array {
-    return (this.#keys[record] ??= recordKey(this.#lease, record));
+  #recordKey(record: number): Uint8Array {
+    return (this.#keyByRecord[record] ??= recordKey(this.#lease, record));
   }
 }
 
@@ -156,19 +155,19 @@ class GuardedTransaction implements Transaction {
       revision: result.revision,
       // The results after those of the client's operations belong to the tag.
       isTagged: hasPut(responses.slice(length)),
-      response: this.#clientResponse(requireHeader(outer), succeeded, responses.slice(0, length)),
+      response: this.#buildResponse(requireHeader(outer), succeeded, responses.slice(0, length)),
     };
   }
 
   planRebuild(branch: Branch, revision: number, laterResponse: Uint8Array): RebuildPlan {
     const header = { ...requireHeader(decodeViews(AnyResponse, laterResponse)), revision };
     return planHistoryReads(this.#txn[branch], revision, (results) =>
-      this.#clientResponse(header, branch === 'success', results),
+      this.#buildResponse(header, branch === 'success', results),
     );
   }
 
   /** Builds the response that the client expects. Returns null if one of `responses` could not be rebuilt. */
-  #clientResponse(
+  #buildResponse(
     header: ResponseHeader,
     succeeded: boolean,
     responses: OperationResult[],

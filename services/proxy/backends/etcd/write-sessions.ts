@@ -17,9 +17,9 @@ import {
 } from '../../../../proto/generated/messages.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 import { apiError } from '../../api/errors.js';
-import { OnceSession, type SessionResult } from './core/exactly-once/session.js';
-import type { CallResult, EtcdCall, Member, OncePorts, Step } from './core/exactly-once/types.js';
-import { toCallResult, isLost, notConnected, unknownOutcome } from './failures.js';
+import { ExactlyOnceSession, type SessionResult } from './core/exactly-once/session.js';
+import type { CallResult, EtcdCall, Member, WritePorts, Step } from './core/exactly-once/types.js';
+import { toCallResult, isMemberDown, notConnectedError, unknownOutcomeError } from './failures.js';
 import type { Invoke, InvokeAs } from './login.js';
 import { EtcdWriteCodec } from './write-codec.js';
 
@@ -35,7 +35,7 @@ const TAG_LENGTH = 22;
 
 export class SessionExpired extends Error {}
 
-/** A member of etcd, for the protocol. Create only one per member, because the protocol compares them with `===`. */
+/** Makes the protocol's calls at one member. Create only one per member: the protocol compares them with `===`. */
 export class WriteTarget implements Member {
   readonly #invokeAs: InvokeAs;
   /** Makes a call as the proxy itself. */
@@ -57,7 +57,7 @@ export class WriteTarget implements Member {
 }
 
 interface Session {
-  readonly writes: OnceSession;
+  readonly writes: ExactlyOnceSession;
   /** False if etcd has refused the first record, e.g. for lack of rights. Writes to keys are then not retried. */
   readonly hasRecords: boolean;
   /** When the lease was last renewed, in the time of `performance.now()`. */
@@ -73,28 +73,28 @@ export class WriteSessions {
     this.#log = log;
   }
 
-  /** Opens a session, and returns its id. `invoke` must call with the proxy's own rights. */
-  async open(invoke: Invoke): Promise<number> {
+  /** Opens a session, and returns its id. */
+  async open(asProxy: Invoke): Promise<number> {
     const lease = FIRST_LEASE + randomInt(RESERVED_LEASE_COUNT);
     const ports = createPorts(lease);
     // This stays 0 if etcd refuses the lease or the first record.
     let firstRecordRevision = 0;
     try {
-      await invoke(
+      await asProxy(
         'LeaseGrant',
         encode(LeaseGrantRequest, { ID: lease, TTL: SESSION_TTL_SECONDS }),
       );
-      const result = ports.codec.readResult(await invoke('Txn', ports.codec.create(1)));
+      const result = ports.codec.readResult(await asProxy('Txn', ports.codec.create(1)));
       if (!result.held) throw new Error('another client has created the first record');
       firstRecordRevision = result.revision;
     } catch (error) {
-      if (isLost(error)) throw error;
+      if (isMemberDown(error)) throw error;
       const message =
         `etcd refuses the records of this proxy: ${String(error)}. So a write that is in flight when a member fails ` +
         'gets an error. docs/over-etcd.md shows the rights that BACKEND_USER needs';
       this.#log('warn', 'writes are sent once', { message });
     }
-    const writes = new OnceSession(firstRecordRevision, ports);
+    const writes = new ExactlyOnceSession(firstRecordRevision, ports);
     this.#sessions.set(lease, {
       writes,
       hasRecords: firstRecordRevision > 0,
@@ -104,18 +104,18 @@ export class WriteSessions {
   }
 
   /** Rejects with a `SessionExpired` if the lease has ended. */
-  async keepAlive(id: number, invoke: Invoke): Promise<void> {
+  async keepAlive(id: number, asProxy: Invoke): Promise<void> {
     const session = this.#requireSession(id);
     session.renewedAt = performance.now();
     // A session without records ends here, so that the next session tries to create them again.
     if (!session.hasRecords) throw this.#expire(id);
-    const response = await invoke('LeaseKeepAlive', encode(LeaseKeepAliveRequest, { ID: id }));
+    const response = await asProxy('LeaseKeepAlive', encode(LeaseKeepAliveRequest, { ID: id }));
     if (decode(LeaseKeepAliveResponse, response).TTL <= 0) throw this.#expire(id);
   }
 
-  async close(id: number, invoke: Invoke): Promise<void> {
+  async close(id: number, asProxy: Invoke): Promise<void> {
     if (!this.#sessions.delete(id)) return;
-    await invoke('LeaseRevoke', encode(LeaseRevokeRequest, { ID: id }));
+    await asProxy('LeaseRevoke', encode(LeaseRevokeRequest, { ID: id }));
   }
 
   /** Resolves with etcd's response. Rejects with etcd's error, an unknown outcome, or a `SessionExpired`. */
@@ -123,7 +123,7 @@ export class WriteSessions {
     const { session: id, sequence, lowestAwaited } = request;
     return new Promise((resolve, reject) => {
       const session = this.#requireSession(id);
-      // A client that writes sends no keep-alives, but writes do not renew a lease in etcd.
+      // A busy session sends no keep-alives, and writes do not renew an etcd lease. So renew it in the background.
       if (performance.now() - session.renewedAt > RENEW_AFTER_MS) {
         this.keepAlive(id, target.asProxy).catch(() => undefined);
       }
@@ -147,7 +147,7 @@ export class WriteSessions {
 }
 
 /** A tag is an HMAC whose key never leaves this process, so no other client of etcd can forge a record. */
-function createPorts(lease: number): OncePorts {
+function createPorts(lease: number): WritePorts {
   const key = createSecretKey(randomBytes(HMAC_KEY_BYTES));
   return {
     codec: new EtcdWriteCodec(lease),
@@ -163,11 +163,11 @@ function toError(
     case 'refused':
       return result.error as Error;
     case 'lost':
-      return (result.error as Error | null) ?? notConnected();
+      return (result.error as Error | null) ?? notConnectedError();
     case 'unknown':
-      // The router would send the write again after an error of a lost member.
-      return result.error === null || isLost(result.error)
-        ? unknownOutcome()
+      // Hide a connection error, because the router would retry it, and this result is final.
+      return result.error === null || isMemberDown(result.error)
+        ? unknownOutcomeError()
         : (result.error as Error);
     case 'number-taken':
       return apiError('invalid', 'the sequence number belongs to another write');

@@ -1,6 +1,7 @@
 /**
- * Opens sessions for API clients that number their own writes (OpenSession in extensions.proto). Each client address
- * gets its own connection to the router, so that the router's limit on sessions applies to each address.
+ * Opens sessions for API clients that give their writes sequence numbers for deduplication (OpenSession in
+ * extensions.proto). Each client address gets its own connection to the router, so that the router's limit on sessions
+ * applies to each address.
  */
 import {
   emptyRequest,
@@ -14,15 +15,15 @@ import type { KnownCaller } from '../../../../runtime/rpc/caller.js';
 import { RelevoError, type Link, type Transport } from '../../../client/index.js';
 
 /** A connection is closed after this idle time. By then the router no longer counts its unused sessions. */
-const IDLE_MS = 300_000;
+const IDLE_TIMEOUT_MS = 300_000;
 /** With more addresses than this, the oldest connection is closed. */
 const ADDRESSES_MAX = 1_000;
 
 interface Connection {
   readonly link: Link;
   /** The callbacks of the requests without a reply, by request id. */
-  readonly waiting: Map<number, (reply: Reply) => void>;
-  lastId: number;
+  readonly replyCallbacks: Map<number, (reply: Reply) => void>;
+  lastRequestId: number;
   readonly idleTimer: NodeJS.Timeout;
 }
 
@@ -35,17 +36,14 @@ export class ClientSessions {
     this.#transport = transport;
   }
 
-  /**
-   * Opens a session for the user of `caller`, and returns its id. A `timeoutMs` of 0 means the default. Rejects with a
-   * RelevoError.
-   */
+  /** Opens a session for `caller`, and returns its id. `timeoutMs` 0 means the default. Rejects with a RelevoError. */
   open(caller: KnownCaller, timeoutMs: number): Promise<number> {
     const { address } = caller;
     const connection = this.#connections.get(address) ?? this.#connect(address);
-    const id = ++connection.lastId;
+    const id = ++connection.lastRequestId;
     connection.idleTimer.refresh();
     return new Promise((resolve, reject) => {
-      connection.waiting.set(id, ({ outcome, code, message, session }) => {
+      connection.replyCallbacks.set(id, ({ outcome, code, message, session }) => {
         const result = outcomeName(outcome);
         if (result === 'ok') resolve(session);
         // An unknown outcome counts as "not done", because a session whose id nobody knows simply expires.
@@ -56,36 +54,37 @@ export class ClientSessions {
   }
 
   close(): void {
-    for (const address of [...this.#connections.keys()]) this.#close(address);
+    for (const address of [...this.#connections.keys()]) this.#closeConnection(address);
   }
 
   #connect(address: string): Connection {
-    const waiting: Connection['waiting'] = new Map();
+    const replyCallbacks: Connection['replyCallbacks'] = new Map();
+    // The router is in this process, so the address is only a label, and the connection can't be lost.
     const link = this.#transport.dial('this proxy', {
       connected: () => undefined,
       lost: () => undefined,
       replies: (replies) => {
         for (const reply of replies) {
-          waiting.get(reply.id)?.(reply);
-          waiting.delete(reply.id);
+          replyCallbacks.get(reply.id)?.(reply);
+          replyCallbacks.delete(reply.id);
         }
       },
     });
-    const idleTimer = setTimeout(() => this.#close(address), IDLE_MS).unref();
-    const connection = { link, waiting, lastId: 0, idleTimer };
+    const idleTimer = setTimeout(() => this.#closeConnection(address), IDLE_TIMEOUT_MS).unref();
+    const connection = { link, replyCallbacks, lastRequestId: 0, idleTimer };
     this.#connections.set(address, connection);
-    const [oldest = address] = this.#connections.keys();
-    if (this.#connections.size > ADDRESSES_MAX) this.#close(oldest);
+    const [oldestAddress = address] = this.#connections.keys();
+    if (this.#connections.size > ADDRESSES_MAX) this.#closeConnection(oldestAddress);
     return connection;
   }
 
-  #close(address: string): void {
+  #closeConnection(address: string): void {
     const connection = this.#connections.get(address);
     if (connection === undefined) return;
     this.#connections.delete(address);
     clearTimeout(connection.idleTimer);
     connection.link.close();
-    for (const [id, settle] of connection.waiting) {
+    for (const [id, settle] of connection.replyCallbacks) {
       settle(failure(id, Outcome.notDone, 'stopping', 'the proxy is stopping'));
     }
   }

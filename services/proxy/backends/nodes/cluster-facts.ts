@@ -11,7 +11,7 @@ import type { ClusterIdentity } from './core/cluster-identity.js';
 /** The size of the numeric cluster id. With 48 bits it fits a number, which is faster to encode than a bigint. */
 const ID_BYTES = 6;
 
-/** Makes a numeric id, as etcd has it. All proxies of a cluster compute the same one. */
+/** Derives the numeric id that etcd's API requires. All proxies of a cluster compute the same one. */
 function hashClusterId(clusterId: string): number {
   return createHash('sha256').update(clusterId, 'utf8').digest().readUIntBE(0, ID_BYTES);
 }
@@ -22,8 +22,10 @@ type Identity = Pick<ClusterIdentity, 'fullId' | 'revisions'>;
 export class ClusterFacts {
   readonly #router: Router;
   readonly identity: Identity;
-  /** The numeric id is cached, because each response contains it. */
-  #cluster = { id: '', number: 0, term: 0 };
+  /**
+   * The hashed id and the highest term. The getter `term` updates both, and resets them if the cluster's id changes.
+   */
+  #cache = { id: '', numericId: 0, term: 0 };
 
   constructor(router: Router, identity: Identity) {
     this.#router = router;
@@ -35,21 +37,21 @@ export class ClusterFacts {
     this.identity.revisions.add(revision);
     // Read `term` first, because it also refreshes the cached id.
     const raftTerm = this.term;
-    return { clusterId: this.#cluster.number, memberId: member, revision, raftTerm };
+    return { clusterId: this.#cache.numericId, memberId: member, revision, raftTerm };
   }
 
   /**
    * The highest term that a node of this cluster has reported. It does not fall when that node is lost, because clients
-   * such as Patroni take a lower term for a sign of stale data.
+   * such as Patroni treat a lower term as stale data.
    */
   get term(): number {
     const id = this.identity.fullId;
-    if (this.#cluster.id !== id) this.#cluster = { id, number: hashClusterId(id), term: 0 };
-    const cluster = this.#cluster;
+    if (this.#cache.id !== id) this.#cache = { id, numericId: hashClusterId(id), term: 0 };
+    const cache = this.#cache;
     for (const { state } of this.#router.nodes) {
-      cluster.term = Math.max(cluster.term, state?.term ?? 0);
+      cache.term = Math.max(cache.term, state?.term ?? 0);
     }
-    return cluster.term;
+    return cache.term;
   }
 
   /** Builds the header for a response that the proxy makes itself. It looks as if the leader had answered. */

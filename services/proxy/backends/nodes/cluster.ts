@@ -43,8 +43,8 @@ const HEADER_TAG = 0x0a;
 const HEADER_START = 2;
 const ONE_BYTE_LENGTH_MAX = 0x7f;
 
-/** A stream holds the messages that are on their way to it: eight of 256 KiB, or more with large values. */
-const STREAM_BYTES = 8 * 1024 * 1024;
+/** The memory reserved for a streamed range. It has eight messages in flight, of 256 KiB or one large value each. */
+const STREAM_RESERVED_BYTES = 8 * 1024 * 1024;
 
 /** A `best-effort` read is linearizable while the cluster has a leader. Otherwise any node answers it. */
 export type Freshness = 'linearizable' | 'best-effort';
@@ -94,16 +94,17 @@ export class NodeCluster implements Cluster {
     const response = mayOmitPairs(name)
       ? this.#largeResponses.write(name, envelope, call)
       : this.#upstream.send(envelope, call, this.#toResponse);
-    return call.requestId === null ? response : response.catch(explainExpiry);
+    return call.requestId === null ? response : response.catch(rethrowExpiry);
   }
 
   /**
    * Reads a range of any size. `onPart` gets RangeResponses that have only pairs. Resolves with the last part, which is
-   * a complete response. If the range has restarted with that part, `onPart` first gets an empty first part.
+   * a complete response. If that part comes from a restart, `onPart` gets an empty part with `isFirst`, so that it
+   * discards earlier parts.
    */
   async readInParts(request: Uint8Array, call: ApiCall, onPart: PartReader): Promise<Uint8Array> {
     const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
-    const last = await this.#upstream.unread.stream(call, STREAM_BYTES, () =>
+    const last = await this.#upstream.unread.stream(call, STREAM_RESERVED_BYTES, () =>
       this.#upstream.readInParts(envelope, call, (part, isFirst) =>
         onPart(extractPairs(part), isFirst),
       ),
@@ -173,30 +174,30 @@ export class NodeCluster implements Cluster {
    * that revision. Only a linearizable read finds out that it does not exist.
    */
   #rangeEnvelope(method: Method, range: RangeRequest, request: Uint8Array): EncodedRequest {
-    const isKnown = range.revision <= 0 || range.revision <= this.revision;
-    return createEnvelope(method, isKnown ? METHODS.Range.route(range) : 'read', request);
+    const isRevisionKnown = range.revision <= 0 || range.revision <= this.revision;
+    return createEnvelope(method, isRevisionKnown ? METHODS.Range.route(range) : 'read', request);
   }
 
   readonly #toResponse = (done: Done): Uint8Array => joined(this.#assembleResponse(done));
 
   /**
-   * Puts a complete header before the parts of a response. In protobuf, messages in a row are one message, with the
-   * pairs of all and the last `count`.
+   * Puts a complete header before the parts of a response. In protobuf, concatenated messages merge: their pairs are
+   * joined, and the last `count` wins.
    */
   readonly #assembleResponse = (
     last: Done,
     parts: readonly Uint8Array[] = NO_PARTS,
   ): EncodedMessage => {
     const { payload, servedBy } = last;
-    const end = findHeaderEnd(payload);
-    const { revision } = decode(ResponseHeader, payload.subarray(HEADER_START, end));
+    const headerEnd = findHeaderEnd(payload);
+    const { revision } = decode(ResponseHeader, payload.subarray(HEADER_START, headerEnd));
     const header = encode(OnlyHeader, { header: this.facts.header(servedBy, revision) });
-    if (end === payload.length && parts.length === 0) return header;
-    const earlier = parts.map((part) => part.subarray(findHeaderEnd(part)));
-    const rest = payload.subarray(end);
-    return parts.length === 0 && rest.length < FRAME_BYTES_MAX
-      ? Buffer.concat([header, rest])
-      : new LongMessage([header, ...earlier, detached(rest)]);
+    if (headerEnd === payload.length && parts.length === 0) return header;
+    const earlierBodies = parts.map((part) => part.subarray(findHeaderEnd(part)));
+    const lastBody = payload.subarray(headerEnd);
+    return parts.length === 0 && lastBody.length < FRAME_BYTES_MAX
+      ? Buffer.concat([header, lastBody])
+      : new LongMessage([header, ...earlierBodies, detached(lastBody)]);
   };
 }
 
@@ -214,7 +215,7 @@ function findHeaderEnd(response: Uint8Array): number {
  * Rewrites the errors about an expired login or session, for a write with a request id. They would otherwise reach the
  * client as timeouts, and it would retry forever.
  */
-function explainExpiry(error: unknown): never {
+function rethrowExpiry(error: unknown): never {
   const code = error instanceof RelevoError ? error.code : '';
   if (code === 'login-expired' || code === 'not-authenticated') {
     // etcd's error makes the client log in again and retry. An earlier attempt may have been applied.

@@ -24,7 +24,7 @@ import { createMaintenanceHandlers } from './maintenance.js';
 import { createMemberHandlers } from './members.js';
 import { createSnapshotHandler } from './snapshot.js';
 
-/** `sessionTimeoutMs` returns how long a session without writes lives. */
+/** `sessionTimeoutMs` returns the time after which an idle session expires. */
 export function createNodeHandlers(
   cluster: NodeCluster,
   proxy: ProxyContext,
@@ -50,16 +50,16 @@ export function createNodeHandlers(
 function createRangeStreamHandler(cluster: NodeCluster): ServerStreamHandler {
   return async (request, call, responses) => {
     checkRangeStream(request);
-    let hasBegun = false;
-    const last = await cluster.readInParts(request, call, (pairs, isFirst) => {
-      // The range began again at a newer revision, because the old one was compacted.
-      if (isFirst && hasBegun) throw apiError('revision-compacted');
+    let hasSentPairs = false;
+    const lastPart = await cluster.readInParts(request, call, (pairs, isFirst) => {
+      // A second "first" part means that a compaction has restarted the read. Pairs already sent can't be taken back.
+      if (isFirst && hasSentPairs) throw apiError('revision-compacted');
       if (pairs.length === 0) return null;
-      hasBegun = true;
+      hasSentPairs = true;
       responses.write(encode(RangeStreamResponse, { rangeResponse: pairs }));
       return responses.drained();
     });
-    for (const rangeResponse of splitPairs(last)) {
+    for (const rangeResponse of splitPairs(lastPart)) {
       responses.write(encode(RangeStreamResponse, { rangeResponse }));
     }
   };
@@ -68,7 +68,7 @@ function createRangeStreamHandler(cluster: NodeCluster): ServerStreamHandler {
 /** etcd lists all leases in one response. A node lists them in pages, so this collects the pages. */
 function createLeaseListHandler(cluster: NodeCluster): UnaryHandler {
   return withDecoding(METHODS.LeaseLeases, async (_request, call) => {
-    const all: { ID: Int64 }[] = [];
+    const allLeases: { ID: Int64 }[] = [];
     let after: LeaseDescription | undefined;
     for (;;) {
       const page = await cluster.send(
@@ -77,8 +77,8 @@ function createLeaseListHandler(cluster: NodeCluster): UnaryHandler {
         call,
       );
       const { header, leases, more } = decode(ListLeasesResponse, page);
-      for (const { lease } of leases) all.push({ ID: lease });
-      if (!more) return { header, leases: all };
+      for (const { lease } of leases) allLeases.push({ ID: lease });
+      if (!more) return { header, leases: allLeases };
       after = leases.at(-1);
     }
   });

@@ -33,15 +33,15 @@ const PAIRS_UNAVAILABLE =
   'the write was carried out, but the pairs that it read are not in the answer: they were compacted, or could not be read';
 
 /** Gives a node's response its complete header. */
-type Respond = (done: Done) => Uint8Array;
+type AddHeader = (done: Done) => Uint8Array;
 
 export class LargeResponses {
   readonly #upstream: Upstream;
-  readonly #respond: Respond;
+  readonly #addHeader: AddHeader;
 
-  constructor(upstream: Upstream, respond: Respond) {
+  constructor(upstream: Upstream, addHeader: AddHeader) {
     this.#upstream = upstream;
-    this.#respond = respond;
+    this.#addHeader = addHeader;
   }
 
   /** Sends a put, a delete, or a writing transaction. It may repeat the reads of the pairs, but never the write. */
@@ -49,8 +49,8 @@ export class LargeResponses {
     const read = (done: Done): Uint8Array | Promise<Uint8Array> =>
       done.pairsOmitted || done.payload.length > SMALL_BYTES_MAX
         ? this.#completeWrite(name, request, done, call)
-        : this.#respond(done);
-    // A promise that is resolved with another promise takes its result.
+        : this.#addHeader(done);
+    // The cast is safe, because nested promises are flattened.
     return this.#upstream.send(request, call, read) as Promise<Uint8Array>;
   }
 
@@ -72,7 +72,7 @@ export class LargeResponses {
       this.#upstream.send(
         createEnvelope(METHODS.LeaseTimeToLive, 'leaderRead', message),
         call,
-        this.#respond,
+        this.#addHeader,
       );
     return this.#upstream.unread.read(call, async (reserve) => {
       try {
@@ -92,14 +92,14 @@ export class LargeResponses {
   }
 
   /**
-   * A transaction that compares very many keys is sent again as a write, because a node evaluates only writes in
-   * several steps.
+   * If the node refuses a transaction for comparing too many keys, this resends it as a write. A node can spread the
+   * work of a write over several steps, but must finish a read in one.
    */
   #sendRead(request: EncodedRequest, call: ApiCall): Promise<Done> {
-    return this.#upstream.send(request, call, keepReply).catch((error: unknown) => {
+    return this.#upstream.send(request, call, identity).catch((error: unknown) => {
       if (!hasCode(error, 'response-too-large')) throw error;
       const write = { ...request, kind: RequestKind.write };
-      return this.#upstream.send(write, { ...call, requestId: null }, keepReply);
+      return this.#upstream.send(write, { ...call, requestId: null }, identity);
     });
   }
 
@@ -116,9 +116,9 @@ export class LargeResponses {
       pairsOmitted: true,
     };
     // The first attempt empties this list, so that the pairs are not kept in memory during a wait.
-    const original = writeReply.pairsOmitted ? [] : [writeReply];
+    const replyWithPairs = writeReply.pairsOmitted ? [] : [writeReply];
     const attempt = async (reserve: ReserveMemory): Promise<Uint8Array> => {
-      const done = original.pop() ?? stripped;
+      const done = replyWithPairs.pop() ?? stripped;
       const response = await this.#fillInPairs(name, request, done, call, reserve);
       return response ?? Promise.reject(pairsUnavailableError());
     };
@@ -133,10 +133,10 @@ export class LargeResponses {
     call: ApiCall,
     reserve: ReserveMemory,
   ): Promise<Uint8Array | null> {
-    if (!done.pairsOmitted) return this.#respond(done);
+    if (!done.pairsOmitted) return this.#addHeader(done);
     const read = this.#createReader(call, reserve);
     const payload = await completeResponse(name, request.payload, done, read);
-    return payload && this.#respond({ ...done, payload });
+    return payload && this.#addHeader({ ...done, payload });
   }
 
   /** Returns the function that makes the reads for one response. It reserves memory for the sum of their sizes. */
@@ -153,13 +153,13 @@ export class LargeResponses {
   }
 }
 
-const keepReply = (done: Done): Done => done;
+const identity = (done: Done): Done => done;
 
 /** A response without its pairs would tell the client that the keys do not exist, so it gets an error. */
 const pairsUnavailableError = (): Error =>
   statusError(Status.unknown, PAIRS_UNAVAILABLE, 'unknown');
 
-/** Replaces the error of a read. It would say that nothing has happened, so the client would repeat the write. */
+/** Replaces the error of a follow-up read, whose outcome "not done" would make the client repeat the applied write. */
 function failAfterWrite(error: unknown): never {
   throw error instanceof RelevoError ? pairsUnavailableError() : error;
 }

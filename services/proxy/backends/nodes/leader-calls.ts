@@ -49,25 +49,25 @@ const ELECTION_ERRORS = new Set(['no-leader', 'leader-changed']);
 export function createLeaderCaller({ address, isStopping, identity }: LeaderAccess): CallLeader {
   let waiting = 0;
   return async (kind, invoke, call) => {
-    const allowedMs = timeLeft(call.deadline);
+    const budgetMs = timeLeft(call.deadline);
     const startedAt = performance.now();
     const elapsedMs = (): number => performance.now() - startedAt;
     const forwarding = { identity, lastHop: false, caller: call.caller };
     for (;;) {
       try {
-        const timeoutMs = allowedMs - elapsedMs();
-        const answer = askNode(invoke, { address: address(), timeoutMs, ...forwarding });
-        // A change keeps waiting even if the leader is replaced: it may be applied, or be that very transfer.
-        return await (kind === 'read' ? rejectOnNewLeader(answer, address) : answer);
+        const timeoutMs = budgetMs - elapsedMs();
+        const response = askNode(invoke, { address: address(), timeoutMs, ...forwarding });
+        // A change keeps waiting after a leader change: it may still be applied, or may itself be the transfer.
+        return await (kind === 'read' ? rejectOnNewLeader(response, address) : response);
       } catch (error) {
         if (!(error instanceof AdminFailed)) throw error;
-        if (isConnectionLost(error) && kind === 'change') throw unknownOutcome(error);
-        if (!isConnectionLost(error) && !isDuringElection(error)) throw error;
+        if (isConnectionLost(error) && kind === 'change') throw unknownOutcomeError(error);
+        if (!isConnectionLost(error) && !isElectionError(error)) throw error;
         if (waiting >= WAITING_MAX) throw error;
         waiting += 1;
         await sleep(RETRY_DELAY_MS);
         waiting -= 1;
-        if (call.signal.aborted || isStopping() || elapsedMs() > RETRY_TIME_FRACTION * allowedMs)
+        if (call.signal.aborted || isStopping() || elapsedMs() > RETRY_TIME_FRACTION * budgetMs)
           throw error;
       }
     }
@@ -76,7 +76,7 @@ export function createLeaderCaller({ address, isStopping, identity }: LeaderAcce
 
 /** Rejects as soon as another node leads, because a frozen leader neither answers nor breaks its connection. */
 function rejectOnNewLeader<Response>(
-  answer: Promise<Response>,
+  response: Promise<Response>,
   address: () => string,
 ): Promise<Response> {
   const calledAddress = address();
@@ -88,20 +88,20 @@ function rejectOnNewLeader<Response>(
       reject(new AdminFailed(unaryError({ code: 'leader-changed', outcome: 'not-done', message })));
     }, RETRY_DELAY_MS);
   });
-  return Promise.race([answer, replaced]).finally(() => clearInterval(timer));
+  return Promise.race([response, replaced]).finally(() => clearInterval(timer));
 }
 
-/** Whether the connection broke after the call was sent. An error from a node would name an outcome. */
+/** Whether the connection broke after the call was sent. A node's own errors have an outcome trailer. */
 function isConnectionLost({ code, metadata }: AdminFailed): boolean {
   return code === status.UNAVAILABLE && metadata.get(OUTCOME_TRAILER).length === 0;
 }
 
-function isDuringElection({ metadata }: AdminFailed): boolean {
+function isElectionError({ metadata }: AdminFailed): boolean {
   const [outcome] = metadata.get(OUTCOME_TRAILER);
   return outcome === 'not-done' && ELECTION_ERRORS.has(String(metadata.get(CODE_TRAILER)[0]));
 }
 
-function unknownOutcome({ details }: AdminFailed): AdminFailed {
+function unknownOutcomeError({ details }: AdminFailed): AdminFailed {
   const message = `${details}; \`relevo cluster\` shows whether it was done`;
   return new AdminFailed(unaryError({ code: 'connection-lost', outcome: 'unknown', message }));
 }

@@ -47,7 +47,7 @@ export function createMaintenanceHandlers(cluster: NodeCluster, callLeader: Call
     }),
     MoveLeader: withDecoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
       await cluster.checkRights('move leader', call);
-      // The id 0 must not pass, because a node reads it as "any follower".
+      // This also rejects the id 0, because a node reads it as "any follower".
       if (!isNodeId(to)) throw apiError('bad-transferee');
       try {
         await callLeader('change', transferTo(to), call);
@@ -84,7 +84,8 @@ async function answerAlarm(
     const response = decode(AlarmResponse, changed);
     if (action === AlarmAction.ACTIVATE || response.alarms.length > 0) return response;
   }
-  // An alarm that the cluster has raised itself ends with its cause. Until then it is also in the response to DEACTIVATE.
+  // GET lists the active alarms. So does a DEACTIVATE that cleared nothing: an alarm that the cluster raised itself
+  // stays active until its cause is gone.
   const description = await cluster.describe('best-effort', call);
   const alarms = listAlarms(cluster.facts, description).filter((active) =>
     action === AlarmAction.GET
@@ -95,8 +96,8 @@ async function answerAlarm(
 }
 
 /**
- * Hashes all pairs at a revision, or at the newest one for 0. The hash shows whether data has changed, but etcd would
- * compute another value.
+ * Hashes all pairs at a revision, or at the newest one for 0. The hash shows whether data has changed, but can't be
+ * compared with a hash from etcd.
  */
 async function hashKeys(
   cluster: NodeCluster,
@@ -106,23 +107,23 @@ async function hashKeys(
   await cluster.checkRights('hash', call);
   let hash = createHash('sha256');
   const allKeys = encode(RangeRequest, { key: '\0', rangeEnd: '\0', revision });
-  const last = await cluster.readInParts(allKeys, call, (pairs, isFirst) => {
+  const lastPart = await cluster.readInParts(allKeys, call, (pairs, isFirst) => {
     // The range may start again after a failover, so earlier parts must not count.
     if (isFirst) hash = createHash('sha256');
     hash.update(pairs);
   });
-  const { header } = decodeViews(RangeResponse, last);
+  const { header } = decodeViews(RangeResponse, lastPart);
   const { compactRevision } = await cluster.describe('best-effort', call);
   return {
     header,
-    hash: hash.update(extractPairs(last)).digest().readUInt32BE(),
+    hash: hash.update(extractPairs(lastPart)).digest().readUInt32BE(),
     hashRevision: revision === 0 ? (header?.revision ?? 0) : revision,
     // etcd reports -1 before the first compaction.
     compactRevision: compactRevision === 0 ? -1 : compactRevision,
   };
 }
 
-/** Describes the leader, so that clients that look for the leader stay at this proxy. */
+/** Reports the leader's status as our own, so that clients that search for the leader stay at this proxy. */
 function buildStatus(facts: ClusterFacts, description: DescribeClusterResponse): StatusResponse {
   const { representative, leader } = facts;
   if (representative === null) throw noNodeError();
@@ -149,13 +150,10 @@ function buildStatus(facts: ClusterFacts, description: DescribeClusterResponse):
   };
 }
 
-/**
- * Lists the replicated alarms, and adds CORRUPT for each node whose data differs. Such a node stops by itself, so
- * writes continue.
- */
+/** Lists the replicated alarms, plus CORRUPT for each diverged node. That node stops itself, so writes continue. */
 function listAlarms(facts: ClusterFacts, { alarms }: DescribeClusterResponse): AlarmMember[] {
-  const differing = facts.states
+  const corruptionAlarms = facts.states
     .filter(({ stateDifference }) => stateDifference !== undefined)
     .map(({ nodeId }) => ({ memberID: nodeId, alarm: AlarmType.CORRUPT }));
-  return [...differing, ...alarms];
+  return [...corruptionAlarms, ...alarms];
 }

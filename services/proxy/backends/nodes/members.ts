@@ -35,7 +35,7 @@ export function createMemberHandlers(
   proxy: ProxyContext,
   callLeader: CallLeader,
 ) {
-  const list = async (freshness: Freshness, call: ApiCall) => {
+  const listMembers = async (freshness: Freshness, call: ApiCall) => {
     const { members } = await cluster.describe(freshness, call);
     // As in etcd, these headers have no revision.
     return {
@@ -45,9 +45,9 @@ export function createMemberHandlers(
   };
   // The change has been applied, so its response must not fail if there is no leader now.
   const listAfterChange = (call: ApiCall) =>
-    list('linearizable', call).catch(() => list('best-effort', call));
+    listMembers('linearizable', call).catch(() => listMembers('best-effort', call));
   const change = async (id: Int64, request: Pick<MemberChange, 'type' | 'etcd'>, call: ApiCall) => {
-    // The leader checks the rights too, but etcd's clients log in again only after etcd's own errors.
+    // The leader checks permissions too. But only this check fails with etcd's error, which makes clients log in again.
     await cluster.checkRights('change member', call);
     if (!isNodeId(id)) throw apiError('member-not-found');
     await changeAtLeader(callLeader, { ...request, id, address: '' }, call);
@@ -55,12 +55,13 @@ export function createMemberHandlers(
   };
   return {
     MemberList: withDecoding(METHODS.MemberList, ({ linearizable }, call) =>
-      list(linearizable ? 'linearizable' : 'best-effort', call),
+      listMembers(linearizable ? 'linearizable' : 'best-effort', call),
     ),
     MemberAdd: withDecoding(METHODS.MemberAdd, async ({ peerURLs, isLearner }, call) => {
       const peerUrls = normalizePeerUrls(peerURLs);
       if (peerUrls === null) throw apiError('bad-member-urls');
       await cluster.checkRights('change member', call);
+      // The leader assigns the id, and returns it as `changed`.
       const request = { type: ADD, id: 0, address: '', etcd: { peerUrls, isLearner } };
       const { changed } = await changeAtLeader(callLeader, request, call);
       const member = { ID: changed, peerURLs: peerUrls, isLearner };
@@ -108,12 +109,12 @@ async function changeAtLeader(
   return attempt();
 }
 
-/** Gives a refusal of the leader the status and the text of etcd. */
+/** Rethrows the leader's refusal with etcd's status and text. Other errors pass unchanged. */
 function throwAsEtcdError(error: unknown): never {
   if (!(error instanceof AdminFailed)) throw error;
   const code = String(error.metadata.get(CODE_TRAILER)[0]);
-  const isUnknown = error.metadata.get(OUTCOME_TRAILER)[0] === 'unknown';
-  throw isUnknown || errorRule(code) === undefined
+  const isOutcomeUnknown = error.metadata.get(OUTCOME_TRAILER)[0] === 'unknown';
+  throw isOutcomeUnknown || errorRule(code) === undefined
     ? error
     : apiError(code as ErrorCode, error.message);
 }

@@ -1,6 +1,6 @@
 /**
- * Keeps a session stream open to one node. `Nodes` has one dialer for each. It verifies that the expected node answers
- * at the address. When the stream breaks, it reconnects: first at once, and then with exponential backoff.
+ * Keeps a session stream open to one node. `Nodes` has one dialer per node. The dialer verifies that the expected node
+ * answers at the address. When the stream breaks, it reconnects: first at once, and then with exponential backoff.
  */
 import {
   dialSession,
@@ -19,7 +19,7 @@ import type { Log } from '../../../../runtime/telemetry/index.js';
 
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 250;
-/** The delay after a rejection is long, because its cause, such as a wrong setting, does not go away quickly. */
+/** A *rejection* means that one side refuses the other. Its cause, such as a wrong setting, lasts, so wait longer. */
 const REJECTED_DELAY_MS = 2_000;
 
 /** The events of the stream, from the time when the expected node has answered. */
@@ -37,17 +37,17 @@ export interface DialOptions {
 }
 
 export class NodeDialer {
-  readonly #id: number;
+  readonly #nodeId: number;
   readonly #options: DialOptions;
   #address = '';
   readonly #events: NodeEvents;
   readonly #log: Log;
   /** The current stream. It is null between two attempts. */
   stream: DialedSession | null = null;
-  #timer: NodeJS.Timeout | undefined;
-  #rejection = '';
-  /** The id of a wrong node at this address. It is rejected after its first state, which the error text quotes. */
-  #unexpectedNode: number | null = null;
+  #redialTimer: NodeJS.Timeout | undefined;
+  #rejectionReason = '';
+  /** Set if the wrong node answers. The rejection waits for its first state, to quote its member list in the error. */
+  #unexpectedNodeId: number | null = null;
   #failure: DialFailure | null = null;
   /** The number of failed attempts and broken connections since the start. */
   failuresTotal = 0;
@@ -55,7 +55,7 @@ export class NodeDialer {
   #isClosed = false;
 
   constructor(id: number, options: DialOptions, events: NodeEvents, log: Log) {
-    this.#id = id;
+    this.#nodeId = id;
     this.#options = options;
     this.#events = events;
     this.#log = log;
@@ -68,7 +68,7 @@ export class NodeDialer {
 
   /** The reason for the last rejection since the last successful connection, or an empty string. */
   get rejection(): string {
-    return this.#rejection;
+    return this.#rejectionReason;
   }
 
   dial(): void {
@@ -91,7 +91,7 @@ export class NodeDialer {
 
   close(): void {
     this.#isClosed = true;
-    clearTimeout(this.#timer);
+    clearTimeout(this.#redialTimer);
     this.stream?.close();
     this.stream = null;
   }
@@ -103,50 +103,50 @@ export class NodeDialer {
   }
 
   #onWelcome(welcome: Welcome): void {
-    const id = this.#id;
+    const id = this.#nodeId;
     if (welcome.nodeId === 0) {
       this.reject(`${this.#address} is a proxy, not node ${id}; correct NODES on the proxy`);
       return;
     }
     if (welcome.nodeId !== id) {
-      this.#unexpectedNode = welcome.nodeId;
+      this.#unexpectedNodeId = welcome.nodeId;
       return;
     }
     this.#failure = null;
-    this.#rejection = '';
+    this.#rejectionReason = '';
     this.isUp = true;
     this.#log('info', 'node connected', { peer: welcome.name, id, address: this.#address });
     this.#events.connected(welcome);
   }
 
   #onState(state: NodeState): void {
-    if (this.#unexpectedNode === null) {
+    if (this.#unexpectedNodeId === null) {
       this.#events.state(state);
       return;
     }
     this.reject(
-      `${this.#address} is node ${this.#unexpectedNode}, not node ${this.#id}; NODES is ${shortenNodeList(this.#options.config.nodeList)} on the ` +
+      `${this.#address} is node ${this.#unexpectedNodeId}, not node ${this.#nodeId}; NODES is ${shortenNodeList(this.#options.config.nodeList)} on the ` +
         `proxy, but ${shortenNodeList(state.members)} on that node. Use the same list, in the same order, on all hosts`,
     );
   }
 
   #onLost(message: string, rejected: boolean): void {
     this.stream = null;
-    this.#unexpectedNode = null;
+    this.#unexpectedNodeId = null;
     if (this.isUp) {
       this.isUp = false;
-      this.#log('warn', 'node lost', { id: this.#id, address: this.#address, message });
+      this.#log('warn', 'node lost', { id: this.#nodeId, address: this.#address, message });
       this.#events.lost();
-    } else if (rejected && message !== this.#rejection) {
+    } else if (rejected && message !== this.#rejectionReason) {
       // `ConnectionWatch` logs the other failures, when it knows their cause.
-      this.#rejection = message;
-      this.#log('warn', 'node unreachable', { id: this.#id, address: this.#address, message });
+      this.#rejectionReason = message;
+      this.#log('warn', 'node unreachable', { id: this.#nodeId, address: this.#address, message });
     }
     const count = (this.#failure?.count ?? 0) + 1;
     this.failuresTotal += 1;
     this.#failure = { message, isRejection: rejected, count };
     const delayMs = rejected ? REJECTED_DELAY_MS : backoffMs(count);
-    this.#timer = setTimeout(() => this.dial(), delayMs);
+    this.#redialTimer = setTimeout(() => this.dial(), delayMs);
   }
 }
 

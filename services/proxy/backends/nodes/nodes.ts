@@ -35,39 +35,39 @@ import { NodeDialer } from './node-dialer.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
 
 /** This applies until a node has reported how long an idle session lives. */
-const SESSION_TIMEOUT_MS = 60_000;
+const DEFAULT_SESSION_TIMEOUT_MS = 60_000;
 
 export class Nodes implements Backend, BackendStatus {
   readonly #config: ProxyConfig;
   /** The certificate that the proxy presents to the nodes, or null without TLS. */
-  readonly #identity: TlsIdentity | null;
-  readonly #handle: (event: RouterEvent) => void;
+  readonly #tlsIdentity: TlsIdentity | null;
+  readonly #notifyRouter: (event: RouterEvent) => void;
   readonly #log: Log;
-  readonly #hosts: HostNames;
+  readonly #hostNames: HostNames;
   readonly #connectionWatch: ConnectionWatch;
   readonly #dialers = new Map<number, NodeDialer>();
   /** The names of all nodes that were ever connected. */
-  readonly #names = new Map<number, string>();
-  #list: readonly NodeAddress[];
-  /** The reported lists that contradict NODES. Each is logged once. */
-  readonly #conflicts = new Set<string>();
-  readonly #cluster: ClusterIdentity;
+  readonly #nodeNames = new Map<number, string>();
+  #members: readonly NodeAddress[];
+  /** The reported member lists that contradict NODES. Each is logged once. */
+  readonly #loggedConflicts = new Set<string>();
+  readonly #clusterIdentity: ClusterIdentity;
   /** The last state of each connected node of this cluster. */
   readonly #states = new Map<number, NodeState>();
-  sessionTimeoutMs = SESSION_TIMEOUT_MS;
+  sessionTimeoutMs = DEFAULT_SESSION_TIMEOUT_MS;
 
   constructor(
     config: ProxyConfig,
     identity: TlsIdentity | null,
-    handle: (event: RouterEvent) => void,
+    notifyRouter: (event: RouterEvent) => void,
     log: Log,
   ) {
     this.#config = config;
-    this.#identity = identity;
-    this.#handle = handle;
+    this.#tlsIdentity = identity;
+    this.#notifyRouter = notifyRouter;
     this.#log = log;
-    this.#list = config.nodes;
-    this.#cluster = new ClusterIdentity(config.clusterName, {
+    this.#members = config.nodes;
+    this.#clusterIdentity = new ClusterIdentity(config.clusterName, {
       reject: (node, reason) => this.#dialers.get(node)?.reject(reason),
       isOutnumbered: () => this.#isOutnumbered(),
       reportReplaced: (origin) => {
@@ -75,14 +75,14 @@ export class Nodes implements Backend, BackendStatus {
         log('warn', 'cluster replaced', { cluster: this.clusterId, origin, message });
       },
     });
-    this.#hosts = new HostNames({
+    this.#hostNames = new HostNames({
       stale: (host, addresses, message) => {
         log('warn', 'name does not resolve', { host, message, dialsInstead: addresses });
       },
     });
     this.#connectionWatch = new ConnectionWatch(
       () => this.#listMissingConnections(),
-      this.#hosts,
+      this.#hostNames,
       log,
     );
   }
@@ -102,7 +102,7 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   get leadersSeen(): number {
-    return this.#cluster.leadersSeen;
+    return this.#clusterIdentity.leadersSeen;
   }
 
   get sendFailures(): BackendStatus['sendFailures'] {
@@ -110,20 +110,20 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   get routerConfig(): Backend['routerConfig'] {
-    return { nodes: this.#list.map(({ id }) => id) };
+    return { nodes: this.#members.map(({ id }) => id) };
   }
 
   get list(): BackendStatus['list'] {
-    return this.#list.map(({ id }) => ({ id, address: this.#firstAddress(id) }));
+    return this.#members.map(({ id }) => ({ id, address: this.#firstAddress(id) }));
   }
 
   get clusterId(): string {
-    return this.#cluster.id;
+    return this.#clusterIdentity.id;
   }
 
   /** Connects to the nodes in the list, and closes the connections to all others. */
   connect(): void {
-    const ids = this.#list.map(({ id }) => id);
+    const ids = this.#members.map(({ id }) => id);
     for (const [id, dialer] of this.#dialers) {
       if (ids.includes(id)) continue;
       dialer.close();
@@ -132,7 +132,7 @@ export class Nodes implements Backend, BackendStatus {
     }
     const added = ids.filter((id) => !this.#dialers.has(id));
     for (const id of added) this.#dialers.set(id, this.#createDialer(id));
-    this.#handle({ type: 'nodes', nodes: ids });
+    this.#notifyRouter({ type: 'nodes', nodes: ids });
     for (const id of added) this.#dialers.get(id)?.dial();
   }
 
@@ -150,24 +150,24 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   displayName(node: number): string {
-    return this.#names.get(node) ?? `node-${node}`;
+    return this.#nodeNames.get(node) ?? `node-${node}`;
   }
 
   reportedName(node: number): string {
-    return this.#names.get(node) ?? '';
+    return this.#nodeNames.get(node) ?? '';
   }
 
   createServices(context: ProxyContext): BackendServices {
     const { router, upstream, isStopping } = context;
-    const cluster = new NodeCluster(upstream, new ClusterFacts(router, this.#cluster));
+    const cluster = new NodeCluster(upstream, new ClusterFacts(router, this.#clusterIdentity));
     const sessions = new ClientSessions(context.transport);
     const address = (): string => this.#firstAddress(router.view().leader);
-    const callLeader = createLeaderCaller({ address, isStopping, identity: this.#identity });
+    const callLeader = createLeaderCaller({ address, isStopping, identity: this.#tlsIdentity });
     const sessionTimeoutMs = (): number => this.sessionTimeoutMs;
     return {
       cluster,
       handlers: createNodeHandlers(cluster, context, callLeader, sessions, sessionTimeoutMs),
-      admin: createAdminService(context.clusterView, callLeader, this.#identity),
+      admin: createAdminService(context.clusterView, callLeader, this.#tlsIdentity),
       close: () => sessions.close(),
     };
   }
@@ -182,11 +182,11 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   #findEntries(node: number): NodeAddress[] {
-    const listed = this.#list.filter(({ id }) => id === node);
-    const isOther = (entry: NodeAddress): boolean =>
+    const listed = this.#members.filter(({ id }) => id === node);
+    const isExtraAddress = (entry: NodeAddress): boolean =>
       entry.id === node &&
       !listed.some(({ host, port }) => host === entry.host && port === entry.port);
-    return [...listed, ...this.#config.nodes.filter(isOther)];
+    return [...listed, ...this.#config.nodes.filter(isExtraAddress)];
   }
 
   /** Lists the nodes without a connection, so that `ConnectionWatch` can diagnose the cause. */
@@ -206,63 +206,64 @@ export class Nodes implements Backend, BackendStatus {
     });
   }
 
-  /** Whether this cluster has no leader, and most connections ended in a rejection, as with another cluster. */
+  /** Whether our cluster has no leader, and most nodes were rejected, which suggests that they form another cluster. */
   #isOutnumbered(): boolean {
     const rejected = [...this.#dialers.values()].filter(({ failure }) => failure?.isRejection);
     return 2 * rejected.length > this.#dialers.size && !this.hasLeader;
   }
 
   #onConnected(node: number, welcome: Welcome): void {
-    if (!this.#cluster.connect(node, welcome.clusterId)) return;
+    if (!this.#clusterIdentity.connect(node, welcome.clusterId)) return;
     this.sessionTimeoutMs = welcome.sessionTimeoutMs;
-    this.#names.set(node, welcome.name);
-    this.#handle({ type: 'node-connected', node, welcome });
+    this.#nodeNames.set(node, welcome.name);
+    this.#notifyRouter({ type: 'node-connected', node, welcome });
   }
 
   #onLost(node: number): void {
     this.#states.delete(node);
-    this.#cluster.disconnect(node);
-    this.#handle({ type: 'node-lost', node });
+    this.#clusterIdentity.disconnect(node);
+    this.#notifyRouter({ type: 'node-lost', node });
   }
 
   #onState(node: number, state: NodeState): void {
-    const verdict = this.#cluster.checkState(node, state);
-    if (verdict !== 'ignored') this.#handle({ type: 'node-state', node, state });
+    const verdict = this.#clusterIdentity.checkState(node, state);
+    if (verdict !== 'ignored') this.#notifyRouter({ type: 'node-state', node, state });
     if (verdict !== 'ours') return;
     this.#states.set(node, state);
-    if (this.#cluster.recordState(state)) this.#followMembers(state.members);
+    if (this.#clusterIdentity.recordState(state)) this.#followMembers(state.members);
   }
 
   /** `members` is the list of the cluster, in the format of NODES. */
   #followMembers(members: string): void {
     const list = parseNodeList(members);
     if (list === null) return;
-    if (listsConflict(list, this.#config.nodes) && !this.#conflicts.has(members)) {
-      this.#conflicts.add(members);
+    if (listsConflict(list, this.#config.nodes) && !this.#loggedConflicts.has(members)) {
+      this.#loggedConflicts.add(members);
       const message = 'the proxy follows the members; correct its NODES before its next start';
       this.#log('warn', 'NODES differs', { ours: this.#config.nodeList, members, message });
     }
-    this.#list = list;
+    this.#members = list;
     this.connect();
   }
 
   #createDialer(id: number): NodeDialer {
-    const handle = this.#handle;
+    const notifyRouter = this.#notifyRouter;
     return new NodeDialer(
       id,
       {
         config: this.#config,
-        clusterId: () => (this.#cluster.isChosen ? this.clusterId : this.#config.clusterName),
-        identity: this.#identity,
-        names: this.#hosts,
+        clusterId: () =>
+          this.#clusterIdentity.isChosen ? this.clusterId : this.#config.clusterName,
+        identity: this.#tlsIdentity,
+        names: this.#hostNames,
         addresses: () => this.#listAddresses(id),
       },
       {
         connected: (welcome) => this.#onConnected(id, welcome),
         lost: () => this.#onLost(id),
         state: (state) => this.#onState(id, state),
-        receiving: () => handle({ type: 'node-receiving', node: id }),
-        replies: (replies) => handle({ type: 'node-replies', node: id, replies }),
+        receiving: () => notifyRouter({ type: 'node-receiving', node: id }),
+        replies: (replies) => notifyRouter({ type: 'node-replies', node: id, replies }),
       },
       this.#log,
     );

@@ -15,7 +15,7 @@ import type { ServerStreamHandler } from '../../api/handler.js';
 import { hasRestarted, createEnvelope, type Upstream } from '../../api/upstream.js';
 
 /** The memory for the parts that are on their way to the client: up to 24 of about 256 KiB. */
-const STREAM_BYTES = 8 * 1024 * 1024;
+const STREAM_RESERVED_BYTES = 8 * 1024 * 1024;
 const VERSION = `${ETCD_CLUSTER_VERSION}.0`;
 const NODE_LOST = 'the node that sent this snapshot was lost; take another one';
 
@@ -27,20 +27,20 @@ export function createSnapshotHandler(upstream: Upstream): ServerStreamHandler {
       deadline: Math.min(clientCall.deadline, Date.now() + SNAPSHOT_MS_MAX),
     };
     const hash = createHash('sha256');
-    let hasBegun = false;
+    let hasSentData = false;
     const writePart = (part: Uint8Array, isFirst: boolean): Promise<void> => {
       // Another node starts from the beginning, but the client already has a part.
-      if (isFirst && hasBegun) throw statusError(Status.unavailable, NODE_LOST, 'not-done');
+      if (isFirst && hasSentData) throw statusError(Status.unavailable, NODE_LOST, 'not-done');
       const { blob, remainingBytes } = decodeViews(SnapshotResponse, part);
       if (blob.length > 0) {
-        hasBegun = true;
+        hasSentData = true;
         hash.update(blob);
         responses.write(encode(SnapshotResponse, { blob, remainingBytes, version: VERSION }));
       }
       return responses.drained();
     };
     const read = (route: 'read' | 'staleRead'): Promise<void> =>
-      upstream.unread.stream(call, STREAM_BYTES, async () => {
+      upstream.unread.stream(call, STREAM_RESERVED_BYTES, async () => {
         const envelope = createEnvelope(METHODS.Snapshot, route, request);
         const last = await upstream.readInParts(envelope, call, writePart);
         await writePart(last.payload, hasRestarted(last));

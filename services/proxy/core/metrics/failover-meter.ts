@@ -10,9 +10,9 @@ import { NodeRole, type NodeState } from '../../../../core/session/frames.js';
 import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
 
 /** Nodes report every 100 ms, and members of etcd are asked every 150 ms. After a longer gap, reports were missed. */
-const GAP_MS_MAX = 500;
-/** After a pause of the proxy, old reports arrive together. A `Contact` counts only after this time. */
-const BACKLOG_MS = 100;
+const REPORT_GAP_MS_MAX = 500;
+/** After a pause of the proxy, buffered reports arrive in a burst. So a shorter streak of reports proves nothing. */
+const STREAK_MS_MIN = 100;
 /**
  * If a follower is healthy this long after the proxy last saw the leader work, only the proxy has lost the leader. The
  * time must exceed etcd's election timeout of 1 to 2 s.
@@ -27,10 +27,10 @@ interface Leadership {
   leader: number;
   readonly term: number;
   /** The time of the last sign that the leader worked. It is null if the proxy can't tell. */
-  workedAt: number | null;
+  healthyAt: number | null;
   /** When the leader's connection broke, if that was the first sign of trouble. */
   closedAt: number | null;
-  /** The first problem that the leader has reported since `workedAt`, or an empty string. */
+  /** The first problem that the leader has reported since `healthyAt`, or an empty string. */
   problem: string;
   /** The nodes that no longer follow this leader, by their id. */
   readonly departures: Map<number, Departure>;
@@ -39,19 +39,19 @@ interface Leadership {
 /** The first report in which a node names no leader (the id 0). */
 interface Departure {
   readonly at: number;
-  /** The node was still in the leader's term. So it suspected the leader: a planned transfer raises the term. */
+  /** The node kept the old term, so it suspected a failure. A planned transfer would have raised the term. */
   readonly isPreVote: boolean;
 }
 
 /** A series of reports of one node without a gap. */
-interface Contact {
+interface ReportStreak {
   readonly since: number;
   until: number;
 }
 
 export class FailoverMeter {
   readonly #hasOpenWrites: () => boolean;
-  readonly #contacts = new Map<number, Contact>();
+  readonly #streaks = new Map<number, ReportStreak>();
   #leadership: Leadership | null = null;
   #last: MeasuredFailover | null = null;
   #count = 0;
@@ -68,16 +68,15 @@ export class FailoverMeter {
     return this.#last;
   }
 
-  /** How many failovers were measured. */
   get count(): number {
     return this.#count;
   }
 
   /** Records a node's state. `writesWaitingSince` is Infinity if the node has no unanswered write. */
   recordState(node: number, state: NodeState, writesWaitingSince: number, now: number): void {
-    const contact = this.#contacts.get(node);
-    if (contact !== undefined && now - contact.until <= GAP_MS_MAX) contact.until = now;
-    else this.#contacts.set(node, { since: now, until: now });
+    const streak = this.#streaks.get(node);
+    if (streak !== undefined && now - streak.until <= REPORT_GAP_MS_MAX) streak.until = now;
+    else this.#streaks.set(node, { since: now, until: now });
     this.#isResuming &&= this.#hasOpenWrites();
     if (state.leader !== 0 && state.term > (this.#leadership?.term ?? 0))
       this.#recordElection(state, now);
@@ -97,17 +96,17 @@ export class FailoverMeter {
     const last = this.#last;
     // The old leader may still answer what it had committed.
     if (last !== null && node === last.from && node !== last.to && this.#isResuming) return;
-    if (this.#leadership !== null) recordLeaderWork(this.#leadership, now, now);
+    if (this.#leadership !== null) markLeaderHealthy(this.#leadership, now, now);
     if (last === null || !this.#isResuming) return;
     this.#isResuming = false;
     this.#last = { ...last, resumptionMs: Math.round(now - last.electedAt) };
   }
 
   recordDisconnect(node: number, now: number): void {
-    const lastReportAt = this.#contacts.get(node)?.until ?? -Infinity;
-    this.#contacts.delete(node);
-    // The connection to a silent host also ends, but much later.
-    if (node === this.#leadership?.leader && now - lastReportAt <= GAP_MS_MAX) {
+    const lastReportAt = this.#streaks.get(node)?.until ?? -Infinity;
+    this.#streaks.delete(node);
+    // Ignore a disconnect long after the last report: the cause of that failover is the silence.
+    if (node === this.#leadership?.leader && now - lastReportAt <= REPORT_GAP_MS_MAX) {
       this.#leadership.closedAt ??= now;
     }
   }
@@ -115,21 +114,21 @@ export class FailoverMeter {
   #recordElection({ leader, term }: NodeState, now: number): void {
     const old = this.#leadership;
     const departures = new Map<number, Departure>();
-    this.#leadership = { leader, term, workedAt: now, closedAt: null, problem: '', departures };
+    this.#leadership = { leader, term, healthyAt: now, closedAt: null, problem: '', departures };
     this.#last = null;
     this.#isResuming = false;
-    const workedAt = old?.workedAt ?? null;
-    if (old === null || workedAt === null || !this.#hadContact(workedAt, now)) return;
-    const phases = measurePhases(old, workedAt, now);
+    const healthyAt = old?.healthyAt ?? null;
+    if (old === null || healthyAt === null || !this.#hasReportsSince(healthyAt, now)) return;
+    const phases = measurePhases(old, healthyAt, now);
     this.#last = { from: old.leader, to: leader, term, ...phases, electedAt: now };
     this.#count += 1;
     this.#isResuming = this.#hasOpenWrites();
   }
 
   /** Whether some node has reported without a gap since `from`. Otherwise the proxy itself may have been cut off. */
-  #hadContact(from: number, now: number): boolean {
-    return [...this.#contacts.values()].some(
-      ({ since, until }) => since <= from - BACKLOG_MS && now - until <= GAP_MS_MAX,
+  #hasReportsSince(from: number, now: number): boolean {
+    return [...this.#streaks.values()].some(
+      ({ since, until }) => since <= from - STREAK_MS_MIN && now - until <= REPORT_GAP_MS_MAX,
     );
   }
 }
@@ -144,13 +143,13 @@ export function failoverStatus(
 
 /** Whether an election may be running. Signs of life from the old leader then do not move the start of the failover. */
 function mayBeInElection({ departures }: Leadership, now: number): boolean {
-  for (const { at } of departures.values()) if (now - at <= GAP_MS_MAX) return true;
+  for (const { at } of departures.values()) if (now - at <= REPORT_GAP_MS_MAX) return true;
   return false;
 }
 
-function recordLeaderWork(leadership: Leadership, at: number, now: number): void {
+function markLeaderHealthy(leadership: Leadership, at: number, now: number): void {
   if (mayBeInElection(leadership, now)) return;
-  leadership.workedAt = Math.max(at, leadership.workedAt ?? at);
+  leadership.healthyAt = Math.max(at, leadership.healthyAt ?? at);
   leadership.closedAt = null;
   leadership.problem = '';
 }
@@ -164,12 +163,12 @@ function recordLeaderState(
   if (state.role !== NodeRole.leader || mayBeInElection(leadership, now)) return;
   // A leader that is stopping still works until it has transferred the leadership.
   if (state.problem === '' || state.problem === 'stopping')
-    recordLeaderWork(leadership, Math.min(now, writesWaitingSince), now);
+    markLeaderHealthy(leadership, Math.min(now, writesWaitingSince), now);
   else leadership.problem ||= state.problem;
 }
 
 function trackDeparture(leadership: Leadership, node: number, state: NodeState, now: number): void {
-  const { departures, workedAt } = leadership;
+  const { departures, healthyAt } = leadership;
   if (state.leader === 0) {
     const isPreVote = state.term === leadership.term;
     if (!departures.has(node)) departures.set(node, { at: now, isPreVote });
@@ -177,29 +176,31 @@ function trackDeparture(leadership: Leadership, node: number, state: NodeState, 
   }
   departures.delete(node);
   const isHealthyFollower = node !== leadership.leader && state.problem === '';
-  if (isHealthyFollower && workedAt !== null && now - workedAt > CONTACT_LOST_MS)
-    leadership.workedAt = null;
+  if (isHealthyFollower && healthyAt !== null && now - healthyAt > CONTACT_LOST_MS)
+    leadership.healthyAt = null;
 }
 
 /** Finds the cause of a failover that ends now, and the length of its first two phases. */
 function measurePhases(
   old: Leadership,
-  workedAt: number,
+  healthyAt: number,
   now: number,
 ): Pick<Failover, 'cause' | 'detectionMs' | 'electionMs'> {
   // A node that left long before the leader failed had a problem of its own.
-  const departures = [...old.departures.values()].filter(({ at }) => at >= workedAt - GAP_MS_MAX);
+  const departures = [...old.departures.values()].filter(
+    ({ at }) => at >= healthyAt - REPORT_GAP_MS_MAX,
+  );
   const detectedAt = Math.min(now, ...departures.map(({ at }) => at));
   const phases = (cause: string, failedAt: number) => ({
     cause,
     detectionMs: Math.round(Math.max(0, detectedAt - failedAt)),
     electionMs: Math.round(now - detectedAt),
   });
-  if (old.problem !== '') return phases(old.problem, workedAt);
+  if (old.problem !== '') return phases(old.problem, healthyAt);
   const isSuspected = departures.some(({ isPreVote }) => isPreVote);
   if (old.closedAt !== null && (isSuspected || old.closedAt <= detectedAt)) {
     return phases('connection-closed', old.closedAt);
   }
-  const isHandover = !isSuspected && detectedAt - workedAt <= GAP_MS_MAX;
-  return isHandover ? phases('handover', detectedAt) : phases('silence', workedAt);
+  const isHandover = !isSuspected && detectedAt - healthyAt <= REPORT_GAP_MS_MAX;
+  return isHandover ? phases('handover', detectedAt) : phases('silence', healthyAt);
 }

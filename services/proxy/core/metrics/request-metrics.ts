@@ -34,7 +34,6 @@ export function countOutcome({ outcomes }: RequestTypeMetrics, outcome: Outcome)
   outcomes[index] = (outcomes[index] ?? 0) + 1;
 }
 
-/** Returns metrics in which all counts are zero. */
 export function emptyMetrics(): RequestMetrics {
   return {
     write: createCounters(),

@@ -1,6 +1,6 @@
 /**
- * The router's side toward its clients. It enforces the limits of each connection, gives each call exactly one result,
- * and counts and logs the results. The replies of one event go to each client in one batch.
+ * Tracks the router's client connections and their calls. It enforces the limits of each connection, gives each call
+ * exactly one result, and counts and logs the results. The replies of one event go to each client in one batch.
  */
 import {
   countedBytesOfWatch,
@@ -17,14 +17,14 @@ import {
 import { OpenSessions } from '../../../../core/session/open-sessions.js';
 import * as replies from './error-replies.js';
 import { FairShare } from './fair-share.js';
-import { ClientLink, hasCredit, readdress, type PendingRequest } from './pending-request.js';
+import { ClientLink, hasCredit, copyWithId, type PendingRequest } from './pending-request.js';
 import type { RequestType } from './request-type.js';
 import { RequestLog } from '../../../../core/diagnostics/request-log.js';
 import { countOutcome, countSettled, emptyMetrics } from '../metrics/request-metrics.js';
 import type { RequestReport, RouterConfig, RouterPorts, RouterWork } from '../types.js';
 
 /** Requests that take longer are logged, even if they succeed. */
-const SLOW_MS = 1_000;
+const SLOW_REQUEST_MS = 1_000;
 
 export class ClientCalls {
   /** The open connections by their id. */
@@ -44,7 +44,7 @@ export class ClientCalls {
   readonly #ports: RouterPorts;
   readonly #log: RequestLog<RequestReport>;
   readonly #work: RouterWork;
-  #replies = new Map<number, Reply[]>();
+  #batchByConnection = new Map<number, Reply[]>();
   /** The connection of the last reply, and its batch. Most replies of an event go to the same connection. */
   #lastConnection: number | null = null;
   #lastBatch: Reply[] = [];
@@ -72,11 +72,11 @@ export class ClientCalls {
     return client;
   }
 
-  /** Returns the error for a new request that exceeds a limit, or null if the request may be accepted. */
+  /** Returns an error reply if a new request exceeds a limit, or else null. It also counts a request for a session. */
   checkLimits(client: ClientLink, request: Request, now: number): Reply | null {
     const config = this.#config;
     const { id, payload, position } = request;
-    // The node knows the exact limit of a write. As in etcd, a read may be larger.
+    // This is only a rough check for writes: the node applies the exact limit. As in etcd, reads may be larger.
     const bytesMax =
       request.kind === RequestKind.write
         ? config.requestBytesMax
@@ -86,9 +86,10 @@ export class ClientCalls {
     }
     if (this.isStopping) return replies.stopping(id);
     if (request.kind === RequestKind.watch) {
-      const fits = this.#longWatchBytes < LONG_WATCHES_BYTES_MAX || measureLongWatch(request) === 0;
-      if (fits && this.watches < config.watchesMax) return null;
-      return fits
+      const hasWatchMemory =
+        this.#longWatchBytes < LONG_WATCHES_BYTES_MAX || measureLongWatch(request) === 0;
+      if (hasWatchMemory && this.watches < config.watchesMax) return null;
+      return hasWatchMemory
         ? replies.tooManyWatches(id, this.watches, config)
         : replies.tooManyLongWatches(id);
     }
@@ -156,14 +157,14 @@ export class ClientCalls {
     this.reply(client.connection, reply);
   }
 
-  /** Forwards one message of a watch or a long range, and lowers its credit: how many more the client takes. */
+  /** Forwards one message of a watch or a long range, and lowers its credit: how many more the client accepts. */
   forwardMessage(pending: PendingRequest, message: Reply): void {
     pending.credit -= 1;
     const { client, request } = pending;
-    if (client.open) this.reply(client.connection, readdress(message, request.id));
+    if (client.open) this.reply(client.connection, copyWithId(message, request.id));
   }
 
-  /** Gives a call its result, unless it has one. `reply` must have the id that the client chose. */
+  /** Gives a call its result, unless it already has one. `reply` must have the id that the client chose. */
   settle(pending: PendingRequest, reply: Reply, now: number): void {
     const { client, request, type } = pending;
     if (!pending.isAwaited) return;
@@ -175,7 +176,7 @@ export class ClientCalls {
       // The type `write` also covers the requests that open and close sessions.
       if (request.kind !== RequestKind.write) this.#sessions.trackReply(client.sessions, reply);
     } else client.reads.delete(request.id);
-    if (pending.isWatch) this.#reportEndOfWatch(request, reply);
+    if (pending.isWatch) this.#recordWatchEnd(request, reply);
     else {
       countSettled(this.metrics[type], reply.outcome, ms);
       this.#logIfFailedOrSlow(request, type, reply, ms);
@@ -183,8 +184,8 @@ export class ClientCalls {
     this.reply(client.connection, reply);
   }
 
-  /** How long a watch was open says nothing about the cluster, and a cancellation is its usual end. */
-  #reportEndOfWatch(request: Request, reply: Reply): void {
+  /** Counts the end of a watch without a latency. A cancellation is the normal end, so it counts as success. */
+  #recordWatchEnd(request: Request, reply: Reply): void {
     const isCancelled = reply.code === 'cancelled';
     countOutcome(this.metrics.watch, isCancelled ? Outcome.ok : reply.outcome);
     if (!isCancelled) this.#logIfFailedOrSlow(request, 'watch', reply, 0);
@@ -193,7 +194,7 @@ export class ClientCalls {
   /** Logs the request if it failed or was slow. A refused read is an error of the client, not of the cluster. */
   #logIfFailedOrSlow(request: Request, requestType: RequestType, reply: Reply, ms: number): void {
     const { outcome, code, servedBy: node } = reply;
-    if (outcome === Outcome.ok && ms <= SLOW_MS) return;
+    if (outcome === Outcome.ok && ms <= SLOW_REQUEST_MS) return;
     if (outcome === Outcome.refused && requestType !== 'write') return;
     const { session, sequence } = request;
     this.#log.add({ type: 'request', requestType, session, sequence, outcome, code, node, ms });
@@ -203,8 +204,8 @@ export class ClientCalls {
     this.#work.sent += 1;
     this.#work.bytes += reply.payload.length;
     if (connection !== this.#lastConnection) {
-      let batch = this.#replies.get(connection);
-      if (batch === undefined) this.#replies.set(connection, (batch = []));
+      let batch = this.#batchByConnection.get(connection);
+      if (batch === undefined) this.#batchByConnection.set(connection, (batch = []));
       this.#lastConnection = connection;
       this.#lastBatch = batch;
     }
@@ -214,10 +215,10 @@ export class ClientCalls {
   /** Sends the batches. The router calls this at the end of each event. */
   flush(now: number): void {
     if (now >= this.#log.windowEnd) this.#log.nextWindow(now);
-    if (this.#replies.size === 0) return;
-    const batches = this.#replies;
+    if (this.#batchByConnection.size === 0) return;
+    const batches = this.#batchByConnection;
     // With `clear()`, V8's old table would refer to the new one and delay garbage collection (see id-map.ts).
-    this.#replies = new Map();
+    this.#batchByConnection = new Map();
     this.#lastConnection = null;
     this.#lastBatch = [];
     for (const [connection, batch] of batches) this.#ports.toClient(connection, batch);

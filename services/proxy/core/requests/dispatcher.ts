@@ -23,13 +23,13 @@ import type { Report, RetryReason, RouterConfig, RouterWork } from '../types.js'
 import type { WriteRouting } from '../write-routing.js';
 import type { ClientCalls } from './client-calls.js';
 import * as replies from './error-replies.js';
-import { hasLostTooOften, mustWaitForMajority } from './lost-attempts.js';
-import { PendingRequest, readdress, type ClientLink } from './pending-request.js';
+import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
+import { PendingRequest, copyWithId, type ClientLink } from './pending-request.js';
 import { classifyRequest, type RequestType } from './request-type.js';
 
 /** A timeout may be late by this time, so that one sweep over all requests finds many of them. */
-const SWEEP_MS = 10;
-/** A read may keep a received buffer of this size alive. It is what one read of a socket returns. */
+const SWEEP_INTERVAL_MS_MIN = 10;
+/** A read request is copied if its receive buffer is larger than this, the size of one chunk from a socket. */
 const PINNED_BYTES_MAX = 64 * 1024;
 
 export interface Duties {
@@ -49,7 +49,7 @@ export class Dispatcher {
   readonly #work: RouterWork;
   readonly #report: Report;
   #sweepAt = Infinity;
-  #lastOrder = 0;
+  #arrivalCount = 0;
 
   constructor(
     config: RouterConfig,
@@ -119,10 +119,7 @@ export class Dispatcher {
     }
   }
 
-  /**
-   * Takes the selected requests back from a node, and returns their number. Each goes into the queue if a retry is
-   * safe, and fails otherwise.
-   */
+  /** Withdraws the selected requests, and returns their number. Each is requeued if a retry is safe, or else fails. */
   takeBack(
     node: TrackedNode,
     reason: RetryReason,
@@ -175,14 +172,14 @@ export class Dispatcher {
       );
       return;
     }
-    this.#lastOrder += 1;
+    this.#arrivalCount += 1;
     const deadline =
       type === 'watch'
         ? Infinity
         : now + effectiveTimeoutMs(request, this.#config.requestTimeoutMs);
     // A request that may stay long is copied, so that it does not keep its receive buffer in memory.
     const stored = node === null || wouldPinBuffer(request, type) ? copyRequest(request) : request;
-    const pending = new PendingRequest(client, stored, type, this.#lastOrder, now, deadline);
+    const pending = new PendingRequest(client, stored, type, this.#arrivalCount, now, deadline);
     this.#clients.accept(pending);
     if (node === null) this.#enqueue(pending, now);
     else this.#send(pending, node, now);
@@ -206,7 +203,7 @@ export class Dispatcher {
 
   #drainQueue(now: number): boolean {
     const { health, reads, queue } = this.#duties;
-    // In a long outage, a watch that names a minimum revision may begin at any node, without a leader.
+    // In a long outage, a watch with a minimum revision (above 0) may begin at any node, without a leader.
     const isOutage = health.isCutOff && reads.candidates('read').length === 0;
     const isReady = ({ client, type, bytes, losses, request }: PendingRequest): boolean => {
       if (type === 'watch' && isOutage && request.minRevision <= 0) return false;
@@ -217,7 +214,7 @@ export class Dispatcher {
       pending.skipsLeader = pending.isWatch && isOutage;
       const node = this.#pickNode(pending.skipsLeader ? 'stale' : pending.type);
       if (node === null) return false;
-      if (hasLostTooOften(pending))
+      if (exceedsLossLimit(pending))
         this.#clients.settle(pending, replies.nodesFailed(pending), now);
       else this.#send(pending, node, now);
       return true;
@@ -280,7 +277,7 @@ export class Dispatcher {
     }
     if (pending.type === 'write') node.writes += 1;
     else node.reads += 1;
-    const result = readdress(reply, pending.request.id);
+    const result = copyWithId(reply, pending.request.id);
     if (!isOk && this.#isOutcomeUnknown(pending, reply)) result.outcome = Outcome.unknown;
     this.#clients.settle(pending, result, now);
   }
@@ -334,7 +331,7 @@ export class Dispatcher {
         requests.withdraw(pending);
       }
     }
-    this.#sweepAt = Math.max(nextExpiry, now + SWEEP_MS);
+    this.#sweepAt = Math.max(nextExpiry, now + SWEEP_INTERVAL_MS_MIN);
   }
 
   #timeOut(pending: PendingRequest, now: number): void {

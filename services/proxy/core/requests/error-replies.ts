@@ -99,9 +99,9 @@ export function tooManySessions(id: number, text: string): Reply {
   return failure(id, Outcome.notDone, 'too-many-sessions', text);
 }
 
-export function tooManyWatches(id: number, open: number, config: RouterConfig): Reply {
+export function tooManyWatches(id: number, openCount: number, config: RouterConfig): Reply {
   const text =
-    `the proxy has ${open} watches open; MAX_WATCHES is ${config.watchesMax}; ` +
+    `the proxy has ${openCount} watches open; MAX_WATCHES is ${config.watchesMax}; ` +
     'close those that are not needed any more';
   return failure(id, Outcome.notDone, 'overloaded', text);
 }

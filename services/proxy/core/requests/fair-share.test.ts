@@ -1,13 +1,13 @@
 import { RequestKind, type Request } from '../../../../core/session/frames.js';
 import type { Bench } from '../../testing/bench.js';
 import { read, sequences, trio, write } from '../../testing/bench.js';
-import { FEW_WRITES, SHARE_BYTES, SHARE_WRITES } from './fair-share.js';
+import { LIGHT_WRITES_MAX, SHARE_BYTES, SHARE_WRITES } from './fair-share.js';
 
 const BUSY = 50;
 const SMALL = 51;
-const ALL = 3 * FEW_WRITES;
+const ALL = 3 * LIGHT_WRITES_MAX;
 /** What a client has sent before it counts as busy. */
-const FIRST = FEW_WRITES + 1;
+const FIRST = LIGHT_WRITES_MAX + 1;
 
 const many = (count: number, from = 1): Request[] =>
   Array.from({ length: count }, (_, at) => write(from + at));

@@ -2,12 +2,13 @@
  * Keeps a busy client from delaying the writes of others. The dispatcher asks it before it sends a write.
  *
  * The leader handles writes in the order of their arrival, so everybody would wait behind a client that sends
- * thousands. While a *light* client is active, which has only a few writes, a busy client may have only its share at
- * the leader. The rest waits in the proxy. Reads need no such limit: nodes answer them faster than a client sends them.
+ * thousands. A client with few unanswered writes is *light*. While one is active, each other client may have only a
+ * fixed *share* of writes in flight. The rest wait in the proxy. Reads need no such limit: nodes answer them faster
+ * than a client sends them.
  */
 
 /** A client with more unanswered writes than this is busy. */
-export const FEW_WRITES = 256;
+export const LIGHT_WRITES_MAX = 256;
 /**
  * The share: how many writes a busy client may have at the leader, and how many bytes any client may have there. A
  * smaller share would delay the others less, but the leader handles small batches less efficiently.
@@ -15,7 +16,7 @@ export const FEW_WRITES = 256;
 export const SHARE_WRITES = 32;
 export const SHARE_BYTES = 256 * 1024;
 /** A light client counts as active for this time after its last reply, because it may soon write again. */
-const IDLE_MS = 100;
+const ACTIVE_WINDOW_MS = 100;
 
 export class ClientWrites {
   /** The writes that have no result yet, including those in the queue. */
@@ -36,20 +37,20 @@ export class FairShare {
   addWrite(client: Client): void {
     const unanswered = (client.writes.unanswered += 1);
     if (unanswered === 1) this.#lightClients.set(client, Infinity);
-    else if (unanswered === FEW_WRITES + 1) this.#lightClients.delete(client);
+    else if (unanswered === LIGHT_WRITES_MAX + 1) this.#lightClients.delete(client);
   }
 
   finishWrite(client: Client, now: number): void {
     const unanswered = (client.writes.unanswered -= 1);
     if (unanswered === 0) this.#lightClients.set(client, now);
-    else if (unanswered === FEW_WRITES) this.#lightClients.set(client, Infinity);
+    else if (unanswered === LIGHT_WRITES_MAX) this.#lightClients.set(client, Infinity);
   }
 
   removeClient(client: Client): void {
     this.#lightClients.delete(client);
   }
 
-  /** Whether a write of this size may go to the leader now. A client that has none there may send one of any size. */
+  /** Whether a write of this size may go to the leader now. A client's only write in flight may have any size. */
   allows(client: Client, bytes: number, now: number): boolean {
     const { sent, sentBytes } = client.writes;
     if (sent === 0) return true;
@@ -61,7 +62,7 @@ export class FairShare {
   #hasOtherLightClient(client: Client, now: number): boolean {
     for (const [other, answeredAt] of this.#lightClients) {
       if (other === client) continue;
-      if (now - answeredAt < IDLE_MS) return true;
+      if (now - answeredAt < ACTIVE_WINDOW_MS) return true;
       // This client has become idle. Removing it here keeps later searches short.
       this.#lightClients.delete(other);
     }

@@ -1,12 +1,12 @@
 /**
- * The requests that one node has got and not answered. The dispatcher adds and removes them. The router uses their
- * waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the router's clock.
+ * The requests that were sent to one node and are not answered yet. The dispatcher adds and removes them. The router
+ * uses their waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the router's
+ * clock.
  */
 import { OutgoingCalls, type NextId } from '../../../../core/session/outgoing-calls.js';
 import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
 
 export class InFlightRequests implements AssignedNode {
-  /** The id of the node. */
   readonly id: number;
   readonly calls = new OutgoingCalls<PendingRequest>();
   #readsWaitingSince = Infinity;
@@ -15,7 +15,7 @@ export class InFlightRequests implements AssignedNode {
   /** The number of writes without the logins, which may be slow (`PendingRequest.isNonLoginWrite`). */
   #nonLoginWriteCount = 0;
   /** The number of watches that have begun. They stay open, and no reply to them is due. */
-  #watchCount = 0;
+  #runningWatchCount = 0;
 
   constructor(nodeId: number) {
     this.id = nodeId;
@@ -25,12 +25,12 @@ export class InFlightRequests implements AssignedNode {
     return this.#writeCount;
   }
 
-  /** Since when the node has answered none of its reads. It is Infinity while the node has none. */
+  /** When the current wait for a reply to any read began, or Infinity if no read is in flight. */
   get readsWaitingSince(): number {
     return this.#readsWaitingSince;
   }
 
-  /** Since when the node has answered none of its writes. It is Infinity while the node has none. */
+  /** The same for writes, excluding logins. */
   get writesWaitingSince(): number {
     return this.#writesWaitingSince;
   }
@@ -62,11 +62,12 @@ export class InFlightRequests implements AssignedNode {
   /** Records that the node has sent one message of a watch or of a long range. */
   recordStreamMessage(pending: PendingRequest, now: number): void {
     if (pending.isWatch && !pending.isServed) {
-      this.#watchCount += 1;
-      this.#endFinishedWaits();
+      this.#runningWatchCount += 1;
+      this.#clearIdleTimestamps();
     }
     pending.waitingSince = pending.isWatch ? Infinity : now;
     pending.isServed = true;
+    // The node has survived this request, so earlier broken connections no longer count against the request.
     pending.losses = null;
   }
 
@@ -79,8 +80,8 @@ export class InFlightRequests implements AssignedNode {
   #remove(pending: PendingRequest): void {
     pending.node = null;
     if (pending.type === 'write') this.#countWrite(pending, -1);
-    if (pending.isWatch && pending.isServed) this.#watchCount -= 1;
-    this.#endFinishedWaits();
+    if (pending.isWatch && pending.isServed) this.#runningWatchCount -= 1;
+    this.#clearIdleTimestamps();
   }
 
   #countWrite({ isNonLoginWrite, client, bytes }: PendingRequest, change: 1 | -1): void {
@@ -91,8 +92,8 @@ export class InFlightRequests implements AssignedNode {
     client.writes.sentBytes += change * bytes;
   }
 
-  #endFinishedWaits(): void {
-    const readCount = this.calls.open.size - this.#writeCount - this.#watchCount;
+  #clearIdleTimestamps(): void {
+    const readCount = this.calls.open.size - this.#writeCount - this.#runningWatchCount;
     if (readCount <= 0) this.#readsWaitingSince = Infinity;
     if (this.#nonLoginWriteCount === 0) this.#writesWaitingSince = Infinity;
   }

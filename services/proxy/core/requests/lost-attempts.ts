@@ -26,7 +26,7 @@ export function recordLostAttempts(node: TrackedNode, connection: LostConnection
  * node that was only cut off counts as crashed until it is back. A watch has no deadline, so a harmless one may see
  * more crashes than other requests.
  */
-export function hasLostTooOften({ losses, isWatch }: PendingRequest): boolean {
+export function exceedsLossLimit({ losses, isWatch }: PendingRequest): boolean {
   if (losses === null) return false;
   return losses.length >= LOSSES_MAX || (!isWatch && countCrashes(losses) > CRASHES_MAX);
 }

@@ -1,6 +1,6 @@
 /**
  * What the router remembers about a request until it has a result. A pending request either waits in the election
- * queue, or is in flight at one node. Each sending to a node is an *attempt*.
+ * queue, or is in flight at one node. Each time it is sent to a node is one *attempt*.
  *
  * A watch or a long range is a stream: its node sends several messages before the result. The client controls the flow
  * with *credit*, the number of messages that it will take. Times are milliseconds on the router's clock.
@@ -63,7 +63,7 @@ export class PendingRequest implements OutgoingCall {
   readonly isNonLoginWrite: boolean;
   /** When the request times out: at its deadline, or at the end of its time in the queue. */
   expiresAt: number;
-  /** Since when the next message of the node is due. It is Infinity for a watch that has begun. */
+  /** When the wait for the node's next message began. It is Infinity for a running watch, which may stay silent. */
   waitingSince = 0;
   /** When the current attempt was sent. */
   sentAt = 0;
@@ -76,7 +76,7 @@ export class PendingRequest implements OutgoingCall {
   losses: LostConnection[] | null = null;
   /** An earlier attempt may have been applied: its reply was lost or was "unknown". */
   mayHaveHappened = false;
-  /** How many more messages the client takes. It counts only if the client set a limit. */
+  /** How many more messages the client takes. It is ignored if `request.credit` is 0 (unlimited). */
   credit: number;
   /** The client has got a message, in this attempt or an earlier one. */
   begun = false;
@@ -134,7 +134,7 @@ export function createFrame(pending: PendingRequest, now: number): Request {
     lowestAwaited: request.lowestAwaited,
     // A timeout of 0 stands for none here, because a watch has no time limit.
     timeoutMs: pending.isWatch ? 0 : Math.max(1, Math.ceil(pending.deadline - now)),
-    // A watch with a minimum revision begins without ReadIndex, so the node normally gets 0.
+    // A minimum revision makes a watch skip ReadIndex. That is wanted only without a leader, so otherwise send 0.
     minRevision: pending.isWatch && !pending.skipsLeader ? 0 : request.minRevision,
     payload: request.payload,
     // On the wire, a credit of 0 means that there is no limit.
@@ -151,7 +151,7 @@ export function hasCredit({ request, credit }: PendingRequest): boolean {
 }
 
 /** Copies a node's reply, and gives the copy the id that the client chose. */
-export function readdress(reply: Reply, id: number): Reply {
+export function copyWithId(reply: Reply, id: number): Reply {
   return {
     id,
     outcome: reply.outcome,

@@ -9,8 +9,8 @@ import type { RetryReason } from '../types.js';
 import type { Dispatcher, Duties } from './dispatcher.js';
 import { hasCredit, type PendingRequest } from './pending-request.js';
 
-/** The limits of the exponential backoff in `hasStayedLongEnough` and in `isOverdue`. */
-const STAY_DOUBLINGS_MAX = 4;
+/** The limits of the exponential backoff in `hasBackoffElapsed` and in `isOverdue`. */
+const BACKOFF_DOUBLINGS_MAX = 4;
 const TIMEOUT_DOUBLINGS_MAX = 16;
 
 export class Retries {
@@ -19,7 +19,7 @@ export class Retries {
   readonly #dispatcher: Dispatcher;
   readonly #updateRoutes: (now: number) => void;
 
-  /** `updateRoutes` chooses the writer and the readers again, after the health of a node has changed. */
+  /** `updateRoutes` chooses the nodes for writes and reads again, after the health of a node has changed. */
   constructor(
     rules: RouterRules,
     duties: Duties,
@@ -39,7 +39,9 @@ export class Retries {
     if (requests.calls.open.size > requests.writeCount) this.#checkReads(node, now);
   }
 
-  /** A write that can't be retried safely stays at the node that had the writes before, which may still answer it. */
+  /**
+   * Takes the writes back from a former leader. Those that are unsafe to retry stay, since it may still answer them.
+   */
   #checkWrites(node: TrackedNode, now: number): void {
     const isAbandoned = this.#duties.writes.abandonFormerWriter(node, now);
     if (!isAbandoned || node.requests.writeCount === 0) return;
@@ -88,32 +90,32 @@ export class Retries {
   ): number {
     const { health, reads } = this.#duties;
     const isOtherNode = (candidate: TrackedNode): boolean => candidate !== node;
-    const moves = (pending: PendingRequest): boolean =>
+    const isMovable = (pending: PendingRequest): boolean =>
       pending.type !== 'write' &&
       reads.candidates(pending.type).some(isOtherNode) &&
       canResumeElsewhere(pending) &&
-      (reason === 'deposed' || hasStayedLongEnough(pending, now, health.readTimeoutMs(node))) &&
+      (reason === 'deposed' || hasBackoffElapsed(pending, now, health.readTimeoutMs(node))) &&
       shouldMove(pending);
-    return this.#dispatcher.takeBack(node, reason, now, moves);
+    return this.#dispatcher.takeBack(node, reason, now, isMovable);
   }
 }
 
-/** Another node would send a snapshot from its start, although the client already has a part of it. */
+/** A snapshot that has begun can't move, because another node would send it again from the start. */
 function canResumeElsewhere({ request, isServed }: PendingRequest): boolean {
   return !isServed || request.method !== METHODS.Snapshot.number;
 }
 
 /**
- * A read that was moved must stay for a while, and longer each time (exponential backoff). Otherwise reads would circle
- * among overloaded nodes, and add to their load.
+ * Whether a read may move again. The delay doubles with each move. Otherwise reads would bounce between overloaded
+ * nodes, and add to their load.
  */
-function hasStayedLongEnough(
+function hasBackoffElapsed(
   { attempts, sentAt }: PendingRequest,
   now: number,
   timeoutMs: number,
 ): boolean {
   return (
-    attempts === 1 || now - sentAt >= timeoutMs * 2 ** Math.min(attempts - 1, STAY_DOUBLINGS_MAX)
+    attempts === 1 || now - sentAt >= timeoutMs * 2 ** Math.min(attempts - 1, BACKOFF_DOUBLINGS_MAX)
   );
 }
 

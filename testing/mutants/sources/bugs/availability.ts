@@ -53,7 +53,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
       {
         text: "this.#close(createFailure('watch-interrupted', message));",
         replacement:
-          'for (const id of [...this.#byId.keys()]) this.#cancel(id);\n' +
+          'for (const id of [...this.#byWatchId.keys()]) this.#cancel(id);\n' +
           "this.#close(createFailure('watch-interrupted', message));",
       },
     ],

@@ -19,7 +19,7 @@ export const ETCD_API: readonly SourceBug[] = [
     file: 'services/proxy/api/core/watches/watch-progress.ts',
     edits: [
       {
-        text: 'this.#answer(round.limit);',
+        text: 'this.#answerRequests(round.limit);',
         replacement:
           'responses.writeStreamProgress(watches.values(), this.#dependencies.headers.revision);',
       },

@@ -24,7 +24,12 @@ export const OVER_ETCD: readonly SourceBug[] = [
     name: 'forged-record-believed',
     what: 'A record has only the number of its write, which any writer of etcd can guess.',
     file: 'services/proxy/backends/etcd/core/exactly-once/records.ts',
-    edits: [{ text: 'this.#ports.sign(`${name} ${branch}`)', replacement: '`${name} ${branch}`' }],
+    edits: [
+      {
+        text: 'this.#ports.sign(`${writeNumber} ${branch}`)',
+        replacement: '`${writeNumber} ${branch}`',
+      },
+    ],
     test: SIMULATOR,
   },
   {

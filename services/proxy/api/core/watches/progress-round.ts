@@ -17,24 +17,23 @@ export class ProgressRound {
   /** Events after this revision must wait. It is Infinity until `chooseLimit`. */
   limit = Infinity;
   readonly #requestProgress: (watch: ServedWatch) => void;
-  /** Each watch must reach this revision. */
-  #goal: number;
-  /** The watches that have not reported the goal yet. */
+  #targetRevision: number;
+  /** The watches that have not reported the target revision yet. */
   readonly #behind: Set<ServedWatch>;
   /** The watches that have answered with a lower revision, and must be asked again. */
   readonly #toRetry = new Set<ServedWatch>();
   #retryAt = Infinity;
 
-  /** Asks all watches for their progress. `newest` is the newest revision that the client can know. */
+  /** Asks all watches for their progress. `newestRevision` is the newest revision that the client can know. */
   constructor(
     watches: Iterable<ServedWatch>,
-    newest: number,
+    newestRevision: number,
     endsAt: number,
     requestProgress: (watch: ServedWatch) => void,
   ) {
     this.endsAt = endsAt;
     this.#requestProgress = requestProgress;
-    this.#goal = newest;
+    this.#targetRevision = newestRevision;
     this.#behind = new Set(watches);
     for (const watch of this.#behind) requestProgress(watch);
   }
@@ -43,23 +42,23 @@ export class ProgressRound {
     return Math.min(this.endsAt, this.#retryAt);
   }
 
-  /** Whether all watches have reached the goal. */
+  /** Whether all watches have reached the target: first the cluster's revision, and later `limit`. */
   get isReached(): boolean {
     return this.#behind.size === 0;
   }
 
   recordUpdate(watch: ServedWatch, now: number): void {
-    if (watch.revision >= this.#goal) this.forget(watch);
+    if (watch.revision >= this.#targetRevision) this.forget(watch);
     else if (this.#behind.has(watch)) {
       this.#toRetry.add(watch);
       this.#retryAt = Math.min(this.#retryAt, now + RETRY_MS);
     }
   }
 
-  /** Adds a watch that was created during the round. It may be ahead of the limit, so that must be chosen again. */
+  /** Adds a watch that was created during the round. The watch may be past `limit`, so the limit is reset. */
   add(watch: ServedWatch): void {
     this.limit = Infinity;
-    if (watch.revision >= this.#goal) return;
+    if (watch.revision >= this.#targetRevision) return;
     this.#behind.add(watch);
     this.#requestProgress(watch);
   }
@@ -69,10 +68,10 @@ export class ProgressRound {
     this.#toRetry.delete(watch);
   }
 
-  /** Sets the limit to the revision of the fastest watch, and at least to `floor`. Call it when the goal is reached. */
+  /** Starts the second phase: the fastest watch's revision, or `floor` if higher, becomes limit and target. */
   chooseLimit(watches: readonly ServedWatch[], floor: number): void {
     this.limit = watches.reduce((highest, { revision }) => Math.max(highest, revision), floor);
-    this.#goal = this.limit;
+    this.#targetRevision = this.limit;
     for (const watch of watches) {
       if (watch.revision >= this.limit) continue;
       this.#behind.add(watch);

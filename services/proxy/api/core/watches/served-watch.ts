@@ -18,8 +18,8 @@ const PAST_REVISIONS_MAX = 1_000;
 const GATHERED_BYTES_MAX = 16 * 1024 * 1024;
 const ALL_GATHERED_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * This limits how many extra responses one update causes. Beyond it, a response has several revisions, as when a watch
- * of etcd falls behind.
+ * An *update* (a message of the back end) is split into one response per revision. After this many splits, counted over
+ * all watches that get the update, a response has several revisions, as for a slow watch in etcd.
  */
 const SPLITS_MAX = 256;
 export const NO_CALL = 0;
@@ -47,19 +47,21 @@ export class ServedWatch {
   #buffered: EventGroup[] = [];
   #gatheredBytes = 0;
 
-  /** `first` is the first message from the back end. `shared` counts the gathered bytes of all watches. */
+  /** `shared` counts the gathered bytes of all watches. */
   constructor(
     id: Int64,
     callId: number,
     request: WatchCreateRequest,
-    first: WatchUpdate,
+    firstUpdate: WatchUpdate,
     shared: Pick<WatchUpdates, 'gatheredBytes'>,
   ) {
     this.id = id;
     this.callId = callId;
     this.request = request;
-    this.createdAt = request.startRevision === 0 ? first.revision : first.newestRevision;
-    this.revision = this.reportedRevision = first.revision;
+    // A start revision of 0 means "from now on".
+    this.createdAt =
+      request.startRevision === 0 ? firstUpdate.revision : firstUpdate.newestRevision;
+    this.revision = this.reportedRevision = firstUpdate.revision;
     this.#shared = shared;
   }
 
@@ -86,7 +88,7 @@ export class ServedWatch {
       this.revision,
       update.fragment ? update.revision - 1 : update.revision,
     );
-    // A member of etcd has already grouped the events.
+    // `isResponse` marks a response of etcd, whose events are already grouped.
     if (update.isResponse && this.#buffered.length === 0 && update.newestRevision <= limit) {
       return update.events.length === 0
         ? []
@@ -104,14 +106,16 @@ export class ServedWatch {
   /** Returns the complete revisions up to `limit` as responses, each with at most `newRevisionsMax` new revisions. */
   release(limit: number, newRevisionsMax = 1): EventGroup[] {
     this.#stopGathering();
-    const end = Math.min(limit, this.revision);
-    const firstWaiting = this.#buffered.findIndex(({ revision }) => revision > end);
+    const lastRevision = Math.min(limit, this.revision);
+    const firstWaiting = this.#buffered.findIndex(({ revision }) => revision > lastRevision);
     const ready = this.#buffered.splice(0, firstWaiting < 0 ? this.#buffered.length : firstWaiting);
     const isPast = (ready[0]?.revision ?? Infinity) <= this.createdAt;
     const responses = mergeGroups(ready, isPast ? PAST_REVISIONS_MAX : newRevisionsMax);
-    // The header of past events has the newest revision, but only if no events before that are missing.
+    // Only the last batch of past events may report `lastRevision`: the client resumes after the reported revision.
     const last = isPast ? responses.pop() : undefined;
-    return last === undefined ? responses : [...responses, { revision: end, events: last.events }];
+    return last === undefined
+      ? responses
+      : [...responses, { revision: lastRevision, events: last.events }];
   }
 
   /** Forgets the events of a revision that is not complete, because a new call sends all of it. */
@@ -119,7 +123,6 @@ export class ServedWatch {
     this.#buffered = this.#buffered.filter(({ revision }) => revision <= this.revision);
   }
 
-  /** Forgets the events that it holds. */
   clear(): void {
     this.#stopGathering();
     this.#buffered = [];
@@ -148,10 +151,10 @@ export class ServedWatch {
 function mergeGroups(groups: EventGroup[], revisionsMax: number): EventGroup[] {
   if (groups.length <= 1) return groups;
   const batches: EventGroup[][] = [];
-  let revisions = 0;
+  let revisionCount = 0;
   for (const [index, group] of groups.entries()) {
     const startsRevision = group.revision !== groups[index - 1]?.revision;
-    if (startsRevision && revisions++ % revisionsMax === 0) batches.push([]);
+    if (startsRevision && revisionCount++ % revisionsMax === 0) batches.push([]);
     batches.at(-1)?.push(group);
   }
   return batches.map((batch) => ({

@@ -1,6 +1,6 @@
 /**
- * Buffers the updates of one `WatchStream` while its client reads too slowly. They count toward the proxy's limit on
- * unread events until the client has read them, or the stream ends.
+ * Buffers the updates (messages from the back end) of one `WatchStream` while its client reads too slowly. They count
+ * toward the proxy's limit on unread events until the client has read them, or the stream ends.
  */
 import type { WatchUpdate } from './watch-updates.js';
 
@@ -13,8 +13,8 @@ export interface UnreadLimit {
 }
 
 /** The limit for one stream, so that it leaves room for others. */
-const BYTES_MAX = 8 * 1024 * 1024;
-/** A client that reads gets updates up to this size, however slow other clients are. */
+const STREAM_BYTES_MAX = 8 * 1024 * 1024;
+/** While its output is not full, a stream accepts updates up to this size even if the shared limit is reached. */
 const SMALL_BYTES_MAX = 256 * 1024;
 
 export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
@@ -23,10 +23,9 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
   /** The waiting items, the oldest first. */
   readonly #items = new Set<Item>();
   /** How many items refer to each update. An update that several watches share counts only once. */
-  readonly #updates = new Map<WatchUpdate, number>();
-  /** The size of these updates. */
-  #bytes = 0;
-  /** The size of the update that has filled the stream. */
+  readonly #referenceCounts = new Map<WatchUpdate, number>();
+  #queuedBytes = 0;
+  /** The size of the updates that are written, but still wait in the stream's full output buffer. */
   #writtenBytes = 0;
 
   constructor(limit: UnreadLimit, address: string) {
@@ -35,26 +34,27 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
   }
 
   get updates(): ReadonlyMap<WatchUpdate, number> {
-    return this.#updates;
+    return this.#referenceCounts;
   }
 
-  /** Whether the stream may accept this update. `isFull` means that the update would have to wait here. */
-  hasRoom(update: WatchUpdate, isFull: boolean): boolean {
+  /** Whether the stream may accept this update. `isOutputFull` means that the update would have to wait here. */
+  hasRoom(update: WatchUpdate, isOutputFull: boolean): boolean {
     const { events, payload } = update;
-    if (events.length === 0 || this.#updates.has(update)) return true;
-    if (isFull && this.#bytes >= BYTES_MAX) return false;
-    if (!isFull && payload.length <= SMALL_BYTES_MAX) return true;
+    // An update that is empty or already queued needs almost no more memory.
+    if (events.length === 0 || this.#referenceCounts.has(update)) return true;
+    if (isOutputFull && this.#queuedBytes >= STREAM_BYTES_MAX) return false;
+    if (!isOutputFull && payload.length <= SMALL_BYTES_MAX) return true;
     return this.#limit.hasRoom(this.#address);
   }
 
   add(item: Item): void {
     const { update } = item;
-    const count = this.#updates.get(update) ?? 0;
+    const count = this.#referenceCounts.get(update) ?? 0;
     if (count === 0) {
-      this.#bytes += update.payload.length;
+      this.#queuedBytes += update.payload.length;
       this.#limit.hold(update.payload.length, this.#address);
     }
-    this.#updates.set(update, count + 1);
+    this.#referenceCounts.set(update, count + 1);
     this.#items.add(item);
   }
 
@@ -63,30 +63,29 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
     for (const item of this.#items) {
       if (!wantsMore()) return;
       const { update } = item;
-      const count = (this.#updates.get(update) ?? 0) - 1;
+      const count = (this.#referenceCounts.get(update) ?? 0) - 1;
       this.#items.delete(item);
-      if (count > 0) this.#updates.set(update, count);
+      if (count > 0) this.#referenceCounts.set(update, count);
       else {
-        this.#updates.delete(update);
-        this.#bytes -= update.payload.length;
+        this.#referenceCounts.delete(update);
+        this.#queuedBytes -= update.payload.length;
         this.#limit.release(update.payload.length, this.#address);
       }
       yield item;
     }
   }
 
-  /** Counts an update that was written, but has filled the stream, and so is still in memory. */
+  /** Counts an update that was written to a full output buffer, and so is still in memory. */
   holdWritten({ payload }: WatchUpdate): void {
     this.#writtenBytes += payload.length;
     this.#limit.hold(payload.length, this.#address);
   }
 
-  /** Frees everything at the end of the stream. */
   clear(): void {
     this.releaseWritten();
-    this.#limit.release(this.#bytes, this.#address);
-    this.#bytes = 0;
-    this.#updates.clear();
+    this.#limit.release(this.#queuedBytes, this.#address);
+    this.#queuedBytes = 0;
+    this.#referenceCounts.clear();
     this.#items.clear();
   }
 

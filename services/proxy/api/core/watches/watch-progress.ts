@@ -14,10 +14,10 @@ import type { WatchUpdate } from './watch-updates.js';
 
 /** If a `ProgressRound` takes longer, its requests may get no response, as in etcd when a watch is behind. */
 const ROUND_MS_MAX = 3_000;
-/** How long a proxy that stops waits for the newest progress. */
+/** The timeout of the last round, which runs when the proxy shuts down. */
 const LAST_ROUND_MS_MAX = 500;
 /** Further requests that wait for the same round get no response of their own. */
-const REQUESTS_MAX = 32;
+const WAITING_REQUESTS_MAX = 32;
 
 export interface ProgressDependencies {
   readonly ports: Pick<CallPorts, 'askProgress'>;
@@ -33,7 +33,7 @@ export interface ProgressDependencies {
 
 export class WatchProgress {
   readonly #dependencies: ProgressDependencies;
-  #notifyAt = Infinity;
+  #nextPollAt = Infinity;
   #round: ProgressRound | null = null;
   /** The number of requests that the round answers, and of those that came after its start. */
   #requestsInRound = 0;
@@ -52,7 +52,7 @@ export class WatchProgress {
   }
 
   get deadline(): number {
-    return Math.min(this.#notifyAt, this.#round?.deadline ?? Infinity);
+    return Math.min(this.#nextPollAt, this.#round?.deadline ?? Infinity);
   }
 
   /** Whether the last round after `stop` has ended. */
@@ -63,7 +63,7 @@ export class WatchProgress {
   /** Adds a watch whose creation was just confirmed to the client. */
   add(watch: ServedWatch, now: number): void {
     if (watch.request.progressNotify)
-      this.#notifyAt = Math.min(this.#notifyAt, now + this.#dependencies.everyMs);
+      this.#nextPollAt = Math.min(this.#nextPollAt, now + this.#dependencies.everyMs);
     const { limit } = this;
     this.#round?.add(watch);
     // Adding a watch has removed the round's limit, so the waiting events may go.
@@ -77,13 +77,13 @@ export class WatchProgress {
   /** Handles the client's request for the progress of all watches. */
   request(): void {
     if (this.#mayReport(this.#dependencies.headers.revision))
-      this.#requestsWaiting = Math.min(REQUESTS_MAX, this.#requestsWaiting + 1);
+      this.#requestsWaiting = Math.min(WAITING_REQUESTS_MAX, this.#requestsWaiting + 1);
   }
 
   /** Call this after the watch has handled a message of the back end. It sends a notification if one is due. */
   recordUpdate(watch: ServedWatch, { events, isResponse }: WatchUpdate, now: number): void {
     this.#round?.recordUpdate(watch, now);
-    // A member of etcd has an interval of its own. Its notification takes the place of our next one.
+    // `isResponse` marks a message from etcd. etcd sends its own notifications, and each replaces our next one.
     const isDue = watch.isProgressDue || (isResponse && watch.request.progressNotify);
     watch.isProgressDue = false;
     if (events.length > 0 || isResponse) watch.isIdle = false;
@@ -113,7 +113,7 @@ export class WatchProgress {
 
   /** Starts and ends rounds and intervals. Call it after each event. */
   step(now: number): void {
-    if (now >= this.#notifyAt) this.#notify(now);
+    if (now >= this.#nextPollAt) this.#pollIdleWatches(now);
     if (this.#round !== null) this.#continueRound(this.#round, now);
     if (this.#round !== null || this.#requestsWaiting === 0 || this.#isStopping) return;
     const { watches, headers } = this.#dependencies;
@@ -130,6 +130,7 @@ export class WatchProgress {
   #continueRound(round: ProgressRound, now: number): void {
     const { watches, responses, release } = this.#dependencies;
     round.tick(now);
+    // All watches have caught up with the cluster. Now choose the common revision that they must reach.
     if (round.isReached && round.limit === Infinity && !this.#isStopping) {
       const started = [...watches.values()].filter(
         ({ revision, request }) => revision >= request.startRevision,
@@ -138,13 +139,13 @@ export class WatchProgress {
     }
     if (!round.isReached && now < round.endsAt) return;
     if (this.#isStopping) this.#hasStopped = true;
-    else this.#answer(round.limit);
+    else this.#answerRequests(round.limit);
     this.#round = null;
     if (round.limit < Infinity) release();
   }
 
   /** Answers with the revision of the slowest watch, unless the client has already seen a later one. */
-  #answer(limit: number): void {
+  #answerRequests(limit: number): void {
     const { watches, responses } = this.#dependencies;
     let revision = limit;
     for (const watch of watches.values()) {
@@ -162,9 +163,9 @@ export class WatchProgress {
     return watches.size > 0;
   }
 
-  #notify(now: number): void {
+  #pollIdleWatches(now: number): void {
     const { watches, everyMs } = this.#dependencies;
-    this.#notifyAt = now + everyMs;
+    this.#nextPollAt = now + everyMs;
     for (const watch of watches.values()) {
       if (!watch.request.progressNotify) continue;
       watch.isProgressDue = watch.isIdle;

@@ -18,7 +18,7 @@ export const REFUSALS = {
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
 } as const;
 
-/** etcd gives these reasons in the form in which Go prints a gRPC error. */
+/** The gRPC status for each authentication error. etcd includes that status in the cancel reason. */
 const STATUS_NAMES = new Map([
   ['permission-denied', 'PermissionDenied'],
   ['login-expired', 'Unauthenticated'],
@@ -31,10 +31,10 @@ export function formatCancelReason({ code, message }: Failure): string {
   return status === undefined ? message : `rpc error: code = ${status} desc = ${message}`;
 }
 
-type Fields = Partial<Omit<WatchResponse, 'events' | 'header'>>;
+type ResponseFields = Partial<Omit<WatchResponse, 'events' | 'header'>>;
 
 export class WatchResponses {
-  /** The client has not read enough of what was written. */
+  /** Whether the output buffer is full. `WatchStream` resets this when the buffer has drained. */
   isFull = false;
   /** The client has seen events or progress up to this revision. */
   newest = 0;
@@ -62,7 +62,7 @@ export class WatchResponses {
     this.#write({ watchId, canceled: true, cancelReason });
   }
 
-  /** Ends a watch whose next events are compacted. The header has no revision, as in etcd. */
+  /** Ends a watch whose next events are compacted. The header's revision is 0, as in etcd. */
   writeCompacted(watchId: Int64, compactRevision: number, cancelReason: string): void {
     this.#write({ watchId, canceled: true, compactRevision, cancelReason }, 0);
   }
@@ -75,9 +75,9 @@ export class WatchResponses {
       this.#write({ watchId }, revision, events);
       return;
     }
-    const room =
+    const eventBytesMax =
       this.#fragmentBytesMax - this.#encode({ watchId, fragment: true }, revision).length;
-    const fragments = splitIntoFragments(events, room);
+    const fragments = splitIntoFragments(events, eventBytesMax);
     for (const part of fragments) {
       this.#write({ watchId, fragment: part !== fragments.at(-1) }, revision, part);
     }
@@ -99,14 +99,14 @@ export class WatchResponses {
   }
 
   #write(
-    fields: Fields,
+    fields: ResponseFields,
     revision = this.#headers.revision,
     events: readonly EncodedEvent[] = [],
   ): void {
     if (!this.#ports.write([this.#encode(fields, revision), ...events])) this.isFull = true;
   }
 
-  #encode(fields: Fields, revision: number): Uint8Array {
+  #encode(fields: ResponseFields, revision: number): Uint8Array {
     return encode(WatchResponse, { ...fields, header: this.#headers.header(revision) });
   }
 }

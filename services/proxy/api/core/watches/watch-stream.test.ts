@@ -197,10 +197,10 @@ test('a client that does not read may send only a few requests', () => {
   const { call, create } = openStream();
   call.hasRoom = false;
   let requests = 0;
-  for (; call.machine.takesRequests && requests < 100; requests++) create({ startRevision: -1 });
+  for (; call.machine.acceptsRequests && requests < 100; requests++) create({ startRevision: -1 });
   expect(requests).toBe(33);
   call.tell('drained');
-  expect(call.machine.takesRequests).toBe(true);
+  expect(call.machine.acceptsRequests).toBe(true);
 });
 
 describe('the progress of all watches', () => {

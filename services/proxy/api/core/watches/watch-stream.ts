@@ -48,13 +48,12 @@ export interface WatchDependencies {
   readonly unread: UnreadLimit;
 }
 
-/** Each request causes a response. So a client that does not read may send only this many. */
+/** Each request causes a response, so the stream accepts only this many requests while its output buffer is full. */
 const REQUESTS_WHILE_FULL_MAX = 32;
 /** Further requests wait in the connection while this many are not answered. */
 const UNANSWERED_MAX = 256;
 /** The decoder accepts this many fields and filters in a request. A normal one has about ten. */
 const REQUEST_PARTS_MAX = 1_024;
-/** How many ids of compacted watches a stream keeps. */
 const COMPACTED_IDS_MAX = 1_024;
 /** How long a watch pauses if the proxy has no memory for its events. */
 const PAUSE_MS = 250;
@@ -92,7 +91,7 @@ export class WatchStream implements CallMachine {
   readonly #unanswered: Unanswered[] = [];
   /** The unanswered creations, by the id of their call at the back end. */
   readonly #creations = new Map<number, Creation>();
-  readonly #byId = new Map<Int64, ServedWatch>();
+  readonly #byWatchId = new Map<Int64, ServedWatch>();
   readonly #byCallId = new Map<number, ServedWatch>();
   /**
    * As in etcd, a compacted watch keeps its id until the client cancels it. Until then, progress requests get no
@@ -102,7 +101,7 @@ export class WatchStream implements CallMachine {
   /** The paused watches, each with its position. They get a new call at `#resumeAt`, if the client has read by then. */
   readonly #paused = new Map<ServedWatch, Uint8Array | undefined>();
   #resumeAt = Infinity;
-  #nextId = 0;
+  #nextWatchId = 0;
   #lastCallId = 0;
   #requestsWhileFull = 0;
   #isClosed = false;
@@ -122,13 +121,13 @@ export class WatchStream implements CallMachine {
       ports,
       headers,
       responses: this.#responses,
-      watches: this.#byId,
+      watches: this.#byWatchId,
       everyMs: config.progressEveryMs,
-      release: () => this.#releaseAll(),
+      release: () => this.#sendHeldEvents(),
     });
   }
 
-  get takesRequests(): boolean {
+  get acceptsRequests(): boolean {
     return (
       this.#requestsWhileFull < REQUESTS_WHILE_FULL_MAX && this.#unanswered.length < UNANSWERED_MAX
     );
@@ -143,7 +142,7 @@ export class WatchStream implements CallMachine {
     if (this.#isClosed) return;
     this.#dispatch(event, now);
     this.#answerRequests(now);
-    if (now >= this.#resumeAt && !this.#responses.isFull) this.#resume();
+    if (now >= this.#resumeAt && !this.#responses.isFull) this.#resumePaused();
     this.#progress.step(now);
     if (this.#progress.hasStopped) this.#interrupt('the proxy stops, or reaches no node');
   }
@@ -220,16 +219,16 @@ export class WatchStream implements CallMachine {
   #answerCreation({ request, events }: Creation, now: number): void {
     const [first, ...later] = events as [BackendEvent, ...BackendEvent[]];
     this.#creations.delete(first.id);
-    // The back end checks the rights, which etcd does before it looks at the range and the id.
+    // A refusal by the back end takes priority, because etcd checks permissions before the range and the id.
     const isRefused = first.type === 'result' && !hasFailedWith(first.result, 'cluster-replaced');
-    const refusal = isRefused ? readCancelReason(first.result) : this.#validate(request);
+    const refusal = isRefused ? readCancelReason(first.result) : this.#findRefusal(request);
     if (isRefused || refusal !== '') {
       this.#ports.cancel(first.id);
       this.#responses.writeRefused(refusal);
       return;
     }
     // With the id 0, the client lets the server choose.
-    const id = request.watchId === 0 ? this.#newId() : request.watchId;
+    const id = request.watchId === 0 ? this.#allocateWatchId() : request.watchId;
     // Only a replaced cluster gives a result here. The client sees a watch that is created and at once compacted.
     if (first.type === 'result') {
       this.#ports.cancel(first.id);
@@ -242,7 +241,7 @@ export class WatchStream implements CallMachine {
       return;
     }
     const watch = new ServedWatch(id, first.id, request, parseUpdate(first.payload), this.#updates);
-    this.#byId.set(id, watch);
+    this.#byWatchId.set(id, watch);
     this.#byCallId.set(first.id, watch);
     this.#responses.writeCreated(watch);
     this.#progress.add(watch, now);
@@ -251,24 +250,25 @@ export class WatchStream implements CallMachine {
   }
 
   /** Returns why the watch can't be created, or an empty string if it can. */
-  #validate({ watchId, key, rangeEnd }: WatchCreateRequest): string {
+  #findRefusal({ watchId, key, rangeEnd }: WatchCreateRequest): string {
+    // An empty `rangeEnd` means a single key, and '\0' means all keys from `key` on.
     if (rangeEnd !== '' && rangeEnd !== '\0' && key >= rangeEnd) return REFUSALS.emptyRange;
     return watchId !== 0 && this.#isIdInUse(watchId) ? REFUSALS.duplicateId : '';
   }
 
   #isIdInUse(id: Int64): boolean {
-    return this.#byId.has(id) || this.#compactedIds.has(id);
+    return this.#byWatchId.has(id) || this.#compactedIds.has(id);
   }
 
   /** Ids are never reused, because clients also cancel watches that have already ended. */
-  #newId(): number {
-    while (this.#isIdInUse(this.#nextId)) this.#nextId += 1;
-    return this.#nextId++;
+  #allocateWatchId(): number {
+    while (this.#isIdInUse(this.#nextWatchId)) this.#nextWatchId += 1;
+    return this.#nextWatchId++;
   }
 
   /** An unknown id gets no response. */
   #cancel(id: Int64): void {
-    const watch = this.#byId.get(id);
+    const watch = this.#byWatchId.get(id);
     if (watch !== undefined) this.#remove(watch);
     if (watch !== undefined || this.#compactedIds.delete(id)) this.#responses.writeCanceled(id);
   }
@@ -309,7 +309,7 @@ export class WatchStream implements CallMachine {
   }
 
   #deliver({ watch, update, isResult }: Delivery, now: number): void {
-    if (this.#byId.get(watch.id) !== watch) return;
+    if (this.#byWatchId.get(watch.id) !== watch) return;
     if (isResult) {
       this.#endWatch(watch, update.cancelReason, update.compactRevision);
       return;
@@ -317,7 +317,7 @@ export class WatchStream implements CallMachine {
     watch.isUnacknowledged = true;
     this.#send(watch, watch.receive(update, this.#progress.limit));
     this.#progress.recordUpdate(watch, update, now);
-    // A node does not say by itself that there are no further past events.
+    // The watch is batching past events. Only a progress message tells it that no more of them will come.
     if (watch.isGathering) this.#ports.askProgress(watch.callId);
     if (this.#responses.isFull) this.#backlog.holdWritten(update);
   }
@@ -330,8 +330,8 @@ export class WatchStream implements CallMachine {
     this.#ports.acknowledge(watch.callId);
   }
 
-  #releaseAll(): void {
-    for (const watch of this.#byId.values()) {
+  #sendHeldEvents(): void {
+    for (const watch of this.#byWatchId.values()) {
       if (!watch.isGathering) this.#send(watch, watch.release(this.#progress.limit));
     }
   }
@@ -350,7 +350,7 @@ export class WatchStream implements CallMachine {
     this.#resumeAt = Math.min(this.#resumeAt, now + PAUSE_MS);
   }
 
-  #resume(): void {
+  #resumePaused(): void {
     this.#resumeAt = Infinity;
     for (const [watch, position] of this.#paused) {
       watch.dropIncomplete();
@@ -376,16 +376,13 @@ export class WatchStream implements CallMachine {
     this.#responses.writeCompacted(id, compactRevision, cancelReason);
   }
 
-  /**
-   * A replaced cluster is reported as a compaction, because etcd's clients then read their keys again. They ignore
-   * other reasons.
-   */
+  /** Returns 0 unless the cluster was replaced. Reporting that as a compaction makes clients reload their keys. */
   #compactRevisionFor(result: Result): number {
     return hasFailedWith(result, 'cluster-replaced') ? Math.max(1, this.#headers.revision) : 0;
   }
 
   #remove(watch: ServedWatch): void {
-    this.#byId.delete(watch.id);
+    this.#byWatchId.delete(watch.id);
     this.#paused.delete(watch);
     this.#progress.forget(watch);
     this.#endCall(watch);
@@ -409,8 +406,9 @@ export class WatchStream implements CallMachine {
 
   #close(failure: Failure | null): void {
     this.#isClosed = true;
-    for (const watch of this.#byId.values()) watch.clear();
-    for (const table of [this.#byId, this.#byCallId, this.#creations, this.#paused]) table.clear();
+    for (const watch of this.#byWatchId.values()) watch.clear();
+    for (const table of [this.#byWatchId, this.#byCallId, this.#creations, this.#paused])
+      table.clear();
     this.#unanswered.length = 0;
     this.#backlog.clear();
     this.#ports.end(failure);

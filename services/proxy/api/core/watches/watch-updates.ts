@@ -21,14 +21,13 @@ export interface WatchUpdate extends Omit<WatchResponse, 'events'>, WatchDetails
   readonly events: readonly EncodedEvent[];
   /** The cached result of `groupByRevision`, for the other watches that get this update. */
   groups: readonly EventGroup[] | null;
-  /** How many extra responses all watches together have sent, to give each revision of this update its own. */
+  /** How many extra responses all watches have made by splitting this update by revision. `ServedWatch` limits it. */
   splits: number;
 }
 
-/** The number of the field `events` in WatchResponse. */
-const EVENTS_FIELD = 11;
-const RECENT_MAX = 4;
-/** From this size on, a stream holds equal messages only once. */
+const EVENTS_FIELD_NUMBER = 11;
+const CACHE_ENTRIES_MAX = 4;
+/** A message of at least this size is also looked up in the stream's backlog, so that it is stored only once. */
 const LARGE_BYTES = 64 * 1024;
 
 /** Decodes everything except the events. Throws a `MalformedMessage`. */
@@ -36,9 +35,10 @@ export function parseUpdate(payload: Uint8Array): WatchUpdate {
   const events: EncodedEvent[] = [];
   const otherFields: number[] = [];
   for (const { number, whole } of splitFields(payload)) {
-    if (number === EVENTS_FIELD) events.push(whole);
+    if (number === EVENTS_FIELD_NUMBER) events.push(whole);
     else for (const byte of whole) otherFields.push(byte);
   }
+  // The same bytes hold etcd's fields (WatchResponse) and Relevo's additions (WatchDetails).
   const rest = Uint8Array.from(otherFields);
   const response = decode(WatchResponse, rest);
   const revision = response.header?.revision ?? 0;
@@ -76,7 +76,7 @@ export class WatchUpdates {
   gatheredBytes = 0;
   readonly #areEqual: (a: Uint8Array, b: Uint8Array) => boolean;
   /** The newest entry is first. `payload` is the latest copy, because the next watch often gets the same object. */
-  readonly #recent: { payload: Uint8Array; readonly update: WatchUpdate }[] = [];
+  readonly #cache: { payload: Uint8Array; readonly update: WatchUpdate }[] = [];
 
   /** `areEqual` compares bytes. It is passed in, because pure code can't use Node's much faster comparison. */
   constructor(areEqual: (a: Uint8Array, b: Uint8Array) => boolean) {
@@ -92,13 +92,13 @@ export class WatchUpdates {
       for (const update of buffered.keys())
         if (this.#isSame(update.payload, payload)) return update;
     }
-    for (const recent of this.#recent) {
-      if (!this.#isSame(recent.payload, payload)) continue;
-      recent.payload = payload;
-      return recent.update;
+    for (const entry of this.#cache) {
+      if (!this.#isSame(entry.payload, payload)) continue;
+      entry.payload = payload;
+      return entry.update;
     }
     const update = parseUpdate(payload);
-    if (this.#recent.unshift({ payload, update }) > RECENT_MAX) this.#recent.pop();
+    if (this.#cache.unshift({ payload, update }) > CACHE_ENTRIES_MAX) this.#cache.pop();
     return update;
   }
 

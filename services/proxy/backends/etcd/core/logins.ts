@@ -17,8 +17,8 @@ import {
 
 /** How many logins are in flight at a time. etcd checks passwords on all its processors. */
 const IN_FLIGHT_MAX = 16;
-/** This limits the memory of the queue. Longer names are cut, and a longer password is not remembered. */
-const NAME_LENGTH_MAX = 256;
+/** Limits the queue's memory: it stores a longer user name truncated, and a longer password not at all. */
+const CREDENTIAL_LENGTH_MAX = 256;
 /** A part of etcd's text for a wrong name or password. */
 const WRONG_PASSWORD_TEXT = 'authentication failed';
 
@@ -45,15 +45,15 @@ export class LoginThrottle {
   }
 
   add(login: Login, now: number): void {
-    const refused = this.#queue.add({ ...login, user: login.user.slice(0, NAME_LENGTH_MAX) });
+    const evicted = this.#queue.add({ ...login, user: login.user.slice(0, CREDENTIAL_LENGTH_MAX) });
     const message = 'too many passwords wait for their check; send it again in a moment.';
-    refused?.refuse(createFailure('overloaded', message));
+    evicted?.refuse(createFailure('overloaded', message));
     this.tick(now);
   }
 
-  /** Records the result of a login. `error` is etcd's error text, or empty after a success. */
-  finish(dequeued: Login, error: string, now: number): void {
-    const wasWrong = error.includes(WRONG_PASSWORD_TEXT);
+  /** Records the result of a login. `errorText` is etcd's error text, or empty after a success. */
+  finish(dequeued: Login, errorText: string, now: number): void {
+    const wasWrong = errorText.includes(WRONG_PASSWORD_TEXT);
     if (wasWrong) this.#ports.wrongPassword({ address: dequeued.address, user: dequeued.user });
     this.#queue.done(dequeued, wasWrong, now);
     this.tick(now);
@@ -71,7 +71,7 @@ export class LoginThrottle {
 
 /** One call of Authenticate. */
 export class LoginCall implements CallMachine {
-  readonly takesRequests = true;
+  readonly acceptsRequests = true;
   readonly #ports: CallPorts;
   readonly #throttle: LoginThrottle;
   readonly #client: Omit<Attempt, 'user'>;
@@ -104,8 +104,8 @@ export class LoginCall implements CallMachine {
     const start = (dequeued: Login): boolean => {
       if (this.#isCancelled) return false;
       this.#sentLogin = dequeued;
-      // With `true`, the request outlives the call. Otherwise an attacker could cancel each guess before it counts as
-      // wrong, and recognise the right one by the commit index.
+      // This is request 1 of the call, and `true` makes it outlive a cancellation. Otherwise an attacker could cancel
+      // each guess before it counts as wrong, and detect the right one because it raises etcd's commit index.
       this.#ports.send(1, METHODS.Authenticate, request, true);
       return true;
     };
@@ -113,7 +113,7 @@ export class LoginCall implements CallMachine {
       if (!this.#isCancelled) this.#ports.end(failure);
     };
     const { name: user, password: fullPassword } = decode(AuthenticateRequest, request);
-    const password = fullPassword.length <= NAME_LENGTH_MAX ? fullPassword : undefined;
+    const password = fullPassword.length <= CREDENTIAL_LENGTH_MAX ? fullPassword : undefined;
     this.#throttle.add({ address, certificate, user, password, start, refuse }, now);
   }
 }

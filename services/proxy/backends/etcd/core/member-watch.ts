@@ -49,14 +49,14 @@ export interface MemberWatchPorts {
 }
 
 export class MemberWatch {
-  readonly #id: number;
+  readonly #requestId: number;
   readonly #ports: MemberWatchPorts;
   readonly #options: WatchOptions;
-  /** The *credit* is how many more messages the router takes. In the first request, 0 means no limit. */
+  /** Flow control: how many more messages the router accepts. A request with credit 0 means no limit. */
   #credit: number;
   /** The first revision whose events were not sent yet. It is 0 until it is known. */
   #nextRevision: number;
-  #hasBegun: boolean;
+  #hasSentFirstMessage: boolean;
   /** The member was behind when the watch began, so its next events are older than the watch. */
   #skipsOldEvents = false;
   #hasEnded = false;
@@ -67,18 +67,18 @@ export class MemberWatch {
     ports: MemberWatchPorts,
     options: WatchOptions,
   ) {
-    const original = decode(WatchRequest, payload).createRequest;
-    this.#id = id;
+    const clientRequest = decode(WatchRequest, payload).createRequest;
+    this.#requestId = id;
     this.#ports = ports;
     this.#options = options;
     this.#credit = credit === 0 ? Infinity : credit;
-    const resumesAt = position === undefined ? 0 : decode(Position, position).revision;
-    this.#hasBegun = resumesAt > 0;
-    this.#nextRevision = resumesAt || (original?.startRevision ?? 0);
+    const resumeRevision = position === undefined ? 0 : decode(Position, position).revision;
+    this.#hasSentFirstMessage = resumeRevision > 0;
+    this.#nextRevision = resumeRevision || (clientRequest?.startRevision ?? 0);
     const createRequest = {
-      ...original,
+      ...clientRequest,
       // As in etcd, an empty key stands for the smallest key.
-      key: original === undefined || original.key === '' ? '\0' : original.key,
+      key: clientRequest === undefined || clientRequest.key === '' ? '\0' : clientRequest.key,
       startRevision: this.#nextRevision,
       // Progress notifications keep the position of an idle watch up to date.
       progressNotify: true,
@@ -95,16 +95,16 @@ export class MemberWatch {
 
   /** Asks for the progress if the watch is behind this revision. Only the member's response moves the position. */
   catchUp(revision: number): void {
-    const isBehind = this.#hasBegun && this.#nextRevision <= revision;
+    const isBehind = this.#hasSentFirstMessage && this.#nextRevision <= revision;
     if (isBehind && this.#options.isOrdered && this.#credit > 0) this.#requestProgress();
   }
 
   /** Ends the watch. The router keeps its call until it gets this result. */
   cancel(): void {
-    this.end(failure(this.#id, Outcome.notDone, 'cancelled', 'the watch was cancelled'));
+    this.end(failure(this.#requestId, Outcome.notDone, 'cancelled', 'the watch was cancelled'));
   }
 
-  /** Ends the watch with this result, unless it has one. */
+  /** Ends the watch with this result, unless it has already ended. */
   end(result: Reply): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
@@ -124,6 +124,7 @@ export class MemberWatch {
     const events = this.#skipsOldEvents
       ? update.events.filter((event) => readEventRevision(event) >= this.#nextRevision)
       : update.events;
+    // If all events were skipped, nothing is forwarded. A response that had no events is a progress report.
     const lastEvent = events.at(-1);
     if (lastEvent !== undefined) {
       this.#nextRevision = readEventRevision(lastEvent) + 1;
@@ -136,7 +137,7 @@ export class MemberWatch {
   #recordProgress({ created, revision, watchId }: WatchUpdate): void {
     const { newest, isOrdered } = this.#options;
     if (created) {
-      // A watch without a start revision begins after all that its client can know, even if the member lags.
+      // A watch without a start revision begins after the newest revision known to clients, even if the member lags.
       this.#skipsOldEvents = this.#nextRevision === 0 && revision < newest;
       this.#nextRevision ||= Math.max(revision, newest) + 1;
     } else if (watchId !== ALL_WATCHES || isOrdered) {
@@ -145,10 +146,10 @@ export class MemberWatch {
   }
 
   #forward(events: WatchUpdate['events'], { created, revision, watchId }: WatchUpdate): void {
-    const reply = emptyReply(this.#id, Outcome.ok);
+    const reply = emptyReply(this.#requestId, Outcome.ok);
     reply.more = true;
     // The session protocol numbers the first message of a watch 0, and all later ones 1.
-    reply.number = this.#hasBegun ? 1 : 0;
+    reply.number = this.#hasSentFirstMessage ? 1 : 0;
     const response = encode(WatchResponse, {
       // etcd gives its newest revision, but the client must know up to where it has all events.
       header: { revision: this.#nextRevision - 1 },
@@ -158,6 +159,7 @@ export class MemberWatch {
       newestRevision: created ? Math.max(revision, this.#options.newest) : revision,
       isResponse: !created && watchId !== ALL_WATCHES,
     });
+    // Concatenated protobuf messages merge, so the reader decodes both types from the same bytes.
     reply.payload = new Uint8Array(response.length + details.length);
     reply.payload.set(response);
     reply.payload.set(details, response.length);
@@ -168,7 +170,7 @@ export class MemberWatch {
       seenEpoch: this.#options.epoch,
     };
     reply.position = encode(Position, position).slice();
-    this.#hasBegun = true;
+    this.#hasSentFirstMessage = true;
     this.#credit -= 1;
     if (this.#credit <= 0) this.#ports.read(false);
     this.#ports.reply(reply);
@@ -176,10 +178,10 @@ export class MemberWatch {
 
   /** Converts a cancellation by the member. A restarted member knows no tokens, so the client must log in again. */
   #toResult({ cancelReason, payload }: WatchUpdate): Reply {
-    if (this.#hasBegun && cancelReason.includes('invalid auth token')) {
-      return failure(this.#id, Outcome.refused, 'login-expired', cancelReason);
+    if (this.#hasSentFirstMessage && cancelReason.includes('invalid auth token')) {
+      return failure(this.#requestId, Outcome.refused, 'login-expired', cancelReason);
     }
-    return { ...emptyReply(this.#id, Outcome.ok), payload };
+    return { ...emptyReply(this.#requestId, Outcome.ok), payload };
   }
 
   #requestProgress(): void {

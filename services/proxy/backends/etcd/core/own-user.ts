@@ -14,7 +14,7 @@ export type LoginStep =
   | { readonly type: 'authenticate'; readonly request: Uint8Array };
 
 /** Whether this error of etcd says that the token is missing or no longer valid. */
-export function wantsLogin(error: unknown): boolean {
+export function isTokenError(error: unknown): boolean {
   return /user name is empty|invalid auth token|auth store is old|revision in header is old/.test(
     String(error),
   );
@@ -39,7 +39,7 @@ export class OwnUser {
     try {
       return yield { type: 'request', token };
     } catch (error) {
-      if (this.#user === null || !wantsLogin(error)) throw error;
+      if (this.#user === null || !isTokenError(error)) throw error;
       // Another request may have logged in meanwhile.
       if (this.#token === token) {
         const request = encode(AuthenticateRequest, this.#user);

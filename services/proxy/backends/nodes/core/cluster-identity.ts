@@ -2,14 +2,15 @@
  * Decides which cluster a proxy belongs to, and rejects the nodes of any other. `Nodes` asks it before the router sees
  * a connection or a state, so that clients never get a mix of two clusters' data.
  *
- * Two values identify a cluster. Its *id* follows from the settings, so a node with a wrong list of nodes has another
- * id. Its *origin* is a number (0 while unknown) that changes when the cluster is wiped or restored. The proxy chooses
- * the first cluster in which a node knows a leader, and chooses again when it has lost all nodes of that cluster.
+ * Two values identify a cluster. Its *id* is derived from the settings, so a node with a wrong list of nodes has
+ * another id. Its *origin* is a number (0 while unknown) that changes when the cluster is wiped or restored. The proxy
+ * chooses the first cluster in which a node knows a leader, and chooses again when it has lost all nodes of that
+ * cluster.
  */
 import type { NodeState } from '../../../../../core/session/frames.js';
 import { KnownRevisions } from '../../../api/core/known-revisions.js';
 
-const OTHER_ORIGIN =
+const WRONG_ORIGIN =
   'its data has another origin than that of the others: they are from before and after a wipe or a restore; its log says what to do';
 
 export interface IdentityPorts {
@@ -24,8 +25,7 @@ export interface IdentityPorts {
 export class ClusterIdentity {
   readonly revisions = new KnownRevisions();
   readonly #ports: IdentityPorts;
-  /** The cluster id of each connected node. */
-  readonly #clusterIds = new Map<number, string>();
+  readonly #clusterIdByNode = new Map<number, string>();
   #id: string;
   #origin = 0;
   #fullId = '';
@@ -34,9 +34,9 @@ export class ClusterIdentity {
   #leadersSeen = 0;
   /** The newest list of members, and the applied index of the node that reported it. */
   #members = '';
-  #membersIndex = 0;
+  #membersAppliedIndex = 0;
 
-  /** `name` stands for the id until a node has connected. */
+  /** `name` is a placeholder for the id until a node has connected. */
   constructor(name: string, ports: IdentityPorts) {
     this.#id = name;
     this.#ports = ports;
@@ -62,7 +62,7 @@ export class ClusterIdentity {
 
   /** Checks a new connection. Returns false if it has rejected the node. */
   connect(node: number, clusterId: string): boolean {
-    this.#clusterIds.set(node, clusterId);
+    this.#clusterIdByNode.set(node, clusterId);
     if (!this.#isChosen) this.#setId(clusterId);
     if (clusterId === this.#id) return true;
     this.#rejectForeign(node, clusterId);
@@ -70,24 +70,24 @@ export class ClusterIdentity {
   }
 
   disconnect(node: number): void {
-    this.#clusterIds.delete(node);
-    if ([...this.#clusterIds.values()].includes(this.#id)) return;
+    this.#clusterIdByNode.delete(node);
+    if ([...this.#clusterIdByNode.values()].includes(this.#id)) return;
     this.#isChosen = false;
     this.revisions.reset();
   }
 
   /**
-   * Classifies a node's state, and may choose the cluster or reject the node. `undecided` means another cluster while
-   * none is chosen. The router must not see an `ignored` state. A `leader` of 0 means none.
+   * Classifies a node's state, and may choose the cluster or reject the node. `undecided`: the node has a different id,
+   * but no cluster is chosen yet. `ignored`: the router must not see this state. A `leader` of 0 means none.
    */
   checkState(node: number, { leader, origin }: NodeState): 'ours' | 'undecided' | 'ignored' {
-    // A new cluster gets its origin just after its first leader. Responses before that would have another cluster id.
+    // A new cluster gets its origin just after its first election. Wait for it, or clients would see `fullId` change.
     if (!this.#isChosen && leader !== 0 && origin === 0) return 'ignored';
-    const clusterId = this.#clusterIds.get(node) ?? '';
+    const clusterId = this.#clusterIdByNode.get(node) ?? '';
     // A node that was left out of a restore must not keep the proxy from the restored cluster.
     if (leader === 0 && this.#ports.isOutnumbered()) this.#isChosen = false;
-    if (leader !== 0 && !this.#isChosen) this.#choose(clusterId, origin ?? 0);
-    if (this.#isChosen && origin && origin !== this.#origin) this.#ports.reject(node, OTHER_ORIGIN);
+    if (leader !== 0 && !this.#isChosen) this.#chooseCluster(clusterId, origin ?? 0);
+    if (this.#isChosen && origin && origin !== this.#origin) this.#ports.reject(node, WRONG_ORIGIN);
     else if (clusterId === this.#id) return 'ours';
     return this.#isChosen ? 'ignored' : 'undecided';
   }
@@ -99,15 +99,15 @@ export class ClusterIdentity {
       this.#leaderTerm = term;
       this.#leadersSeen += 1;
     }
-    if (appliedIndex < this.#membersIndex) return false;
+    if (appliedIndex < this.#membersAppliedIndex) return false;
     const hasChanged = members !== this.#members;
     this.#members = members;
-    this.#membersIndex = appliedIndex;
+    this.#membersAppliedIndex = appliedIndex;
     return hasChanged;
   }
 
   /** The cluster may have been wiped or restored meanwhile, so its indexes and revisions may be lower now. */
-  #choose(clusterId: string, origin: number): void {
+  #chooseCluster(clusterId: string, origin: number): void {
     this.#setId(clusterId);
     if (this.#origin !== 0 && origin !== this.#origin) {
       this.#ports.reportReplaced(origin);
@@ -115,10 +115,10 @@ export class ClusterIdentity {
     }
     this.#origin = origin;
     this.#fullId = `${clusterId}/${origin}`;
-    this.#membersIndex = 0;
+    this.#membersAppliedIndex = 0;
     this.revisions.reset();
     this.#isChosen = true;
-    for (const [node, otherId] of this.#clusterIds) {
+    for (const [node, otherId] of this.#clusterIdByNode) {
       if (otherId !== clusterId) this.#rejectForeign(node, otherId);
     }
   }
@@ -129,7 +129,7 @@ export class ClusterIdentity {
     this.#id = clusterId;
     this.#leaderTerm = 0;
     this.#members = '';
-    this.#membersIndex = 0;
+    this.#membersAppliedIndex = 0;
   }
 
   #rejectForeign(node: number, clusterId: string): void {

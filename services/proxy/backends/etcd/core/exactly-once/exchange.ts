@@ -2,8 +2,8 @@
  * Runs the protocol of one write: a generator that yields calls to etcd, and gets their results (protocols.ts). The
  * session has one exchange for each write, and calls `send` whenever the router sends or retries it.
  *
- * Only one call counts at a time. If the write moves to another member, the call at the old one counts as lost,
- * whatever its result. So the protocols need not handle concurrency.
+ * Only one call is active at a time. If the router retries at another member, the old call is treated as *lost*: its
+ * result is ignored, and etcd may or may not apply it. So the protocols need not handle concurrency.
  */
 import {
   UNKNOWN,
@@ -15,7 +15,7 @@ import {
   type WriteResult,
 } from './types.js';
 
-const MOVED = { type: 'lost', error: null } as const;
+const LOST_BY_FAILOVER = { type: 'lost', error: null } as const;
 
 /** The member that has the write, and the callbacks of the router's attempts that wait for it. */
 interface Assignment {
@@ -27,17 +27,17 @@ export class Exchange {
   readonly #protocol: Protocol<WriteResult>;
   /** The next call, or the result. */
   #next: IteratorResult<Step, WriteResult>;
-  /** This is null while no call that counts is in flight. */
+  /** This is null while no active call is in flight. */
   #assignment: Assignment | null = null;
 
   constructor(protocol: Protocol<WriteResult>) {
     this.#protocol = protocol;
-    this.#next = this.#resume();
+    this.#next = this.#advanceProtocol();
   }
 
   /**
-   * Continues the protocol at this member, and calls `reply` once. It joins the call in flight if that is at the same
-   * member, or must not be repeated.
+   * Continues the protocol at this member, and calls `reply` once. If the active call is at the same member, or is
+   * unsafe to repeat (`isUnguarded`), `reply` waits for that call instead.
    */
   send(member: Member, reply: Reply<WriteResult>): void {
     if (this.#assignment !== null && this.#next.done !== true) {
@@ -45,9 +45,9 @@ export class Exchange {
         this.#assignment.replies.push(reply);
         return;
       }
-      this.#next = this.#resume(MOVED);
+      this.#next = this.#advanceProtocol(LOST_BY_FAILOVER);
     }
-    this.#continue({ member, replies: [reply] });
+    this.#callOrFinish({ member, replies: [reply] });
   }
 
   /** Stops the protocol. If it has no result yet, the outcome is unknown. */
@@ -56,7 +56,7 @@ export class Exchange {
     if (this.#next.done !== true) this.#next = this.#protocol.return(UNKNOWN);
   }
 
-  #continue(assignment: Assignment): void {
+  #callOrFinish(assignment: Assignment): void {
     const next = this.#next;
     this.#assignment = next.done === true ? null : assignment;
     if (next.done === true) for (const reply of assignment.replies) reply(next.value);
@@ -65,20 +65,20 @@ export class Exchange {
 
   #receiveResult(assignment: Assignment, result: CallResult): void {
     if (this.#assignment !== assignment) {
-      // The write has moved. These replies had to wait until now, because the router takes any reply as a
-      // sign that the member works.
-      for (const reply of assignment.replies) reply(MOVED);
+      // The write has moved to another member, or has ended. The old attempts get their replies only now, because the
+      // router treats any reply as proof that the old member is healthy.
+      for (const reply of assignment.replies) reply(LOST_BY_FAILOVER);
       return;
     }
     this.#assignment = null;
-    this.#next = this.#resume(result);
+    this.#next = this.#advanceProtocol(result);
     // After a lost call, the protocol pauses until the router retries the write.
-    if (result.type !== 'lost' || this.#next.done === true) this.#continue(assignment);
+    if (result.type !== 'lost' || this.#next.done === true) this.#callOrFinish(assignment);
     else for (const reply of assignment.replies) reply(result);
   }
 
   /** Runs the protocol to its next call. An error, such as a malformed message, ends only this write. */
-  #resume(...result: [] | [CallResult]): IteratorResult<Step, WriteResult> {
+  #advanceProtocol(...result: [] | [CallResult]): IteratorResult<Step, WriteResult> {
     try {
       return this.#protocol.next(...result);
     } catch (error) {

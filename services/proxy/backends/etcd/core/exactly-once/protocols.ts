@@ -3,8 +3,8 @@
  * that yields calls and gets their results. `Exchange` runs it.
  *
  * Writes to keys are deduplicated with *records*: keys that show whether a write was applied (records.ts). Compactions
- * and most lease operations have simpler ways. Everything else is sent once, and has an unknown outcome if its response
- * is lost.
+ * and most lease operations can be retried without records. Everything else is sent once, and has an unknown outcome if
+ * its response is lost.
  */
 import type { Int64 } from '../../../../../../core/protobuf/index.js';
 import { repeat } from './exchange.js';
@@ -12,21 +12,21 @@ import type { Records } from './records.js';
 import {
   UNKNOWN,
   type EtcdCall,
-  type OncePorts,
+  type WritePorts,
   type Protocol,
   type Reason,
   type WriteResult,
 } from './types.js';
 
 /** The proxy picks lease ids for clients at random from this range. They are safe integers in JavaScript. */
-const FIRST_RANDOM_LEASE = 2 ** 52;
-const RANDOM_LEASES = 2 ** 48 - 1;
+const RANDOM_LEASE_ID_MIN = 2 ** 52;
+const RANDOM_LEASE_ID_COUNT = 2 ** 48 - 1;
 
 /** `records` is null if etcd does not let this proxy create any. */
 export function chooseProtocol(
   call: EtcdCall,
   records: Records | null,
-  ports: OncePorts,
+  ports: WritePorts,
 ): Protocol<WriteResult> {
   const { method, message } = call;
   switch (method) {
@@ -43,7 +43,7 @@ export function chooseProtocol(
         : sendOnce(call);
     case 'LeaseRevoke':
       // An id that a client chose may be granted again. A second attempt would then revoke the new lease.
-      return isRandomLease(ports.codec.readLeaseId(method, message))
+      return isRandomLeaseId(ports.codec.readLeaseId(method, message))
         ? sendUntilDone(call, 'lease-not-found', ports)
         : sendOnce(call);
     default:
@@ -52,11 +52,10 @@ export function chooseProtocol(
 }
 
 /**
- * Wraps the write in a transaction that checks a record. If etcd refuses that, this sends the original write once. So
- * clients get etcd's errors about their own requests, users need no right to change records, and deletions make room in
- * a full cluster.
+ * Wraps the write in a transaction that checks a record. If etcd refuses the wrapper, the original write is sent once.
+ * The client then gets etcd's answer to its own request, even if the user may not write records or etcd is full.
  */
-function* sendGuarded(call: EtcdCall, records: Records, ports: OncePorts): Protocol<WriteResult> {
+function* sendGuarded(call: EtcdCall, records: Records, ports: WritePorts): Protocol<WriteResult> {
   const transaction = ports.codec.transaction(call.method, call.message);
   const verdict = transaction === null ? null : yield* records.apply(transaction, call.token);
   if (verdict === null || verdict.type === 'not-applied') return yield* sendOnce(call);
@@ -69,16 +68,16 @@ function* sendOnce({ method, token, message }: EtcdCall): Protocol<WriteResult> 
   return result.type === 'lost' ? { type: 'unknown', error: result.error } : result;
 }
 
-/** Retries a write that etcd refuses the second time. After a lost attempt, `alreadyDone` counts as success. */
+/** Retries a write whose duplicate etcd refuses. After a lost attempt, `duplicateReason` counts as success. */
 function* sendUntilDone(
   call: EtcdCall,
-  alreadyDone: Reason,
-  { codec }: OncePorts,
+  duplicateReason: Reason,
+  { codec }: WritePorts,
 ): Protocol<WriteResult> {
   const { result, wasLost } = yield* repeat(call);
   if (result.type === 'response' || !wasLost) return result;
-  if (result.reason !== alreadyDone) return UNKNOWN;
-  // The lost response had only a header, so the header of any cheap call can replace it.
+  if (result.reason !== duplicateReason) return UNKNOWN;
+  // The lost response had only a header. Get another header from a cheap call: a lookup of the unused lease id 0.
   const { result: probe } = yield* readTimeToLive(0, call.token, codec);
   if (probe.type === 'refused') return UNKNOWN;
   return { type: 'response', message: codec.keepOnlyHeader(probe.message) };
@@ -86,27 +85,27 @@ function* sendUntilDone(
 
 /**
  * Grants a lease. The proxy chooses the id, so that it can look for the lease after a lost attempt. It never sends an
- * id twice, because a late attempt could bring the lease back after its end. A late attempt can only leave an empty
- * lease that no client knows.
+ * id twice, because a late attempt could bring the lease back after its revocation. A late attempt can only leave an
+ * empty lease that no client knows.
  */
-function* grantLease(call: EtcdCall, ports: OncePorts): Protocol<WriteResult> {
+function* grantLease(call: EtcdCall, ports: WritePorts): Protocol<WriteResult> {
   const { method, token } = call;
   const { codec } = ports;
   for (;;) {
-    const lease = FIRST_RANDOM_LEASE + ports.random(RANDOM_LEASES);
+    const lease = RANDOM_LEASE_ID_MIN + ports.random(RANDOM_LEASE_ID_COUNT);
     const result = yield { method, token, message: codec.withLeaseId(call.message, lease) };
     if (result.type !== 'lost') return result;
-    const { result: found } = yield* readTimeToLive(lease, token, codec);
-    const message = found.type === 'response' ? codec.toGrantResponse(found.message) : null;
+    const { result: lookup } = yield* readTimeToLive(lease, token, codec);
+    const message = lookup.type === 'response' ? codec.toGrantResponse(lookup.message) : null;
     if (message !== null) return { type: 'response', message };
   }
 }
 
-function readTimeToLive(lease: Int64, token: string, codec: OncePorts['codec']) {
+function readTimeToLive(lease: Int64, token: string, codec: WritePorts['codec']) {
   return repeat({ method: 'LeaseTimeToLive', token, message: codec.encodeTimeToLive(lease) });
 }
 
-function isRandomLease(id: Int64): boolean {
-  const offset = Number(id) - FIRST_RANDOM_LEASE;
-  return offset >= 0 && offset < RANDOM_LEASES;
+function isRandomLeaseId(id: Int64): boolean {
+  const offset = Number(id) - RANDOM_LEASE_ID_MIN;
+  return offset >= 0 && offset < RANDOM_LEASE_ID_COUNT;
 }

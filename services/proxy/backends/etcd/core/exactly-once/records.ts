@@ -2,10 +2,10 @@
  * Applies a transaction in etcd at most once, however often it is retried. protocols.ts uses this for puts, deletes and
  * transactions. README.md explains why it is safe.
  *
- * Each attempt has a *guard*: a *record*, which is a key of this proxy, must still have a known revision. An attempt
- * that changes anything also puts a *tag* into the record, which identifies the write. etcd never reuses a revision, so
- * at most one attempt with the same guard changes anything. A write gets a new guard only if it is certain that no
- * attempt with the old guard was applied, or can be.
+ * A *record* is a key that this proxy owns. Each attempt has a *guard*: the condition that its record still has a known
+ * revision. An attempt is *lost* if its outcome is unknown. An attempt that changes anything also puts a *tag* into the
+ * record, which identifies the write. etcd never reuses a revision, so at most one attempt with the same guard changes
+ * anything. A write gets a new guard only if it is certain that no attempt with the old guard was applied, or can be.
  */
 import { repeat } from './exchange.js';
 import {
@@ -13,7 +13,7 @@ import {
   type Branch,
   type CallResult,
   type GuardResult,
-  type OncePorts,
+  type WritePorts,
   type Protocol,
   type RecordState,
   type Transaction,
@@ -54,38 +54,38 @@ interface GuardedWrite {
 
 /** The records of one session. There are as many as writes were in flight at the same time. */
 export class Records {
-  readonly #ports: OncePorts;
-  readonly #free: WriteRecord[];
-  #count = 1;
-  #writes = 0;
+  readonly #ports: WritePorts;
+  readonly #freeRecords: WriteRecord[];
+  #recordCount = 1;
+  #writeCount = 0;
 
   /** `created` is the revision at which record 1 was created. */
-  constructor(ports: OncePorts, created: number) {
+  constructor(ports: WritePorts, created: number) {
     this.#ports = ports;
-    this.#free = [{ number: 1, state: createdAt(created) }];
+    this.#freeRecords = [{ number: 1, state: afterCreation(created) }];
   }
 
   /** Applies the transaction with the rights of the client's `token`. */
   *apply(transaction: Transaction, token: string): Protocol<Verdict> {
-    const record = this.#free.pop() ?? { number: ++this.#count, state: null };
-    const name = ++this.#writes;
-    const computeTag = (branch: Branch): string => this.#ports.sign(`${name} ${branch}`);
+    const record = this.#freeRecords.pop() ?? { number: ++this.#recordCount, state: null };
+    const writeNumber = ++this.#writeCount;
+    const computeTag = (branch: Branch): string => this.#ports.sign(`${writeNumber} ${branch}`);
     try {
-      for (let guards = 0; guards < GUARDS_MAX; guards++) {
-        const guard = record.state ?? (yield* this.#create(record));
-        // `#create` returns a verdict if it has failed.
+      for (let guardsTried = 0; guardsTried < GUARDS_MAX; guardsTried++) {
+        const guard = record.state ?? (yield* this.#createRecord(record));
+        // `#createRecord` returns a verdict if it has failed.
         if ('type' in guard) return guard;
         const verdict = yield* this.#attempt({ transaction, token, record, computeTag }, guard);
         if (verdict.type !== 'stale-guard') return verdict;
       }
       return NOT_APPLIED;
     } finally {
-      this.#free.push(record);
+      this.#freeRecords.push(record);
     }
   }
 
-  /** Creates the record. "The record does not exist" is no safe guard, because it holds again after a deletion. */
-  *#create(record: WriteRecord): Protocol<RecordState | Verdict> {
+  /** Creates the record before its use. "It does not exist" is not a safe guard: a deletion makes that true again. */
+  *#createRecord(record: WriteRecord): Protocol<RecordState | Verdict> {
     const { codec } = this.#ports;
     const { result } = yield* repeat({
       method: TXN,
@@ -96,7 +96,7 @@ export class Records {
       return result.reason === 'lease-not-found' ? EXPIRED : NOT_APPLIED;
     }
     const created = codec.readResult(result.message);
-    record.state = created.held ? createdAt(created.revision) : created.record;
+    record.state = created.held ? afterCreation(created.revision) : created.record;
     return record.state ?? NOT_APPLIED;
   }
 
@@ -106,7 +106,7 @@ export class Records {
     let wasLost = false;
     let result: CallResult;
     for (;;) {
-      // After a lost attempt the record must change in any case, or that attempt could be applied after the answer.
+      // After a loss, write the tag even if nothing else changes. That stops the lost attempt from being applied later.
       result = yield {
         method: TXN,
         token,
@@ -116,12 +116,13 @@ export class Records {
       wasLost = true;
     }
     if (result.type === 'refused') {
+      // etcd may apply a write and still answer `no-space`.
       const mayBeApplied = wasLost || result.reason === 'no-space';
       return mayBeApplied ? yield* this.#fence(write, state, wasLost) : NOT_APPLIED;
     }
     const attempt = transaction.readResult(result.message);
     if (attempt.held) {
-      if (attempt.isTagged) record.state = changedAt(state, attempt.revision);
+      if (attempt.isTagged) record.state = afterChange(state, attempt.revision);
       return { type: 'applied', response: attempt.response };
     }
     record.state = attempt.record;
@@ -142,7 +143,7 @@ export class Records {
     if (result.type === 'refused') return UNKNOWN;
     const fence = codec.readResult(result.message);
     if (fence.held) {
-      if (wasLost) record.state = changedAt(state, fence.revision);
+      if (wasLost) record.state = afterChange(state, fence.revision);
       return NOT_APPLIED;
     }
     record.state = fence.record;
@@ -172,11 +173,11 @@ export class Records {
   }
 }
 
-function createdAt(revision: number): RecordState {
+function afterCreation(revision: number): RecordState {
   return { createRevision: revision, modRevision: revision, version: 1 };
 }
 
-function changedAt({ createRevision, version }: RecordState, modRevision: number): RecordState {
+function afterChange({ createRevision, version }: RecordState, modRevision: number): RecordState {
   return { createRevision, modRevision, version: version + 1 };
 }
 

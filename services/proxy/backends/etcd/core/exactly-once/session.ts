@@ -10,7 +10,7 @@ import {
   UNKNOWN,
   type EtcdCall,
   type Member,
-  type OncePorts,
+  type WritePorts,
   type Reply,
   type WriteResult,
 } from './types.js';
@@ -23,12 +23,12 @@ export interface NumberedCall {
 }
 
 /** The sequence number belongs to another user or another request. Nothing was sent. */
-const NUMBER_TAKEN = { type: 'number-taken' } as const;
+const SEQUENCE_CONFLICT = { type: 'number-taken' } as const;
 
-export type SessionResult = WriteResult | typeof NUMBER_TAKEN;
+export type SessionResult = WriteResult | typeof SEQUENCE_CONFLICT;
 
-export class OnceSession {
-  readonly #ports: OncePorts;
+export class ExactlyOnceSession {
+  readonly #ports: WritePorts;
   readonly #records: Records | null;
   /** The writes by sequence number, until the client has acknowledged their results. */
   readonly #writes = new Map<number, { readonly call: EtcdCall; readonly write: Exchange }>();
@@ -36,9 +36,9 @@ export class OnceSession {
 
   /**
    * A *record* is a key in etcd that shows whether a write was applied. `firstRecordRevision` is the revision that
-   * created the first one. It is 0 if etcd refused that. Writes to keys are then never retried.
+   * created the first one. It is 0 if etcd refused to create it, and writes to keys are then never retried.
    */
-  constructor(firstRecordRevision: number, ports: OncePorts) {
+  constructor(firstRecordRevision: number, ports: WritePorts) {
     this.#ports = ports;
     this.#records = firstRecordRevision > 0 ? new Records(ports, firstRecordRevision) : null;
   }
@@ -47,15 +47,15 @@ export class OnceSession {
   write(numbered: NumberedCall, member: Member, reply: Reply<SessionResult>): void {
     const { sequence, lowestAwaited, call } = numbered;
     this.#forgetBelow(lowestAwaited);
-    const known = this.#writes.get(sequence);
-    // The router may still send a write again that its client has given up. It must not count as a new one.
+    const existing = this.#writes.get(sequence);
+    // The router may retry a write that its client has abandoned. That retry must not run as a new write.
     if (sequence < this.#lowestAwaited) reply(UNKNOWN);
-    else if (known === undefined) this.#begin(sequence, call).send(member, reply);
-    else if (isSameCall(known.call, call)) known.write.send(member, reply);
-    else reply(NUMBER_TAKEN);
+    else if (existing === undefined) this.#createExchange(sequence, call).send(member, reply);
+    else if (isSameCall(existing.call, call)) existing.write.send(member, reply);
+    else reply(SEQUENCE_CONFLICT);
   }
 
-  #begin(sequence: number, call: EtcdCall): Exchange {
+  #createExchange(sequence: number, call: EtcdCall): Exchange {
     const write = new Exchange(chooseProtocol(call, this.#records, this.#ports));
     this.#writes.set(sequence, { call, write });
     return write;

@@ -8,10 +8,8 @@
 import type { MethodName } from '../../../../../../core/api/methods.js';
 import type { Int64 } from '../../../../../../core/protobuf/index.js';
 
-/** A call of etcd's API. */
 export interface EtcdCall {
   readonly method: MethodName;
-  /** The token of the user who calls. */
   readonly token: string;
   /** The encoded request of this method. */
   readonly message: Uint8Array;
@@ -25,7 +23,7 @@ export interface Step extends Omit<EtcdCall, 'token'> {
   readonly isUnguarded?: true;
 }
 
-/** Why etcd refused a call. With `no-space`, etcd may have applied the call all the same (its `quotaApplierV3`). */
+/** Why etcd refused a call. With `no-space`, etcd may have applied the call anyway (its `quotaApplierV3`). */
 export type Reason = 'no-space' | 'lease-not-found' | 'compacted' | 'other';
 
 /** How a call ended. `error` is only passed on to the client. */
@@ -36,7 +34,7 @@ export type CallResult =
   | { readonly type: 'lost'; readonly error: unknown };
 
 export interface Member {
-  /** Makes a call at this member. It calls `done` once, and never before it has returned. */
+  /** Makes a call at this member. It calls `done` exactly once, asynchronously. */
   call(step: Step, done: (result: CallResult) => void): void;
 }
 
@@ -52,7 +50,7 @@ export const UNKNOWN: Unknown = { type: 'unknown', error: null };
 export type WriteResult =
   | Exclude<CallResult, { readonly type: 'lost' }>
   | Unknown
-  /** It was not applied, and never will be: the lease of the records has ended. */
+  /** The write was not applied, and never will be, because the lease of the records has expired. */
   | { readonly type: 'expired' };
 
 /** Takes the result of one attempt. With `lost`, the write has no result yet, and may be retried. */
@@ -86,22 +84,19 @@ export type GuardResult =
 /** One write of a client, in the form of a transaction. */
 export interface Transaction {
   /**
-   * The transaction with a guard. It also puts the tag of the branch that it takes into the record. Unless
-   * `alwaysTags`, it does so only if the branch changes something, so that it uses a revision only if etcd would.
+   * Encodes the guarded transaction, which also writes the tag of the executed branch into the record. Unless
+   * `alwaysTags` is set, a branch that changes nothing writes no tag, and so does not raise etcd's revision.
    */
   attempt(guard: Guard, computeTag: (branch: Branch) => string, alwaysTags: boolean): Uint8Array;
-  /** Reads the response to an attempt. */
   readResult(response: Uint8Array): AttemptResult;
-  /**
-   * Plans how to rebuild the response of an attempt that was applied at `revision`. `laterResponse` supplies the rest
-   * of the header.
-   */
+  /** Plans to rebuild the response of an attempt applied at `revision`. `laterResponse` supplies the header's ids. */
   planRebuild(branch: Branch, revision: number, laterResponse: Uint8Array): RebuildPlan;
 }
 
 export type AttemptResult =
   | Extract<GuardResult, { held: false }>
   | (Extract<GuardResult, { held: true }> & {
+      /** Whether the attempt has written its tag, and so has changed the record. */
       readonly isTagged: boolean;
       readonly response: Uint8Array | null;
     });
@@ -125,16 +120,14 @@ export interface WriteCodec {
   readResult(response: Uint8Array): GuardResult;
   /** Returns the lease id in a grant or a revocation, or 0 if it has none. */
   readLeaseId(method: MethodName, message: Uint8Array): Int64;
-  /** Returns the same grant with this lease id. */
   withLeaseId(grant: Uint8Array, lease: Int64): Uint8Array;
   encodeTimeToLive(lease: Int64): Uint8Array;
   /** Converts a LeaseTimeToLive response to a LeaseGrant response. Returns null if the lease does not exist. */
   toGrantResponse(timeToLive: Uint8Array): Uint8Array | null;
-  /** Returns a response that has only the header of this one. */
   keepOnlyHeader(response: Uint8Array): Uint8Array;
 }
 
-export interface OncePorts {
+export interface WritePorts {
   readonly codec: WriteCodec;
   /** Returns a tag for this text, which only this session can compute. */
   sign(text: string): string;

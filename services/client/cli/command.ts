@@ -1,7 +1,4 @@
-/**
- * Defines what a command of `relevo` is. Each file in `commands/` implements `Command`, and `run-command.ts` registers
- * it with the parser (commander).
- */
+/** The interface of a command. The files in `commands/` implement it, and `run-command.ts` registers them. */
 import { existsSync } from 'node:fs';
 import type { Command as Parser } from 'commander';
 import type { Invocation } from './invocation.js';

@@ -1,6 +1,6 @@
 /**
- * Caches the connections of one command, or of a whole prompt, so that the lines of a prompt share one session. A
- * connection is opened on first use, and a line with other endpoints or another user gets its own.
+ * Caches connections, so that all commands typed at the interactive prompt share one session. A connection is opened on
+ * first use. A command with other endpoints or another user gets a separate connection.
  */
 import type { ConnectOptions, RelevoClient } from '../index.js';
 import { StatusUnavailable } from './cluster/status-client.js';
@@ -24,8 +24,8 @@ export class Connections {
   client(settings: Settings, signal: AbortSignal): Promise<RelevoClient> {
     const { endpoints, clusterId, unreachableReason, timeoutMs, tls, plaintext, user } = settings;
     if (unreachableReason !== null) return Promise.reject(new StatusUnavailable(unreachableReason));
-    const name = cacheKey(settings);
-    const cached = this.#clients.get(name);
+    const key = cacheKey(settings);
+    const cached = this.#clients.get(key);
     if (cached !== undefined) return cached;
     const options: ConnectOptions = {
       name: CLIENT_NAME,
@@ -37,10 +37,10 @@ export class Connections {
       ...(user !== null && { user }),
     };
     const client = this.#cli.connect(endpoints, options);
-    this.#clients.set(name, client);
+    this.#clients.set(key, client);
     this.#reportSlowConnect(endpoints.join(','), client);
-    // The next command tries to connect again.
-    client.catch(() => this.#clients.delete(name));
+    // A failed attempt is not cached, so the next command connects again.
+    client.catch(() => this.#clients.delete(key));
     return client;
   }
 
@@ -48,25 +48,25 @@ export class Connections {
   status(settings: Settings): StatusReader {
     const { endpoints, clusterId, unreachableReason, tls } = settings;
     if (unreachableReason !== null) throw new StatusUnavailable(unreachableReason);
-    const name = cacheKey(settings);
-    const status = this.#statusClients.get(name) ?? this.#cli.openStatus(endpoints, tls, clusterId);
-    this.#statusClients.set(name, status);
+    const key = cacheKey(settings);
+    const status = this.#statusClients.get(key) ?? this.#cli.openStatus(endpoints, tls, clusterId);
+    this.#statusClients.set(key, status);
     return status;
   }
 
   /** Tells a person what the command is waiting for. A script needs no message; it waits for the timeout. */
-  #reportSlowConnect(name: string, client: Promise<RelevoClient>): void {
+  #reportSlowConnect(endpoints: string, client: Promise<RelevoClient>): void {
     const { stderr } = this.#cli;
     if (!stderr.isTerminal) return;
     const timer = setTimeout(
-      () => stderr.write(`waiting for ${name} (press Ctrl+C to stop) ...\n`),
+      () => stderr.write(`waiting for ${endpoints} (press Ctrl+C to stop) ...\n`),
       WAIT_MESSAGE_DELAY_MS,
     );
     const stop = (): void => clearTimeout(timer);
     client.then(stop, stop);
   }
 
-  /** Closes the sessions. Do not call it after an unknown outcome: a retry of that write needs its session. */
+  /** Closes the sessions. Do not call it if a write's outcome is unknown: only its session can deduplicate a retry. */
   async close(): Promise<void> {
     for (const status of this.#statusClients.values()) status.close();
     const clients = [...this.#clients.values()];

@@ -15,7 +15,7 @@ export const ExitCode = {
   ok: 0,
   /** The answer is no: the key does not exist, a comparison failed, or the leadership did not move. */
   negative: 1,
-  /** The command can't be carried out as it is. */
+  /** The arguments or settings are invalid, or the cluster refused the request. A retry does not help. */
   usage: 2,
   /** Nothing happened; try again later. */
   unavailable: 3,
@@ -30,7 +30,7 @@ export const ExitCode = {
   /** A file or standard output could not be written. A change of the cluster may have happened before that. */
   notWritten: 8,
   interrupted: 130,
-  /** The reader of standard output has left before the end. A shell shows this code for other programs too (SIGPIPE). */
+  /** The output pipe was closed early. This is the shell's usual code for SIGPIPE. */
   outputClosed: 141,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
@@ -42,12 +42,12 @@ export function exitCodeForHealth({ nodes, health }: EvaluatedCluster): ExitCode
   return health.failuresTolerated > 0 ? ExitCode.degraded : ExitCode.noFaultTolerance;
 }
 
-/** The command has a mistake. The message says what is correct. */
+/** The arguments or the input are invalid. The message says what was expected. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-/** The command is correct, but not possible at the moment. The message says what is possible. */
+/** The arguments are valid, but the current state does not allow the command. No usage hint is printed. */
 export class PreconditionFailed extends UsageError {}
 
 /** The user pressed Ctrl+C while no write was in flight. */

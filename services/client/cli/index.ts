@@ -1,7 +1,4 @@
-/**
- * Exports the parts of the command line that the tools use. `npm start` opens the same prompt as `relevo`, and adds
- * commands of its own.
- */
+/** Exports the parts of the command line that other tools use, such as the prompt for `npm start`. */
 export type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 export type { ClusterResponse, NodeView } from '../../../proto/generated/relevo/v1/admin.js';
 export type { NodeState } from '../../../proto/generated/relevo/v1/session.js';

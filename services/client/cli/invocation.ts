@@ -22,7 +22,7 @@ export class Invocation {
   readonly settings: Settings;
   readonly cli: CliEnvironment;
   readonly print: Printer;
-  /** The signal is aborted at Ctrl+C, or when the outage monitor gives up. */
+  /** The signal is aborted at Ctrl+C, or when `OutageMonitor` finds that the cluster is unavailable. */
   readonly signal: AbortSignal;
   readonly #connections: Connections;
   /** Passes each attempt to connect or to read the status to the outage monitor. */
@@ -45,42 +45,41 @@ export class Invocation {
 
   /** Returns the library's client, and connects on first use. */
   client(): Promise<RelevoClient> {
-    return this.#monitor(this.#connections.client(this.settings, this.signal));
+    return this.#reportAttempt(this.#connections.client(this.settings, this.signal));
   }
 
   /** Reads the state of every node, as the answering proxy or node knows it. The timeout applies to each endpoint. */
   status(timeoutMs = this.settings.timeoutMs): Promise<ClusterView> {
-    return this.#monitor(this.#callAdmin((status) => status.read(timeoutMs)));
+    return this.#reportAttempt(this.#callAdmin((admin) => admin.read(timeoutMs)));
   }
 
   /** Transfers the leadership to the node with this id. With 0, the leader chooses. */
   transfer(to: number): Promise<TransferLeadershipResponse> {
-    return this.#callAdmin(async (status, timeoutMs) =>
-      status.transfer(to, timeoutMs, await this.#login()),
+    return this.#callAdmin(async (admin, timeoutMs) =>
+      admin.transfer(to, timeoutMs, await this.#getToken()),
     );
   }
 
   /** Lists the members as the leader knows them. */
   members(): Promise<MemberList> {
-    return this.#monitor(this.#callAdmin((status, timeoutMs) => status.members(timeoutMs)));
+    return this.#reportAttempt(this.#callAdmin((admin, timeoutMs) => admin.members(timeoutMs)));
   }
 
   /** Resolves with the new members when the change is committed. */
   changeMember(change: MemberChange): Promise<MemberList> {
-    return this.#callAdmin(async (status, timeoutMs) =>
-      status.changeMember(change, timeoutMs, await this.#login()),
+    return this.#callAdmin(async (admin, timeoutMs) =>
+      admin.changeMember(change, timeoutMs, await this.#getToken()),
     );
   }
 
-  /** Gets the checksum of the keys of one node. */
   hashKeys(request: HashKeysRequest, timeoutMs: number): Promise<HashKeysResponse> {
-    return this.#callAdmin(async (status) =>
-      status.hashKeys(request, timeoutMs, await this.#login()),
+    return this.#callAdmin(async (admin) =>
+      admin.hashKeys(request, timeoutMs, await this.#getToken()),
     );
   }
 
   /** Returns a valid auth token, or undefined if the settings name no user. */
-  async #login(): Promise<string | undefined> {
+  async #getToken(): Promise<string | undefined> {
     if (this.settings.user === null) return undefined;
     const client = await this.client();
     // At the prompt, the token may have expired. This call is made only because it renews such a token.
@@ -101,32 +100,32 @@ export class Invocation {
     return { ...this.callOptions(), ...(requestId === null ? {} : { requestId }) };
   }
 
-  /** Converts an argument to a key, following `--key64`. */
+  /** Converts an argument to a key. With `--key64`, the argument is base64. */
   key(argument: string): Uint8Array {
     return parseBytes(argument, this.settings.keysAreBase64);
   }
 
-  /** Converts an argument to a value, following `--value64`. The argument `-` stands for all of standard input. */
+  /** Converts an argument to a value, from base64 with `--value64`. The argument `-` stands for standard input. */
   async value(argument: string): Promise<Uint8Array> {
     if (argument === '-') return this.cli.readInput();
     return parseBytes(argument, this.settings.valuesAreBase64);
   }
 
-  #monitor<Value>(attempt: Promise<Value>): Promise<Value> {
+  #reportAttempt<Value>(attempt: Promise<Value>): Promise<Value> {
     this.#onConnecting(attempt);
     return attempt;
   }
 
   /** Sends an admin request, and rejects at once at Ctrl+C. A request that was already sent is not cancelled. */
   #callAdmin<Value>(
-    work: (status: StatusReader, timeoutMs: number) => Promise<Value>,
+    send: (admin: StatusReader, timeoutMs: number) => Promise<Value>,
   ): Promise<Value> {
     if (this.signal.aborted) return Promise.reject(new Interrupted());
     return new Promise((resolve, reject) => {
-      const status = this.#connections.status(this.settings);
+      const admin = this.#connections.status(this.settings);
       const interrupt = (): void => reject(new Interrupted());
       this.signal.addEventListener('abort', interrupt, { once: true });
-      work(status, this.settings.timeoutMs)
+      send(admin, this.settings.timeoutMs)
         .then(resolve, reject)
         .finally(() => this.signal.removeEventListener('abort', interrupt));
     });

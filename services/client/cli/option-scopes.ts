@@ -6,10 +6,7 @@
 import { UsageError } from './exit-code.js';
 import type { Options } from './settings.js';
 
-/**
- * `usedBy` lists the users of each option, as `command` or `command action`. `owner` is the command that declares it; a
- * global option has none.
- */
+/** `usedBy` lists the commands in which the option has an effect. `owner` declares it; a global option has no owner. */
 export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: string }[] = [
   {
     flag: '--request-id',

@@ -30,7 +30,7 @@ export async function runCli(
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<ExitCode> {
-  const settings = parseGlobalOptions(words, cli);
+  const settings = parseIfOnlyOptions(words, cli);
   if (settings !== null) {
     return terminal.isInteractive
       ? new Prompt({ ...terminal, cli, settings, commands }).run()
@@ -38,14 +38,11 @@ export async function runCli(
   }
   const connections = new Connections(cli);
   const context = { cli, connections, commands, signal, summary: SUMMARY };
-  return finish(await runCommand(words, context), connections);
+  return closeIfSafe(await runCommand(words, context), connections);
 }
 
-/**
- * Parses arguments that consist only of global options. Returns null if they contain a command, or a mistake that
- * `runCommand` explains better.
- */
-function parseGlobalOptions(words: readonly string[], cli: CliEnvironment): Settings | null {
+/** Returns null if the arguments contain a command, or a syntax error, which `runCommand` will report. */
+function parseIfOnlyOptions(words: readonly string[], cli: CliEnvironment): Settings | null {
   const program = addGlobalOptions(new Parser())
     .helpOption(false)
     .helpCommand(false)
@@ -63,7 +60,7 @@ function parseGlobalOptions(words: readonly string[], cli: CliEnvironment): Sett
   }
 }
 
-/** Runs all lines. The exit code is that of the last line that failed, but nothing hides an unknown outcome. */
+/** Runs all lines. Returns `unknown` if any write had an unknown outcome, or else the code of the last failure. */
 async function runScript(
   settings: Settings,
   commands: readonly Command[],
@@ -74,18 +71,18 @@ async function runScript(
   const text = new TextDecoder().decode(await cli.readInput());
   let exit: ExitCode = ExitCode.ok;
   for (const line of text.split('\n')) {
-    if (signal.aborted) return finish(ExitCode.interrupted, connections);
+    if (signal.aborted) return closeIfSafe(ExitCode.interrupted, connections);
     const lineExit = await runLine(line, { cli, settings, commands, connections, signal });
     if (lineExit !== ExitCode.ok && exit !== ExitCode.unknown) exit = lineExit;
   }
-  return finish(exit, connections);
+  return closeIfSafe(exit, connections);
 }
 
 /**
  * Closes the sessions, so that they do not have to expire, and returns `exit`. They stay open if the outcome of a write
  * may be unknown, because a write can be retried safely only while its session lives.
  */
-async function finish(exit: ExitCode, connections: Connections): Promise<ExitCode> {
+async function closeIfSafe(exit: ExitCode, connections: Connections): Promise<ExitCode> {
   if (exit !== ExitCode.unknown && exit !== ExitCode.interrupted) await connections.close();
   return exit;
 }

@@ -93,10 +93,7 @@ function formatOverview({ cli, commands, summary }: CommandContext): string {
   ].join('\n');
 }
 
-/**
- * Rewrites `help all` for commander, and also `help` with an unknown command, for which it would print the whole help
- * and exit with 0.
- */
+/** Rewrites `help all` to commander's `help`. Rewrites `help TYPO` to `TYPO`, so that commander reports an error. */
 function normalizeHelpArguments(
   words: readonly string[],
   commands: readonly Command[],
@@ -117,7 +114,7 @@ function buildProgram(words: readonly string[], context: CommandContext): Parser
     .configureOutput({
       writeOut: (text) => cli.stdout.write(text),
       writeErr: (text) => cli.stderr.write(printable(text)),
-      outputError: (text, write) => write(withoutPasswords(text, words)),
+      outputError: (text, write) => write(redactPasswords(text, words)),
       getOutHelpWidth: () => cli.stdout.columns,
     })
     .showHelpAfterError('(see: help COMMAND)')
@@ -125,8 +122,8 @@ function buildProgram(words: readonly string[], context: CommandContext): Parser
   return addGlobalOptions(program, context.format);
 }
 
-/** Commander repeats a word that it does not know. That may be a password: `--user root secret`, or `--pasword=secret`. */
-function withoutPasswords(error: string, words: readonly string[]): string {
+/** Redacts the unknown word that commander quotes in an error. It may be a password, as in `--user root secret`. */
+function redactPasswords(error: string, words: readonly string[]): string {
   return error.replace(/(?<=unknown (?:option|command) ').*(?=')/s, (word) => {
     const before = words.slice(0, words.indexOf(word)).join(' ');
     return mayHavePassword(`${before} `) ? '...' : withoutSecrets(word.replace(/[= ].*/s, ''));
@@ -219,12 +216,12 @@ function formatRetryAdvice(
   const retryArguments = ['--request-id', requestId, ...withoutRequestId(words)]
     .map(shellQuote)
     .join(' ');
-  const input = words.includes('-') ? ' (with the same standard input)' : '';
+  const stdinNote = words.includes('-') ? ' (with the same standard input)' : '';
   // The command is not printed if it may hold a password, or if escaping it for the terminal would change its data.
   const instruction =
     mayHavePassword(words.join(' ')) || printable(retryArguments) !== retryArguments
-      ? `Run the same command with --request-id ${requestId}${input}, so that it happens only once.`
-      : `This command repeats it safely, so that it happens only once${input}:\n  ${command} ${retryArguments}`;
+      ? `Run the same command with --request-id ${requestId}${stdinNote}, so that it happens only once.`
+      : `This command repeats it safely, so that it happens only once${stdinNote}:\n  ${command} ${retryArguments}`;
   return `It is unknown whether the write was carried out. Request id: ${requestId}\n${instruction}\n`;
 }
 

@@ -17,7 +17,7 @@ const DEFAULT_HOST = '127.0.0.1';
 
 export interface Settings extends ClientConfig {
   readonly format: OutputFormat;
-  /** The id of a write with an unknown outcome that the user retries. */
+  /** The id of a write with an unknown outcome that the user retries, or null for a new write. */
   readonly requestId: string | null;
   readonly keysAreBase64: boolean;
   readonly valuesAreBase64: boolean;
@@ -78,7 +78,7 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
 /** Combines the parsed options with the environment. Throws a ConfigError that names all mistakes. */
 export function loadSettings(options: Options, cli: CliEnvironment): Settings {
   const { node, output, requestId: id } = options;
-  const endpoints = typeof node === 'string' ? nodeAddress(node) : options['endpoints'];
+  const endpoints = typeof node === 'string' ? withDefaultHost(node) : options['endpoints'];
   const argv = toArgv({ ...options, endpoints }, CONFIG_FLAGS);
   return {
     ...loadClientConfig(argv, cli.environment, cli.directory, cli.userDirectory),
@@ -97,7 +97,7 @@ export function toArgv(options: Options, flags: Readonly<Record<string, string>>
   });
 }
 
-function nodeAddress(text: string): string {
+function withDefaultHost(text: string): string {
   return /^\d+$/.test(text) ? `${DEFAULT_HOST}:${text}` : text;
 }
 

@@ -1,7 +1,6 @@
 /**
- * Builds a command whose first argument is an action, such as `user add NAME`, from a table of its actions. The table
- * gives the help and the check of the arguments, so the commands `lease`, `member`, `auth`, `user` and `role` need
- * neither.
+ * Builds a command whose first argument is an action, such as `user add NAME`, from a table of its actions. The help
+ * text and the check of the argument count are derived from that table.
  */
 import type { Command as Parser } from 'commander';
 import type { Invocation } from './invocation.js';

@@ -1,7 +1,4 @@
-/**
- * Implements `CliEnvironment` for a real process, with its standard streams and real connections. `relevo` and
- * `npm start` use it.
- */
+/** Implements `CliEnvironment` for a real process, with its standard streams and real connections. */
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -16,7 +13,7 @@ import { StandardStream } from './output/standard-stream.js';
 import type { CliEnvironment } from './environment.js';
 
 interface ProcessEnvironment extends CliEnvironment {
-  /** Ends the process after all output was written, even if a connection is still open. If output was lost, the code is never 0. */
+  /** Flushes the output and exits, even with open connections. If output was lost, the exit code is never 0. */
   exit(code: ExitCode): Promise<never>;
 }
 
@@ -31,6 +28,7 @@ export function terminalEnvironment(): ProcessEnvironment {
       await Promise.all([stdout.flush(), stderr.flush()]);
       process.exit(code === ExitCode.ok ? reportLostOutput(stdout, stderr) : code);
     },
+    // Hints print the command in the way that the user has started it.
     command: process.env['npm_lifecycle_event'] === 'client' ? 'npm run client --' : 'relevo',
     version: readVersion(),
     program: PROGRAM,
@@ -46,7 +44,7 @@ export function terminalEnvironment(): ProcessEnvironment {
   };
 }
 
-/** Returns 0 if no output was lost. A reader that leaves early, as in `relevo ls | head`, needs no message. */
+/** Reports a failed write, and returns the exit code (0 if none failed). A closed pipe (`| head`) gets no message. */
 function reportLostOutput(
   { failure, isTerminal }: StandardStream,
   stderr: StandardStream,

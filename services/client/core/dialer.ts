@@ -1,7 +1,6 @@
 /**
- * Decides for `ClientSession` which endpoint to dial, and when. After a lost connection it fails over to the next
- * endpoint at once. When all endpoints have failed, it retries with exponential backoff and jitter. The peer is the
- * proxy or node at the other end.
+ * Decides which endpoint `ClientSession` dials, and when. After a lost connection it fails over at once. When all
+ * endpoints have failed, it retries with exponential backoff and jitter. The peer is the connected proxy or node.
  */
 import type { Welcome } from '../../../core/session/frames.js';
 import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
@@ -16,7 +15,7 @@ const REPLY_TIMEOUT_MS_MIN = 2_500;
 const REPLY_TIMEOUT_MS_MAX = 40_000;
 /** How long a dial may take if there is another endpoint. It doubles when all endpoints were too slow. */
 const DIAL_TIMEOUT_MS_MIN = 700;
-/** The backoff varies by this share in both directions, so that clients do not all dial at the same time. */
+/** The backoff varies by this fraction in both directions, so that clients do not all dial at the same time. */
 const JITTER = 0.25;
 const JITTER_STEPS = 1024;
 
@@ -27,17 +26,17 @@ export class Dialer {
   #redialAt = 0;
   /** A proxy reports the node id 0. */
   #peerNodeId = 0;
-  #lastFailure = '';
+  #lastFailureReason = '';
   #replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
   #endpointIndex = 0;
   /** Measures the current dial. It is null if there is no other endpoint to fail over to. */
   #dialStopwatch: Stopwatch | null = null;
-  #lastDialMs = 0;
+  #lastDialDurationMs = 0;
   /** Dials that were too slow since the last connection. */
   #slowDials = 0;
   #leftIsolatedPeerAt = -Infinity;
   /** Attempts that failed since the last connection. */
-  #failures = 0;
+  #failedDials = 0;
   /** The state of a random number generator (xorshift32); never 0. */
   #randomState: number;
 
@@ -66,12 +65,12 @@ export class Dialer {
     return this.#phase === 'pausing' ? this.#redialAt : Infinity;
   }
 
-  /** The state of the connection, as the end of an error message. */
+  /** The state of the connection, as a sentence for an error message. */
   get status(): string {
     if (this.#phase === 'up') return 'The connection is open.';
-    return this.#lastFailure === ''
+    return this.#lastFailureReason === ''
       ? 'There is no connection yet.'
-      : `There is no connection: ${this.#lastFailure}.`;
+      : `There is no connection: ${this.#lastFailureReason}.`;
   }
 
   doubleReplyTimeout(): void {
@@ -98,7 +97,8 @@ export class Dialer {
     if (this.#dialStopwatch === null) return false;
     this.#dialStopwatch.step(now);
     const rounds = Math.floor(this.#slowDials / this.#config.endpoints);
-    const limitMs = Math.max(DIAL_TIMEOUT_MS_MIN * 2 ** rounds, 2 * this.#lastDialMs);
+    // On a slow network, a dial may take twice as long as the last successful one.
+    const limitMs = Math.max(DIAL_TIMEOUT_MS_MIN * 2 ** rounds, 2 * this.#lastDialDurationMs);
     if (!this.#dialStopwatch.hasReached(limitMs)) return false;
     this.#slowDials += 1;
     return true;
@@ -118,17 +118,17 @@ export class Dialer {
   onConnected({ nodeId }: Welcome): void {
     this.#phase = 'up';
     this.#peerNodeId = nodeId;
-    this.#failures = 0;
+    this.#failedDials = 0;
     this.#slowDials = 0;
-    this.#lastDialMs = this.#dialStopwatch?.elapsedMs ?? 0;
+    this.#lastDialDurationMs = this.#dialStopwatch?.elapsedMs ?? 0;
   }
 
-  /** The next endpoint is dialled at `dueAt`, after at least `pauseMs`. */
-  onLost(reason: string, now: number, pauseMs: number): void {
-    const pause = this.#advanceEndpoint(this.#phase === 'up');
-    this.#lastFailure = reason;
+  /** The next endpoint is dialled at `dueAt`, after at least `pauseMsMin`. */
+  onLost(reason: string, now: number, pauseMsMin: number): void {
+    const backoffPauseMs = this.#advanceEndpoint(this.#phase === 'up');
+    this.#lastFailureReason = reason;
     this.#phase = 'pausing';
-    this.#redialAt = now + Math.max(pause, pauseMs);
+    this.#redialAt = now + Math.max(backoffPauseMs, pauseMsMin);
   }
 
   disconnect(): void {
@@ -145,10 +145,10 @@ export class Dialer {
     const { endpoints } = this.#config;
     this.#endpointIndex = (this.#endpointIndex + 1) % endpoints;
     if (wasConnected) return 0;
-    this.#failures += 1;
-    if (this.#failures < endpoints) return 0;
+    this.#failedDials += 1;
+    if (this.#failedDials < endpoints) return 0;
     // A round is one failed attempt at each endpoint. The first round is followed by the shortest backoff.
-    const round = Math.floor(this.#failures / endpoints) - 1;
+    const round = Math.floor(this.#failedDials / endpoints) - 1;
     const fraction = (this.#nextRandom() % JITTER_STEPS) / JITTER_STEPS;
     return backoffMs(this.#config, round) * (1 - JITTER + 2 * JITTER * fraction);
   }

@@ -1,7 +1,7 @@
 /**
- * The state of one call inside `ClientSession`, from its start to its result and across all retries. This file also
- * builds the request for each attempt, and does the flow control of long answers, which consist of several messages.
- * The client grants credit: the number of further messages that the server may send.
+ * The state of one call inside `ClientSession`, across all retries. This file also builds the request for each attempt,
+ * and does the flow control of long answers (responses of several messages, such as a large range). The client grants
+ * credit: the number of further messages that the server may send.
  */
 import {
   NO_BYTES,
@@ -31,7 +31,7 @@ export class PendingCall implements OutgoingCall {
   readonly hasFixedRequestId: boolean;
   /** The caller gets each message as it arrives. `messages` then has empty entries, which only count them. */
   readonly streams: boolean;
-  /** The session and the sequence number are 0 until the write is numbered. */
+  /** The session and the sequence number are 0 until they are assigned. Together they are the request id. */
   session: number;
   sequence: number;
   /** Only for a retried write of another session: the lowest sequence number whose answer that session needs. */
@@ -40,17 +40,17 @@ export class PendingCall implements OutgoingCall {
   sentAt = 0;
   /** The id of the current attempt on the connection; 0 while the call is not in flight. */
   id = 0;
-  /** An earlier attempt got no answer, or the answer was "unknown". */
+  /** Whether an earlier attempt got no answer, or the answer "unknown". */
   mayHaveHappened: boolean;
-  /** The caller has its result. */
+  /** Whether the caller has its final result. */
   settled = false;
   /** The call must not be sent again before this time. */
   retryAt = 0;
   /** The messages of a long answer so far, or null before the first one. */
   messages: Uint8Array[] | null = null;
-  /** How many more messages the other side may send. */
+  /** How many more messages the server may send. */
   credit = 0;
-  /** Messages that the caller has not finished with. */
+  /** The number of messages that the caller has not processed yet. */
   unread = 0;
   // `OutgoingCall` documents the next six fields, which serve the flow control and the resumption of an answer.
   begun = false;
@@ -121,13 +121,13 @@ export function createSessionRequest(
 /** The server's timeout ends at most this much earlier than the caller's. */
 const TIMEOUT_MARGIN_MS_MAX = 250;
 /** How many messages of a long answer (about 256 KiB each) may be on their way, or unread by the caller. */
-const MESSAGES_MAX = 8;
+const WINDOW_MESSAGES = 8;
 
 /** Builds the request for the next attempt, and resets the credit of the call. `OutgoingCalls` fills in the id. */
 export function buildRequest(call: PendingCall, lowestAwaited: number, now: number): Request {
   const isWrite = call.kind === RequestKind.write;
   // A write has only a result and no messages before it, so it needs no credit.
-  call.credit = isWrite ? 0 : Math.max(1, MESSAGES_MAX - call.unread);
+  call.credit = isWrite ? 0 : Math.max(1, WINDOW_MESSAGES - call.unread);
   return {
     id: 0,
     kind: call.kind,
@@ -146,16 +146,13 @@ export function buildRequest(call: PendingCall, lowestAwaited: number, now: numb
   };
 }
 
-/**
- * The server gets a little less time than the caller gave. So its answer (for example "not done") arrives before this
- * side must report that the outcome is unknown.
- */
+/** Returns a slightly shorter timeout than the caller's, so that the server's definite failure arrives in time. */
 function serverTimeoutMs(remainingMs: number): number {
   const timeoutMs = Math.max(
     1,
     Math.ceil(remainingMs - Math.min(TIMEOUT_MARGIN_MS_MAX, remainingMs / 10)),
   );
-  // A snapshot has the longest timeout of all calls. The limit also keeps the value within its 32 bits.
+  // No call needs more time than the download of a snapshot. The limit also keeps the value within 32 bits.
   return Math.min(timeoutMs, SNAPSHOT_MS_MAX);
 }
 
@@ -174,7 +171,7 @@ export function mayBeApplied(call: PendingCall): boolean {
   return call.kind === RequestKind.write && (call.id !== 0 || call.mayHaveHappened);
 }
 
-/** Records a message and uses one credit. Number 0 (re)starts the answer. Returns false if a message was skipped. */
+/** Records a message and uses one credit. Message 0 (re)starts the answer. Returns false if one was skipped. */
 export function recordMessage(call: PendingCall, { number, payload }: Reply): boolean {
   if (!call.isWatch) {
     if (number === 0 || call.messages === null) call.messages = [];
@@ -186,10 +183,10 @@ export function recordMessage(call: PendingCall, { number, payload }: Reply): bo
   return true;
 }
 
-/** Adds credit and returns the amount. To save requests, it adds 0 until half of `MESSAGES_MAX` is free. */
+/** Adds credit and returns the amount. To save requests, it adds 0 until half of `WINDOW_MESSAGES` is free. */
 export function replenishCredit(call: PendingCall): number {
-  const free = MESSAGES_MAX - call.unread - call.credit;
-  if (free < MESSAGES_MAX / 2) return 0;
+  const free = WINDOW_MESSAGES - call.unread - call.credit;
+  if (free < WINDOW_MESSAGES / 2) return 0;
   call.credit += free;
   return free;
 }

@@ -25,7 +25,7 @@ export function shouldRetry(reply: Reply, answeredByNode: boolean): boolean {
   }
 }
 
-/** A watch is retried after any "not done". Only a watch without any message yet fails at an overloaded server. */
+/** A watch is retried after any temporary failure, except `overloaded` before its first message (`begun`). */
 export function shouldRetryWatch(
   { isWatch, begun }: PendingCall,
   { outcome, code }: Reply,
@@ -45,12 +45,12 @@ export function backoffMs({ retryMsMin, retryMsMax }: SessionConfig, retries: nu
 
 export type FailureOutcome = Exclude<Settlement['outcome'], 'ok'>;
 
-/** The outcome of a call that is given up. */
+/** The outcome of a call that ends without a reply: it timed out, was cancelled, or the client was closed. */
 export function outcomeWithoutReply(call: PendingCall): FailureOutcome {
   return mayBeApplied(call) ? 'unknown' : 'not-done';
 }
 
-/** The error message for a call that is given up. `connectionStatus` is a whole sentence. */
+/** The error message for a call that ends without a reply. `connectionStatus` is a whole sentence. */
 export function describeGivingUp(
   call: PendingCall,
   reason: string,

@@ -21,9 +21,9 @@ export class SendQueue {
   readonly #session: WriteSession;
   #lastOrder = 0;
   #cancelledBytes = 0;
-  /** Calls that were sent before, or whose number the caller gave; in order of arrival. */
+  /** Calls that were sent before, or whose request id the caller supplied; in order of arrival. */
   #retries: PendingCall[] = [];
-  /** Writes that wait for a session and a number. */
+  /** New writes, which wait for a session and a sequence number. */
   #writes: PendingCall[] = [];
   /** Reads, which wait only for the flow control of the connection. */
   #reads: PendingCall[] = [];
@@ -41,11 +41,12 @@ export class SendQueue {
     this.#session = session;
   }
 
-  /** Writes that wait for a session and a number. */
+  /** New writes, which wait for a session and a sequence number. */
   get writes(): readonly PendingCall[] {
     return this.#writes;
   }
 
+  /** Returns the next arrival number, by which retries are sorted. */
   nextOrder(): number {
     this.#lastOrder += 1;
     return this.#lastOrder;
@@ -63,7 +64,7 @@ export class SendQueue {
     this.#retries.sort(byArrival);
   }
 
-  /** Queues a write again, which then gets a new number. */
+  /** Queues a write again, which then gets a new sequence number. */
   renumber(call: PendingCall): void {
     call.session = NO_SESSION;
     call.sequence = 0;
@@ -76,7 +77,6 @@ export class SendQueue {
     this.#postponed.push(call);
   }
 
-  /** Queues the postponed calls that are due. */
   requeueDue(now: number): void {
     const due = this.#postponed.filter((call) => call.retryAt <= now);
     if (due.length === 0) return;
@@ -84,32 +84,35 @@ export class SendQueue {
     this.resend(due.filter((call) => !call.settled));
   }
 
-  /** Sends as many calls as the limits allow. With `keepsAlive`, it also sends a keep-alive if one is due. */
-  send(now: number, keepsAlive: boolean): void {
+  /** Sends as many calls as the limits allow. With `wantsKeepAlive`, it also sends a keep-alive if one is due. */
+  send(now: number, wantsKeepAlive: boolean): void {
     if (this.#postponed.length > 0) this.requeueDue(now);
-    const send = (call: PendingCall): boolean => this.#send(call, now);
+    const send = (call: PendingCall): boolean => this.#trySend(call, now);
     if (this.#retries.length > 0) this.#retries = drain(this.#retries, send);
     if (this.#retries.length === 0) {
       if (this.#writes.length > 0) {
-        this.#writes = drain(this.#writes, (call) => this.#assignSequence(call, now) && send(call));
+        this.#writes = drain(
+          this.#writes,
+          (call) => this.#tryAssignSequence(call, now) && send(call),
+        );
       }
       if (this.#reads.length > 0) this.#reads = drain(this.#reads, send);
     }
     const session = this.#session;
-    if (!keepsAlive || now < session.keepAliveAt() || !this.#outgoing.hasRoom(0)) return;
+    // A keep-alive has no payload (0 bytes), but it counts towards the limit of requests in flight.
+    if (!wantsKeepAlive || now < session.keepAliveAt() || !this.#outgoing.hasRoom(0)) return;
     session.onKeepAliveSent(this.sendSessionRequest('keep-alive', session.id, now), now);
   }
 
   /** Returns the next time at which `send` has something to do, or Infinity. */
-  nextSendAt(now: number, keepsAlive: boolean): number {
+  nextSendAt(now: number, wantsKeepAlive: boolean): number {
     let next = Infinity;
     for (const call of this.#postponed) if (!call.settled) next = Math.min(next, call.retryAt);
     if (!this.#outgoing.hasRoom(0)) return next;
     if (this.#writes.length > 0) next = Math.min(next, this.#session.openingAt(now));
-    return keepsAlive ? Math.min(next, this.#session.keepAliveAt()) : next;
+    return wantsKeepAlive ? Math.min(next, this.#session.keepAliveAt()) : next;
   }
 
-  /** Sends a request of the session itself. */
   sendSessionRequest(
     purpose: 'open' | 'keep-alive' | 'close',
     session: number,
@@ -124,7 +127,7 @@ export class SendQueue {
       this.nextOrder(),
     );
     if (this.#isProxy) call.inProxySession = true;
-    this.#start(call, /* lowestAwaited */ 0, now);
+    this.#startAttempt(call, /* lowestAwaited */ 0, now);
     return call;
   }
 
@@ -143,7 +146,7 @@ export class SendQueue {
   }
 
   /** Gives a new write its number in the open session. Without a session, requests one and returns false. */
-  #assignSequence(call: PendingCall, now: number): boolean {
+  #tryAssignSequence(call: PendingCall, now: number): boolean {
     const session = this.#session;
     session.caller = call.caller;
     if (this.#isProxy) call.inProxySession = true;
@@ -155,29 +158,29 @@ export class SendQueue {
     return false;
   }
 
-  #send(call: PendingCall, now: number): boolean {
+  #trySend(call: PendingCall, now: number): boolean {
     if (!this.#outgoing.hasRoom(call.bytes)) return false;
-    this.#start(call, this.#session.lowestAwaited(call), now);
+    this.#startAttempt(call, this.#session.lowestAwaited(call), now);
     if (call.kind === RequestKind.write) this.#session.onWriteSent(now);
     return true;
   }
 
-  #start(call: PendingCall, lowestAwaited: number, now: number): void {
+  #startAttempt(call: PendingCall, lowestAwaited: number, now: number): void {
     call.attempts += 1;
     call.sentAt = now;
     call.id = this.#outgoing.start(call, buildRequest(call, lowestAwaited, now), now);
   }
 }
 
-/** Calls `send` from the front until it returns false, and returns the calls that are left. Skips settled calls. */
+/** Calls `send` from the front until it returns false, and returns the calls that are left. Drops finished calls. */
 function drain(calls: PendingCall[], send: (call: PendingCall) => boolean): PendingCall[] {
-  let at = 0;
+  let drainedCount = 0;
   for (const call of calls) {
     if (!call.settled && !send(call)) break;
-    at += 1;
+    drainedCount += 1;
   }
-  if (at === 0) return calls;
-  return at === calls.length ? [] : calls.slice(at);
+  if (drainedCount === 0) return calls;
+  return drainedCount === calls.length ? [] : calls.slice(drainedCount);
 }
 
 function byArrival(a: PendingCall, b: PendingCall): number {

@@ -1,7 +1,6 @@
 /**
- * The contract of `ClientSession`: its configuration, the events that drive it, its ports (the callbacks that do its
- * I/O), and the results of calls. `library/calls.ts` implements the ports with a real connection, and the simulator
- * with its own network.
+ * The contract of `ClientSession`: its configuration, its input events, its ports (the callbacks that do its I/O), and
+ * the results of calls. A long answer is a response of several messages, such as a large range or a watch.
  */
 import type { Caller, Reply, Request, Welcome } from '../../../core/session/frames.js';
 
@@ -14,12 +13,12 @@ export interface SessionConfig {
   readonly windowMax: number;
   /** How many calls may be pending at once. */
   readonly callsMax: number;
-  /** Limits of the growing pause between two dials, and before a call is repeated because there was no leader. */
+  /** The limits of the exponential backoff between connection attempts, and between retries of a call. */
   readonly retryMsMin: number;
   readonly retryMsMax: number;
-  /** Used if the other side does not report how long an idle session lives. */
+  /** How long an idle session lives, unless the server reports its own value. */
   readonly sessionTimeoutMs: number;
-  /** Seed for random pauses, so that many clients do not dial at the same time. */
+  /** The seed of the jitter, so that many clients do not dial at the same time. */
   readonly seed: number;
   /** The session is that of a proxy, which writes in it for many users (session.proto, Request.in_proxy_session). */
   readonly isProxy?: boolean;
@@ -63,6 +62,7 @@ export interface NewCall extends EncodedRequest {
   readonly position?: Uint8Array | undefined;
   /** With 0, the call gets the configured timeout. */
   readonly timeoutMs: number;
+  /** A read must see at least this revision. 0 accepts any. */
   readonly minRevision: number;
   /**
    * The id under which a write of this or another session is retried, or null for a new call. With `ONCE`, the write
@@ -74,7 +74,7 @@ export interface NewCall extends EncodedRequest {
 }
 
 export type SessionEvent =
-  /** Time has passed. Due at `deadline()` at the latest. */
+  /** A timer has fired. The driver must send this by `ClientSession.deadline()`. */
   | { readonly type: 'tick' }
   /** The computer has slept. `now` may not show this, because some monotonic clocks stop during sleep. */
   | { readonly type: 'woke' }
@@ -86,20 +86,17 @@ export type SessionEvent =
   | { readonly type: 'taken'; readonly callId: number }
   /** Asks for a message of a watch, even if nothing has changed. */
   | { readonly type: 'ask-progress'; readonly callId: number }
-  /** Settles the call now, like a timeout. */
+  /** Fails the call now. As after a timeout, a write may still be applied. */
   | { readonly type: 'cancel'; readonly callId: number }
   | { readonly type: 'connected'; readonly welcome: Welcome }
-  /**
-   * The connection, or the attempt to connect, has ended. `rejected` means that the other side refused us (wrong
-   * cluster or protocol), and would do so again.
-   */
+  /** The connection or the dial has ended. `rejected` means a permanent refusal (wrong cluster or protocol). */
   | { readonly type: 'lost'; readonly reason: string; readonly rejected: boolean }
-  /** A long message is arriving slowly. */
+  /** Part of a large message has arrived, which shows that the server is alive. */
   | { readonly type: 'receiving' }
   | { readonly type: 'replies'; readonly replies: readonly Reply[] }
   /** Refuses new calls, waits for the pending ones, ends the session and the connection, and calls `closed()`. */
   | { readonly type: 'close' }
-  /** Settles all pending calls like a timeout, and closes the connection. */
+  /** Cancels all pending calls, and closes the connection. */
   | { readonly type: 'abort' };
 
 export interface SessionPorts {
@@ -131,6 +128,7 @@ export type Settlement =
        * They are empty if they were passed to `message`.
        */
       readonly messages: readonly Uint8Array[];
+      /** The id of the node that answered. */
       readonly servedBy: number;
       readonly linearizable: boolean;
       /** The request succeeded, but `payload` lacks the pairs that it read: they are too large, or it was a retry. */

@@ -50,14 +50,11 @@ import type {
 import { SendQueue } from './send-queue.js';
 import { WriteSession } from './write-session.js';
 
-/** Timeouts may come late by this time, so that one sweep finds many of them. */
-const SWEEP_MS = 5;
+/** The shortest interval between two scans for expired calls. A timeout may be late by this much. */
+const EXPIRY_SCAN_MS_MIN = 5;
 /** How long the server may take to close the session when all calls are done. */
 const CLOSE_TIMEOUT_MS = 1_000;
-/**
- * While a call waits and there is another peer, pings cause events more often than this. A longer gap means a blocked
- * event loop.
- */
+/** While pings run, events are closer together than this. A longer gap means that the event loop was blocked. */
 const EVENT_GAP_MS_MAX = 250;
 /** The id of a ping on the connection. The ids of calls begin at 1. */
 const PING_ID = 0;
@@ -78,14 +75,13 @@ export class ClientSession {
   readonly #outgoing = new OutgoingCalls<PendingCall>();
   readonly #writeSession: WriteSession;
   readonly #queue: SendQueue;
-  /** The calls that are not settled, by the caller's id. */
+  /** The calls that are not settled (that have no final result yet), by the caller's id. */
   readonly #calls = new IdMap<PendingCall>();
   /** Results are delivered at the end of each event, because a caller may immediately make a new call. */
   #settlements: [number, Settlement][] = [];
   /** No call times out before this. */
   #earliestDeadline = Infinity;
-  /** The time of the last event. */
-  #now = 0;
+  #lastEventAt = 0;
   /** The state is `closing` until all calls are settled, and then `ending` until the server has closed the session. */
   #state: 'open' | 'closing' | 'ending' | 'closed' = 'open';
   #closeDeadline = Infinity;
@@ -105,8 +101,8 @@ export class ClientSession {
   handle(event: SessionEvent, now: number): void {
     if (this.#state === 'closed' && event.type !== 'calls') return;
     // While the program blocks its event loop, no reply can be received. That time must not count against the peer.
-    this.#outgoing.quietSince += Math.max(0, now - this.#now - EVENT_GAP_MS_MAX);
-    this.#now = now;
+    this.#outgoing.quietSince += Math.max(0, now - this.#lastEventAt - EVENT_GAP_MS_MAX);
+    this.#lastEventAt = now;
     if (this.#outgoing.open.size === 0) this.#pings.restart(now);
     switch (event.type) {
       case 'tick':
@@ -152,7 +148,7 @@ export class ClientSession {
         break;
       case 'close':
         if (this.#state === 'open') this.#state = 'closing';
-        // Only watches never end by themselves.
+        // Closing waits for all pending calls, but a watch would never end.
         for (const call of this.#calls.values()) {
           if (call.isWatch) this.#giveUp(call, 'closed', 'the client was closed');
         }
@@ -163,7 +159,7 @@ export class ClientSession {
     }
     if (now >= this.#earliestDeadline) this.#expireCalls(now);
     if (now >= this.#replyDeadline()) this.#onReplyTimeout(now);
-    this.#sendWaiting(now);
+    this.#advanceConnection(now);
     this.#deliverSettlements();
   }
 
@@ -173,7 +169,7 @@ export class ClientSession {
     return Math.min(
       this.#earliestDeadline,
       this.#dialer.phase === 'up'
-        ? this.#queue.nextSendAt(this.#now, this.#state === 'open')
+        ? this.#queue.nextSendAt(this.#lastEventAt, this.#state === 'open')
         : this.#dialer.dueAt,
       this.#pingAt(),
       this.#replyDeadline(),
@@ -237,6 +233,7 @@ export class ClientSession {
       else if (call.settled) continue;
       else if (isUnsafeToRetry(call)) this.#fail(call, 'unknown', 'connection-lost', reason);
       else if (call.kind !== RequestKind.write) retries.push(call);
+      // This is always true in production. Tests break the rule to prove that they detect duplicate writes.
       else if (this.#rules.keepsNumberWhenResent()) retries.push(call);
       else this.#queue.renumber(call);
     }
@@ -255,7 +252,7 @@ export class ClientSession {
     if (this.#state === 'closed') return;
     this.#state = 'closing';
     for (const call of this.#calls.values()) this.#giveUp(call, 'closed', 'the client was closed');
-    this.#finish();
+    this.#finishClosing();
   }
 
   #receiveReplies(replies: readonly Reply[], now: number): void {
@@ -313,7 +310,7 @@ export class ClientSession {
         this.#writeSession.onKeepAliveReply(call, reply, now);
         break;
       case 'close':
-        this.#finish();
+        this.#finishClosing();
         break;
     }
   }
@@ -353,7 +350,7 @@ export class ClientSession {
   }
 
   #succeed(call: PendingCall, reply: Reply): void {
-    // An answer that starts again has no messages before its number 0.
+    // `reply.number` counts the messages before the result. With 0, any stored ones are from an earlier attempt.
     const messages = reply.number === 0 ? NO_MESSAGES : (call.messages ?? NO_MESSAGES);
     if (messages.length !== reply.number && !call.isWatch) {
       this.#fail(call, 'not-done', 'malformed', MESSAGE_MISSING);
@@ -377,7 +374,7 @@ export class ClientSession {
   #fail(call: PendingCall, outcome: FailureOutcome, code: string, message: string): void {
     const unknown = outcome === 'unknown';
     this.#settle(call, { outcome, code, message, requestId: unknown ? getRequestId(call) : null });
-    // Nobody can repeat a write of a proxy's session, so its number must not hold back the answers of other users.
+    // `abandon` makes the server keep the answer for a retry. Callers cannot retry in a proxy's shared session.
     if (unknown && call.inProxySession !== true) this.#writeSession.abandon(call);
     else this.#writeSession.release(call, /* succeeded */ false);
   }
@@ -458,15 +455,14 @@ export class ClientSession {
     this.#onLost(reason, now, pauseMs);
   }
 
-  /** Returns when to leave a peer that answers only pings; Infinity if no call waits or there is no other peer. */
+  /** Returns when to fail over from a peer that answers only pings; Infinity without calls or other peers. */
   #replyDeadline(): number {
     const { unanswered, quietSince } = this.#outgoing;
     const { phase, replyTimeoutMs } = this.#dialer;
-    const waits = phase === 'up' && this.#config.endpoints > 1 && unanswered > 0;
-    return waits ? quietSince + replyTimeoutMs : Infinity;
+    const isWaiting = phase === 'up' && this.#config.endpoints > 1 && unanswered > 0;
+    return isWaiting ? quietSince + replyTimeoutMs : Infinity;
   }
 
-  /** Leaves the peer. Its calls may have happened, and are retried at the next one. */
   #onReplyTimeout(now: number): void {
     this.#dialer.doubleReplyTimeout();
     this.#disconnect(NO_ANSWER, now);
@@ -496,18 +492,15 @@ export class ClientSession {
     }
   }
 
-  /**
-   * After a long silence, the session may have expired, and the connection may be broken without our knowledge. Both
-   * are replaced before anything else is sent. If requests are in flight, the connection stays, and they wait for their
-   * answers.
-   */
+  /** Drops the session, which may have expired, and the connection, which may be dead, unless calls wait on it. */
   #resetAfterIdle(now: number): void {
     this.#writeSession.forget(this.#writeSession.id);
     if (this.#dialer.phase !== 'up' || this.#outgoing.unanswered > 0) return;
     this.#disconnect('the connection was idle for too long', now);
   }
 
-  #sendWaiting(now: number): void {
+  /** Runs after each event: dials if needed, continues closing, and sends the queued requests and a due ping. */
+  #advanceConnection(now: number): void {
     const dialer = this.#dialer;
     if (this.#writeSession.mayHaveExpired(now)) this.#resetAfterIdle(now);
     const needsConnection = this.#state === 'open' || this.#calls.size > 0;
@@ -516,7 +509,7 @@ export class ClientSession {
     if (dialer.phase === 'up') this.#queue.send(now, this.#state === 'open');
     if (this.#state === 'closing' && this.#calls.size === 0) this.#closeSession(now);
     else if (this.#state === 'ending' && (dialer.phase !== 'up' || now >= this.#closeDeadline)) {
-      this.#finish();
+      this.#finishClosing();
     }
     if (!this.#pings.isAwaited && now >= this.#pingAt()) this.#ping(now);
     if (this.#outgoing.batch.length > 0) this.#ports.send(this.#outgoing.takeBatch());
@@ -529,14 +522,14 @@ export class ClientSession {
       else this.#giveUp(call, 'timeout', 'no answer came in time');
     }
     this.#queue.dropSettled();
-    this.#earliestDeadline = Math.max(earliest, now + SWEEP_MS);
+    this.#earliestDeadline = Math.max(earliest, now + EXPIRY_SCAN_MS_MIN);
   }
 
   /** Closes the session, unless a write has an unknown outcome: the caller needs the session to retry that write. */
   #closeSession(now: number): void {
     const { id, hasAbandoned } = this.#writeSession;
     if (this.#dialer.phase !== 'up' || id === 0 || hasAbandoned) {
-      this.#finish();
+      this.#finishClosing();
       return;
     }
     this.#state = 'ending';
@@ -544,7 +537,7 @@ export class ClientSession {
     this.#queue.sendSessionRequest('close', id, now);
   }
 
-  #finish(): void {
+  #finishClosing(): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#dialer.close();

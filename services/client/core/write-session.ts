@@ -1,7 +1,7 @@
 /**
- * Tracks for `ClientSession` its session in the replicated state (Raft dissertation, section 6.3) and the sequence
- * numbers of its writes, by which the nodes deduplicate retries. The session is opened for the first write, kept alive,
- * and forgotten when it has expired. The window is the range of sequence numbers whose answers the server must keep.
+ * Tracks the client's session on the server (Raft dissertation, section 6.3) and the sequence numbers of its writes, by
+ * which the nodes deduplicate retries. The session is opened for the first write, kept alive, and forgotten when it has
+ * expired. The window is the range of sequence numbers whose answers the server must keep.
  */
 import { Outcome, RequestKind, type Caller, type Reply } from '../../../core/session/frames.js';
 import type { PendingCall } from './pending-call.js';
@@ -25,17 +25,16 @@ export class WriteSession {
    * them, until half of the window is in use.
    */
   #abandoned = new Set<number>();
-  /** The caller of the last write. A session belongs to its user, so its own requests are sent for the same one. */
+  /** The user of the last write. The requests that open, keep alive and close the session are sent as this user. */
   caller: Caller | undefined = undefined;
   /** The session's own requests that are in flight. */
   #openRequest: PendingCall | null = null;
-  #keepAlive: PendingCall | null = null;
+  #keepAliveRequest: PendingCall | null = null;
   /** No session is requested before this time. */
-  #openAt = 0;
-  /** How long an idle session lives on the server. */
-  #timeoutMs: number;
+  #earliestOpenAt = 0;
+  #idleTimeoutMs: number;
   /** When a write or a keep-alive was last sent. */
-  #lastActivity = 0;
+  #lastSentAt = 0;
   /** When the session was last known to be alive: the time at which its newest successful request was sent. */
   #aliveAt = 0;
 
@@ -43,7 +42,7 @@ export class WriteSession {
   constructor(windowMax: number, timeoutMs: number, rules: SessionRules) {
     this.#rules = rules;
     this.#windowMax = windowMax;
-    this.#timeoutMs = timeoutMs;
+    this.#idleTimeoutMs = timeoutMs;
   }
 
   get hasAbandoned(): boolean {
@@ -52,17 +51,17 @@ export class WriteSession {
 
   /** Sets how long an idle session lives on the server. It ignores 0, which means that the server did not say. */
   setIdleTimeout(timeoutMs: number): void {
-    if (timeoutMs > 0) this.#timeoutMs = timeoutMs;
+    if (timeoutMs > 0) this.#idleTimeoutMs = timeoutMs;
   }
 
   needsOpening(now: number): boolean {
-    return this.id === 0 && this.#openRequest === null && now >= this.#openAt;
+    return this.id === 0 && this.#openRequest === null && now >= this.#earliestOpenAt;
   }
 
-  /** When `needsOpening` may become true; Infinity if it is true now, or only after an answer. */
+  /** Returns when the backoff after a failed open request ends, or Infinity if there is no such backoff. */
   openingAt(now: number): number {
-    return this.id === 0 && this.#openRequest === null && now < this.#openAt
-      ? this.#openAt
+    return this.id === 0 && this.#openRequest === null && now < this.#earliestOpenAt
+      ? this.#earliestOpenAt
       : Infinity;
   }
 
@@ -71,18 +70,18 @@ export class WriteSession {
   }
 
   onKeepAliveSent(call: PendingCall, now: number): void {
-    this.#keepAlive = call;
-    this.#lastActivity = now;
+    this.#keepAliveRequest = call;
+    this.#lastSentAt = now;
   }
 
   onWriteSent(now: number): void {
-    this.#lastActivity = now;
+    this.#lastSentAt = now;
   }
 
   /** Records that the server did not open a session. No session is requested before `retryAt`. */
-  onOpenFailed(retryAt = this.#openAt): void {
+  onOpenFailed(retryAt = this.#earliestOpenAt): void {
     this.#openRequest = null;
-    this.#openAt = retryAt;
+    this.#earliestOpenAt = retryAt;
   }
 
   onOpened(session: number, openRequest: PendingCall): void {
@@ -92,33 +91,33 @@ export class WriteSession {
     this.#lowestAwaited = 1;
     this.#awaited = new Set();
     this.#abandoned = new Set();
-    this.#lastActivity = openRequest.sentAt;
+    this.#lastSentAt = openRequest.sentAt;
     this.#aliveAt = openRequest.sentAt;
   }
 
   /** Whether the open session has been silent for so long that it may have expired. */
   mayHaveExpired(now: number): boolean {
-    return this.id !== 0 && !this.#rules.outlivesSilence(now - this.#aliveAt, this.#timeoutMs);
+    return this.id !== 0 && !this.#rules.outlivesSilence(now - this.#aliveAt, this.#idleTimeoutMs);
   }
 
   /** Forgets an open or keep-alive request whose connection was lost. A session that it has opened just expires. */
   drop(call: PendingCall): void {
     if (this.#openRequest === call) this.#openRequest = null;
-    if (this.#keepAlive === call) this.#keepAlive = null;
+    if (this.#keepAliveRequest === call) this.#keepAliveRequest = null;
   }
 
   onKeepAliveReply(call: PendingCall, reply: Reply, now: number): void {
-    this.#keepAlive = null;
+    this.#keepAliveRequest = null;
     if (reply.code === 'session-expired') this.forget(call.session);
     else if (reply.outcome === Outcome.ok) this.#recordAlive(call);
-    // The next keep-alive is due 1/3 of the timeout after the last activity, so this retries after 1/3 - 1/4 = 1/12.
-    else this.#lastActivity = now - this.#timeoutMs / 4;
+    // After a failure, backdate the last send, so that the retry is due after 1/3 - 1/4 = 1/12 of the timeout.
+    else this.#lastSentAt = now - this.#idleTimeoutMs / 4;
   }
 
   /** Returns when the next keep-alive is due, or Infinity if there is no session or one is in flight. */
   keepAliveAt(): number {
-    const isNeeded = this.id !== 0 && this.#keepAlive === null;
-    return isNeeded ? this.#lastActivity + this.#timeoutMs / KEEP_ALIVES_PER_TIMEOUT : Infinity;
+    const isNeeded = this.id !== 0 && this.#keepAliveRequest === null;
+    return isNeeded ? this.#lastSentAt + this.#idleTimeoutMs / KEEP_ALIVES_PER_TIMEOUT : Infinity;
   }
 
   forget(session: number): void {
@@ -140,6 +139,7 @@ export class WriteSession {
   lowestAwaited(call: PendingCall): number {
     if (call.kind !== RequestKind.write) return 0;
     const lowest = call.session === this.id ? this.#lowestAwaited : call.lowestAwaited;
+    // In production this returns `lowest`. Only tests replace the rule.
     return this.#rules.confirms(lowest, call.sequence);
   }
 
@@ -152,7 +152,7 @@ export class WriteSession {
     this.#advanceWindow();
   }
 
-  /** The outcome of the write stays unknown, and the caller may repeat it. */
+  /** Stops waiting for a write with an unknown outcome. It stays in the window, so that the caller can retry it. */
   abandon(call: PendingCall): void {
     if (call.session !== this.id || !this.#awaited.delete(call.sequence)) return;
     this.#abandoned.add(call.sequence);

@@ -24,12 +24,12 @@ export type Checks<Type> = { readonly [Name in keyof Type]-?: Check<Type[Name]> 
 
 /** Builds a check from a predicate. `expected` completes the sentence "... has to be". */
 export function is<Value>(expected: string, isValid: (value: unknown) => boolean): Check<Value> {
-  return (value) => (isValid(value) ? null : wrongType(expected, value));
+  return (value) => (isValid(value) ? null : describeWrongType(expected, value));
 }
 
 export function numeric(expected: string, isValid: (value: number) => boolean): Check<number> {
   return (value) => {
-    if (typeof value !== 'number') return wrongType(expected, value);
+    if (typeof value !== 'number') return describeWrongType(expected, value);
     return isValid(value) ? null : ` has to be ${expected}, not ${value}`;
   };
 }
@@ -48,10 +48,10 @@ export function optional<Value>(check: Check<Value>): Check<Value | undefined> {
 
 export function listOf<Item>(check: Check<Item>): Check<readonly Item[]> {
   return (value) => {
-    if (!Array.isArray(value)) return wrongType('an array', value);
-    for (let at = 0; at < value.length; at++) {
-      const problem = check(value[at]);
-      if (problem !== null) return `[${at}]${problem}`;
+    if (!Array.isArray(value)) return describeWrongType('an array', value);
+    for (let index = 0; index < value.length; index++) {
+      const problem = check(value[index]);
+      if (problem !== null) return `[${index}]${problem}`;
     }
     return null;
   };
@@ -65,7 +65,7 @@ export function object<Type>(
   const entries = Object.entries<AnyCheck>(fields).map(([name, check]) => ({ name, check }));
   const names = Object.keys(fields);
   return (value) => {
-    if (!isObject(value)) return wrongType(`an object { ${names.join(', ')} }`, value);
+    if (!isObject(value)) return describeWrongType(`an object { ${names.join(', ')} }`, value);
     for (const name in value) {
       if (names.includes(name)) continue;
       const hint = suggestName(name, names) || `; its fields are ${names.join(', ')}`;
@@ -86,7 +86,7 @@ export function variants<Type extends Record<Tag, string>, Tag extends string>(
 ): Check<Type> {
   const checkTag = oneOf(...Object.keys(checks));
   return (value) => {
-    if (!isObject(value)) return wrongType('an object', value);
+    if (!isObject(value)) return describeWrongType('an object', value);
     const problem = checkTag(value[tag]);
     return problem === null ? checks[value[tag] as Type[Tag]](value) : `.${tag}${problem}`;
   };
@@ -97,7 +97,7 @@ export function isObject(value: unknown): value is Fields {
   return Object.prototype.toString.call(value) === '[object Object]';
 }
 
-function wrongType(expected: string, value: unknown): string {
+function describeWrongType(expected: string, value: unknown): string {
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
   const type = value === null ? 'null' : typeof value === 'object' ? tag : typeof value;
   return ` has to be ${expected}, not ${type}`;
@@ -138,10 +138,11 @@ const ETCD_SYNONYMS: Readonly<Record<string, string>> = {
 function suggestName(given: string, names: readonly string[]): string {
   const normalize = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
   const word = normalize(given);
-  const near = nearest(word, names.map(normalize));
+  const closestName = nearest(word, names.map(normalize));
+  // Prefer a name from etcd's API, then a likely typo, then a name that is a prefix of the other.
   const found =
     names.find((name) => ETCD_SYNONYMS[name]?.split(' ').includes(word)) ??
-    names.find((name) => normalize(name) === near) ??
+    names.find((name) => normalize(name) === closestName) ??
     names.find(
       (name) => word.startsWith(normalize(name)) || (word && normalize(name).startsWith(word)),
     );
@@ -169,23 +170,23 @@ export const asyncMethod = signature(true);
 /** The signature of any other method. */
 export const syncMethod = signature(false);
 
-/** Maps each method of `Owner` to the signature that matches its parameters and its result. */
-type Signatures<Owner> = {
+/** Maps each method of `Target` to the signature that matches its parameters and its result. */
+type Signatures<Target> = {
   readonly [
-    Name in keyof Owner & string as Owner[Name] extends (...args: never) => unknown ? Name : never
-  ]: Owner[Name] extends (...args: infer Parameters) => infer Result
+    Name in keyof Target & string as Target[Name] extends (...args: never) => unknown ? Name : never
+  ]: Target[Name] extends (...args: infer Parameters) => infer Result
     ? Signature<Checks<Parameters>, Result extends Promise<unknown> ? true : false>
     : never;
 };
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
-/**
- * Replaces each method of `owner` with one that first checks its arguments, and fails with a `TypeError`. The compiler demands a
- * signature for each method of the type `Owner`, with the types of its parameters.
- */
-export function checkArguments<Owner>(owner: Owner, signatures: NoInfer<Signatures<Owner>>): Owner {
-  const methods = owner as Record<string, Method>;
+/** Wraps each method of `target`, so that invalid arguments cause a `TypeError`. Every method needs a signature. */
+export function checkArguments<Target>(
+  target: Target,
+  signatures: NoInfer<Signatures<Target>>,
+): Target {
+  const methods = target as Record<string, Method>;
   for (const [name, expected] of Object.entries(signatures as Record<string, Signature>)) {
     const method = methods[name] as Method;
     const checked: Method = function (...args) {
@@ -198,16 +199,16 @@ export function checkArguments<Owner>(owner: Owner, signatures: NoInfer<Signatur
     // The wrapper reports the same number of parameters as the original method.
     methods[name] = Object.defineProperty(checked, 'length', { value: method.length });
   }
-  return owner;
+  return target;
 }
 
 function findProblem({ names, checks }: Signature, args: readonly unknown[]): string | null {
-  for (let at = 0; at < checks.length; at++) {
-    const problem = (checks[at] as AnyCheck)(args[at]);
-    if (problem !== null) return `${names.split(', ')[at] ?? ''}${problem}`;
+  for (let index = 0; index < checks.length; index++) {
+    const problem = (checks[index] as AnyCheck)(args[index]);
+    if (problem !== null) return `${names.split(', ')[index] ?? ''}${problem}`;
   }
-  for (let at = checks.length; at < args.length; at++) {
-    if (args[at] !== undefined) return `it got ${args.length} arguments, which are too many`;
+  for (let index = checks.length; index < args.length; index++) {
+    if (args[index] !== undefined) return `it got ${args.length} arguments, which are too many`;
   }
   return null;
 }

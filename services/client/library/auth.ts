@@ -28,9 +28,9 @@ const PERMISSION_TYPES = new Map<Access, number>([
 ]);
 
 /**
- * Manages users, and roles that allow reading or writing ranges of keys. Nothing is checked until `enable`. The user
- * root has the role root, which permits everything, including changes of users and roles. All methods reject with a
- * `RelevoError`.
+ * Manages users, and roles that allow reading or writing ranges of keys. Permissions are not enforced until `enable`.
+ * The user root has the role root, which permits everything, including changes of users and roles. All methods reject
+ * with a `RelevoError`.
  */
 export type Auth = Pick<AuthCalls, keyof AuthCalls>;
 
@@ -79,15 +79,15 @@ export class AuthCalls {
 
   /** Creates a user. The password has at most 72 bytes. With null, the user cannot log in with a password. */
   async addUser(user: string, password: string | null, options: WriteOptions = {}): Promise<void> {
-    const secret = password === null ? { options: { noPassword: true } } : { password };
-    await callMethod(this.#calls, 'UserAdd', { name: user, ...secret }, options);
+    const passwordFields = password === null ? { options: { noPassword: true } } : { password };
+    await callMethod(this.#calls, 'UserAdd', { name: user, ...passwordFields }, options);
   }
 
   async removeUser(user: string, options: WriteOptions = {}): Promise<void> {
     await callMethod(this.#calls, 'UserDelete', { name: user }, options);
   }
 
-  /** Changes the password, and ends all logins of the user. */
+  /** Changes the password, and invalidates the user's tokens. With null, no password is accepted any more. */
   async setPassword(
     user: string,
     password: string | null,

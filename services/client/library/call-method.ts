@@ -1,7 +1,6 @@
 /**
- * Sends one request of the API by the name of its method, and decodes the response. The library's methods go through
- * here, so they all treat timeouts, signals and request ids alike. The message types and routes come from
- * `core/api/methods.ts`.
+ * Sends one request by the name of its method in `core/api/methods.ts`, and decodes the response. All methods of the
+ * library use this file, so they treat timeouts, signals and request ids alike.
  */
 import { METHODS, type NewRequest, type NodeMethodName } from '../../../core/api/methods.js';
 import type { PairsMethod } from '../../../core/api/omitted-pairs.js';
@@ -23,7 +22,7 @@ import {
 import type { TxnOptions } from './types.js';
 
 /**
- * Calls the method with the user's `options`, which `settings` can override. Rejects with a `RelevoError`. A wrong
+ * Calls the method with the user's `options`, which `overrides` can override. Rejects with a `RelevoError`. A wrong
  * argument throws synchronously, so call it in an `async` function.
  */
 export function callMethod<Name extends NodeMethodName>(
@@ -31,9 +30,9 @@ export function callMethod<Name extends NodeMethodName>(
   name: Name,
   request: NoInfer<NewRequest<Name>>,
   options: TxnOptions,
-  settings?: Partial<CallSettings>,
+  overrides?: Partial<CallSettings>,
 ): Promise<MethodResult<ViewsOf<(typeof METHODS)[Name]['response']>>> {
-  return callAndRead(calls, name, request, options, (done) => decodeResult(name, done), settings);
+  return callAndRead(calls, name, request, options, (raw) => decodeResult(name, raw), overrides);
 }
 
 /** Like `callMethod`, but `convert` builds the result. This saves `put` and `get` the allocations of an `await`. */
@@ -42,14 +41,14 @@ export function callAndRead<Name extends NodeMethodName, Result>(
   name: Name,
   request: NoInfer<NewRequest<Name>>,
   options: TxnOptions,
-  convert: (done: Done) => Result,
-  settings?: Partial<CallSettings>,
+  convert: (reply: Done) => Result,
+  overrides?: Partial<CallSettings>,
 ): Promise<Result> {
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
   const defaults = toCallSettings(encoded.kind, options);
   return calls.call(
     encoded,
-    settings === undefined ? defaults : { ...defaults, ...settings },
+    overrides === undefined ? defaults : { ...defaults, ...overrides },
     convert,
   );
 }
@@ -67,27 +66,27 @@ export async function callWithPairs<Name extends PairsMethod>(
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
   const isWrite = encoded.kind === RequestKind.write;
   const send = (kind: RequestKind): Promise<Done> =>
-    calls.call({ ...encoded, kind }, toCallSettings(kind, options), (done) => done);
-  let done = await send(encoded.kind).catch((error: unknown) => {
+    calls.call({ ...encoded, kind }, toCallSettings(kind, options), (reply) => reply);
+  let reply = await send(encoded.kind).catch((error: unknown) => {
     // A node refuses a read-only transaction with very large compares, but can run it in steps as a write.
     if (!isWrite && hasCode(error, 'response-too-large')) return send(RequestKind.write);
     throw error;
   });
-  if (done.pairsOmitted) {
-    const completion = completeResponse(name, encoded.payload, done, createReader(calls, options));
-    // A write is done already, so a failed read must not make it fail.
+  if (reply.pairsOmitted) {
+    const completion = completeResponse(name, encoded.payload, reply, createReader(calls, options));
+    // The write has succeeded, so a failure to fetch its pairs must not fail the call.
     const payload = await (isWrite ? completion.catch(() => null) : completion);
-    if (payload !== null) done = { ...done, payload, pairsOmitted: false };
+    if (payload !== null) reply = { ...reply, payload, pairsOmitted: false };
     // The pairs can no longer be read at that revision. A read has no effect, so it starts again.
     else if (!isWrite) return callWithPairs(calls, name, request, options);
   }
-  return decodeResult(name, done);
+  return decodeResult(name, reply);
 }
 
-function decodeResult(name: NodeMethodName, done: Done): MethodResult<WithHeader> {
+function decodeResult(name: NodeMethodName, reply: Done): MethodResult<WithHeader> {
   const type: MessageType<unknown, WithHeader> = METHODS[name].response;
-  const response = decodeResponse(type, done.payload);
-  return { response, written: toWritten(done, response), messages: done.messages };
+  const response = decodeResponse(type, reply.payload);
+  return { response, written: toWritten(reply, response), messages: reply.messages };
 }
 
 /** Returns a function that sends a read, and joins all its messages into one encoded response. */
@@ -98,7 +97,7 @@ export function createReader(calls: Calls, options: TxnOptions): Read {
     );
 }
 
-/** A request id applies only to a write, and `minRevision` only to a read. */
+/** A request id applies only to a write, and `minRevision` only to a read. A timeout of 0 selects the default. */
 function toCallSettings(kind: number, options: TxnOptions): CallSettings {
   const { timeoutMs, signal, requestId, once, minRevision } = options;
   if ((timeoutMs ?? signal ?? requestId ?? once ?? minRevision) === undefined) return DEFAULT_CALL;

@@ -1,7 +1,6 @@
 /**
- * The I/O around `ClientSession`, which is a pure state machine. `Calls` gives it a clock, a timer and a connection,
- * and turns its results into promises. `Relevo` sends all requests through it, and so does the proxy for etcd's
- * clients.
+ * The I/O around the pure state machine `ClientSession`. `Calls` gives it a clock, a timer and a connection (`Link`),
+ * and turns its results into promises. Both the client library and the proxy send their requests through it.
  */
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
@@ -48,12 +47,12 @@ interface Waiter {
   readonly signal: CancelSignal | undefined;
   /** The listener on `signal`, or null if there is no signal. */
   readonly onAbort: (() => void) | null;
-  /** The reader is null if the caller gets the whole answer at once. */
-  readonly reader: Reader | null;
+  /** The inbox is null if the caller gets the whole answer at once. */
+  readonly inbox: StreamInbox | null;
 }
 
-/** A caller that gets the messages of a long answer one at a time. */
-class Reader extends Inbox<Parameters<MessageReader>> {
+/** Buffers a long answer (a response of several messages) for a caller that processes one message at a time. */
+class StreamInbox extends Inbox<Parameters<MessageReader>> {
   constructor(readonly onMessage: MessageReader) {
     super();
   }
@@ -112,7 +111,7 @@ export const DEFAULT_CALL: CallSettings = Object.freeze({
   signal: undefined,
 });
 
-/** One call may need several logins, because each change of the password ends the previous one. */
+/** One call may need several logins, because each change of the password invalidates the token. */
 const LOGINS_PER_CALL_MAX = 3;
 
 /** The longest time that setTimeout can wait. */
@@ -135,7 +134,7 @@ export class Calls {
   /** Without a login, requests are anonymous unless their settings name a caller. */
   login: UserLogin | null = null;
   #isClosed = false;
-  #onClosed: (() => void)[] = [];
+  #closeListeners: (() => void)[] = [];
   /** Set while `connect` waits for the first connection. */
   #onConnected: (() => void) | null = null;
   #onLost: ((reason: string, rejected: boolean) => void) | null = null;
@@ -167,8 +166,9 @@ export class Calls {
       },
       message: (callId, number, payload, position) => {
         const waiter = this.#waiters.get(callId);
-        if (waiter?.reader?.add([payload, number === 0, position]) !== true) return;
-        void this.#deliverMessages(callId, waiter, waiter.reader);
+        // `add` returns true if no delivery loop is running yet.
+        if (waiter?.inbox?.add([payload, number === 0, position]) !== true) return;
+        void this.#deliverMessages(callId, waiter, waiter.inbox);
       },
       settle: (callId, settlement) => this.#settle(callId, settlement),
       closed: () => this.#handleClosed(),
@@ -187,15 +187,15 @@ export class Calls {
   ): Promise<Result> {
     const { login } = this;
     if (login === null || settings.caller !== undefined) {
-      return this.#call(request, settings, convert);
+      return this.#enqueueCall(request, settings, convert);
     }
     return login.withToken((token, retryId) => {
       const overrides = { caller: { token }, requestId: retryId ?? settings.requestId };
-      return this.#call(request, Object.assign({}, settings, overrides), convert);
+      return this.#enqueueCall(request, Object.assign({}, settings, overrides), convert);
     }, LOGINS_PER_CALL_MAX);
   }
 
-  #call<Result>(
+  #enqueueCall<Result>(
     request: EncodedRequest,
     settings: CallSettings,
     convert: (done: Done) => Result,
@@ -217,12 +217,12 @@ export class Calls {
       requestId,
       streams,
     };
-    const reader = streams ? new Reader(onMessage) : null;
+    const inbox = streams ? new StreamInbox(onMessage) : null;
     const onAbort = signal ? this.#cancelOn(signal, callId) : null;
     // This comes last, so that a call is not sent if its settings throw.
-    if (this.#newCalls.push(call) === 1) process.nextTick(this.#startCalls);
+    if (this.#newCalls.push(call) === 1) process.nextTick(this.#flushNewCalls);
     return new Promise<Result>((resolve, reject) => {
-      this.#waiters.set(callId, { convert, resolve, reject, signal, onAbort, reader });
+      this.#waiters.set(callId, { convert, resolve, reject, signal, onAbort, inbox });
     });
   }
 
@@ -232,7 +232,7 @@ export class Calls {
     return cancel;
   }
 
-  readonly #startCalls = (): void => {
+  readonly #flushNewCalls = (): void => {
     const calls = this.#newCalls;
     if (calls.length === 0) return;
     this.#newCalls = [];
@@ -254,12 +254,12 @@ export class Calls {
     const login = caller === undefined ? this.login : null;
     let callId = 0;
     let { position } = start;
-    const trackPosition: MessageReader = (message, isFirst, after) => {
-      position = after;
-      return onMessage(message, isFirst, after);
+    const trackPosition: MessageReader = (message, isFirst, resumeToken) => {
+      position = resumeToken;
+      return onMessage(message, isFirst, resumeToken);
     };
     const open = (identity: Caller): Promise<Done> => {
-      // `#call` below assigns this id. `askProgress` needs it.
+      // `#enqueueCall` below assigns this id. `askProgress` needs it.
       callId = this.#lastCallId + 1;
       const settings = {
         ...DEFAULT_CALL,
@@ -269,7 +269,7 @@ export class Calls {
         caller: identity,
         position,
       };
-      return this.#call(
+      return this.#enqueueCall(
         { kind: RequestKind.watch, method: METHODS.Watch.number, payload },
         settings,
         (done) => done,
@@ -289,7 +289,7 @@ export class Calls {
     if (this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(() => this.abort(), timeoutMs);
-      this.#onClosed.push(() => {
+      this.#closeListeners.push(() => {
         clearTimeout(timer);
         resolve();
       });
@@ -349,26 +349,27 @@ export class Calls {
   }
 
   /** Gives the caller its messages, one after the other. An error that it throws ends the call. */
-  async #deliverMessages(callId: number, waiter: Waiter, reader: Reader): Promise<void> {
+  async #deliverMessages(callId: number, waiter: Waiter, inbox: StreamInbox): Promise<void> {
     // This waits until the session has finished the event that brought the message.
     await Promise.resolve();
     try {
-      for (let message = reader.next(); message !== undefined; message = reader.next()) {
-        await reader.onMessage(...message);
+      for (let message = inbox.next(); message !== undefined; message = inbox.next()) {
+        await inbox.onMessage(...message);
         this.#handle({ type: 'taken', callId });
       }
     } catch (error) {
-      this.#forget(callId, waiter);
+      this.#removeWaiter(callId, waiter);
       waiter.reject(error);
       this.#handle({ type: 'cancel', callId });
     }
-    if (reader.success !== null) this.#settle(callId, reader.success);
+    if (inbox.success !== null) this.#settle(callId, inbox.success);
   }
 
   #settle(callId: number, settlement: Settlement): void {
     const waiter = this.#waiters.get(callId);
-    if (waiter === undefined || waiter.reader?.deferResult(settlement) === true) return;
-    this.#forget(callId, waiter);
+    // A successful result is deferred until the caller has processed all messages.
+    if (waiter === undefined || waiter.inbox?.deferResult(settlement) === true) return;
+    this.#removeWaiter(callId, waiter);
     if (settlement.outcome !== 'ok') {
       const { code, outcome, message, requestId } = settlement;
       const id = requestId === null ? undefined : formatRequestId(requestId);
@@ -383,14 +384,14 @@ export class Calls {
   }
 
   /** Removes the call, so that its caller gets no further message. */
-  #forget(callId: number, { reader, signal, onAbort }: Waiter): void {
+  #removeWaiter(callId: number, { inbox, signal, onAbort }: Waiter): void {
     this.#waiters.delete(callId);
-    reader?.clear();
+    inbox?.clear();
     if (onAbort !== null) signal?.removeEventListener('abort', onAbort);
   }
 
   #handle(event: SessionEvent): void {
-    this.#startCalls();
+    this.#flushNewCalls();
     const now = performance.now();
     const clockOffsetMs = Date.now() - now;
     if (hasSlept(this.#clockOffsetMs, clockOffsetMs)) this.#session.handle({ type: 'woke' }, now);
@@ -462,15 +463,12 @@ export class Calls {
     // `#armTimer` sets a timer only for a time before this, so from now on it sets none.
     this.#timerAt = -Infinity;
     this.#transport.close?.();
-    for (const resolve of this.#onClosed) resolve();
-    this.#onClosed = [];
+    for (const resolve of this.#closeListeners) resolve();
+    this.#closeListeners = [];
   }
 }
 
-/**
- * The error for a call whose signal was aborted before the call. If the call repeats a write, an earlier attempt may
- * have been carried out.
- */
+/** If the cancelled call retries a write, its outcome is unknown, because the earlier attempt may have been applied. */
 function cancelledBeforeSendError(requestId: RequestId | null): RelevoError {
   const why = 'the call was cancelled before it was sent';
   if (requestId === null || requestId === ONCE) {

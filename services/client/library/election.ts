@@ -22,7 +22,7 @@ export interface Leadership extends Ownership {
 
 const OLDEST = { sortBy: 'create', limit: 1 } as const;
 
-/** One election. Candidates win in the order in which they came, also those of etcd's clients. */
+/** Candidates win in the order in which they campaigned. Clients of etcd can take part in the same election. */
 export class Election {
   static {
     checkArguments(this.prototype, ELECTION_SIGNATURES);
@@ -48,8 +48,13 @@ export class Election {
       { keys: this.#keys, leases: this.#leases, name, value },
       options,
     );
-    const proclaim: Leadership['proclaim'] = async (next, callOptions) => {
-      const put = { kind: 'put', key: ownership.key, value: next, lease: ownership.lease } as const;
+    const proclaim: Leadership['proclaim'] = async (newValue, callOptions) => {
+      const put = {
+        kind: 'put',
+        key: ownership.key,
+        value: newValue,
+        lease: ownership.lease,
+      } as const;
       const txn = { compares: [ownership.isOwner], success: [put] };
       if ((await this.#keys.txn(txn, callOptions)).succeeded) return;
       throw new RelevoError('not-owner', 'refused', `this client no longer leads ${name}`);
@@ -75,7 +80,10 @@ export class Election {
     const candidates = selectCandidates(this.name);
     try {
       for (let lastFingerprint = ''; ;) {
-        const { pairs, revision } = await this.#keys.range(candidates, { ...OLDEST, signal });
+        const { pairs, revision } = await this.#keys.range(candidates, {
+          ...OLDEST,
+          signal,
+        });
         const [leader = null] = pairs;
         const fingerprint = leader === null ? 'nobody' : `${leader.lease} ${leader.modRevision}`;
         const selector = leader === null ? candidates : { key: leader.key };

@@ -1,7 +1,4 @@
-/**
- * Parses the endpoints that a program passes to `Relevo.connect`. It also accepts URLs, because users of etcd's clients
- * write them.
- */
+/** Parses the endpoints for `Relevo.connect`. Like etcd's clients, it also accepts URLs. */
 import { escapeControl, withoutSecrets } from '../../../core/text/safe-text.js';
 
 const LOOPBACK = '127.0.0.1';

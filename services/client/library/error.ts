@@ -1,7 +1,4 @@
-/**
- * Defines the error with which the library's calls reject. Besides a code it has an outcome, which tells the program
- * whether a retry is safe.
- */
+/** The error with which the library's calls reject. Its outcome tells the program whether a retry is safe. */
 import type { ErrorCode } from '../../../core/session/frames.js';
 import { escapeControl } from '../../../core/text/safe-text.js';
 

@@ -1,7 +1,4 @@
-/**
- * Implements `client.history`. etcd's API has no request for the history of a key, so this file replays it with a watch
- * that begins in the past.
- */
+/** Implements `client.history`. etcd's API has no such request, so a watch from an old revision replays the changes. */
 import type { Calls } from './calls.js';
 import { RelevoError } from './error.js';
 import { deletedKey } from './results.js';
@@ -10,7 +7,9 @@ import { Watch } from './watch.js';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_LIMIT = 1_000;
-/** A watch that is still catching up ignores a progress request, so the request is repeated. */
+/**
+ * A progress reply shows that the replay is complete. A watch that is behind sends none, so the request is repeated.
+ */
 const PROGRESS_INTERVAL_MS = 20;
 
 /**
@@ -61,37 +60,38 @@ interface ReplayRange {
   readonly isCompacted: boolean;
 }
 
-/** Reads all changes up to the revision of `current`. Returns null if the watch was stopped before. */
+/** Reads all changes up to the revision of `current`. Returns null if the watch ends earlier. */
 async function readUntil(
   watch: Watch,
   current: GetResult,
   { from, limit, isCompacted }: ReplayRange,
 ): Promise<KeyHistory | null> {
-  const newest: Change[] = [];
-  let count = 0;
-  const keep = (change: Change): void => {
-    count += 1;
+  const newestChanges: Change[] = [];
+  let totalCount = 0;
+  const record = (change: Change): void => {
+    totalCount += 1;
+    // The history omits `previous`, which would repeat the change before.
     const isPut = change.kind === 'put';
-    newest.push(
+    newestChanges.push(
       isPut ? { ...change, previous: null } : deletedKey(change.key, change.revision, null),
     );
-    if (newest.length > limit) newest.shift();
+    if (newestChanges.length > limit) newestChanges.shift();
   };
   for await (const { revision, changes, isPartial } of watch) {
     for (const change of changes) {
       // The put that wrote the oldest remaining value is compacted, so it is rebuilt from the previous pair.
       const { previous } = change;
-      if (isCompacted && count === 0 && previous !== null) {
-        keep({ kind: 'put', pair: previous, previous: null });
+      if (isCompacted && totalCount === 0 && previous !== null) {
+        record({ kind: 'put', pair: previous, previous: null });
       }
-      keep(change);
+      record(change);
     }
     if (revision < current.revision || isPartial) continue;
     // The key has not changed since the compaction, so its current value is its whole history.
-    if (isCompacted && count === 0 && current.pair !== null) {
-      keep({ kind: 'put', pair: current.pair, previous: null });
+    if (isCompacted && totalCount === 0 && current.pair !== null) {
+      record({ kind: 'put', pair: current.pair, previous: null });
     }
-    return { revision, from, changes: newest, omitted: count - newest.length };
+    return { revision, from, changes: newestChanges, omitted: totalCount - newestChanges.length };
   }
   return null;
 }

@@ -38,7 +38,7 @@ export abstract class Keyspace {
   }
 
   /**
-   * Resolves when this program holds the lock. Callers get it in the order in which they came, also those of etcd's clients. It is not
+   * Resolves when this program holds the lock. Waiters, including etcd's clients, get it in order of arrival. It is not
    * reentrant: a second call waits for the first one to release.
    */
   lock(this: Keys & Keyspace, name: string, options: LockOptions = {}): Promise<Ownership> {

@@ -1,7 +1,4 @@
-/**
- * Implements `client.lease` on etcd's Lease API, including the loop that keeps a lease alive across failovers. Locks
- * and elections build on it.
- */
+/** Implements `client.lease` on etcd's Lease API, including the loop that keeps a lease alive across failovers. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseDescription } from '../../../proto/generated/messages.js';
 import { callMethod, createReader } from './call-method.js';
@@ -23,7 +20,7 @@ import type {
   Written,
 } from './types.js';
 
-/** A lease is kept alive three times in its time to live, so that two attempts may fail. */
+/** A lease is renewed three times per time to live (TTL), so that two attempts may fail. */
 const KEEP_ALIVES_PER_TTL = 3;
 const RETRY_MS = 200;
 /** How long the first keep-alive may take. Until then, the time to live is not known. */
@@ -49,6 +46,7 @@ export class LeaseCalls {
 
   /** Creates a lease with a time to live of `ttl` seconds. */
   async grant(ttl: number, options: GrantOptions = {}): Promise<LeaseGranted> {
+    // With the id 0, the cluster chooses one.
     const request = { TTL: ttl, ID: normalizeLeaseId(options.lease ?? 0) };
     const { response, written } = await callMethod(this.#calls, 'LeaseGrant', request, options);
     return { ...written, lease: response.ID, ttl: response.TTL };
@@ -71,7 +69,7 @@ export class LeaseCalls {
 
   /**
    * Renews the lease until `stop` is called or the lease is lost. It counts as lost if the first keep-alive takes
-   * longer than `leftMs`.
+   * longer than `leftMs`, the time that the lease has left now.
    */
   keepAlive(lease: LeaseId, leftMs = FIRST_KEEP_ALIVE_TIMEOUT_MS): KeptAlive {
     const controller = new AbortController();
@@ -105,7 +103,7 @@ export class LeaseCalls {
         if (expiresBeforeRetry || error.outcome === 'refused' || error.code === 'closed')
           return error;
       }
-      // Even a timer of 0 ms costs a turn of the event loop, which a busy program makes long.
+      // Even a timer of 0 ms waits for a turn of the event loop, which can take long in a busy program.
       if (pauseMs > 0) await pause(pauseMs, signal);
     }
     return null;
@@ -117,7 +115,7 @@ export class LeaseCalls {
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<LeaseStatus | null> {
     const ID = normalizeLeaseId(lease);
-    // The keys come first, so that a lease that ends meanwhile is not shown with some of them.
+    // Read the keys first. If the lease ends meanwhile, the result is then null instead of an incomplete list.
     const found = options.keys ? await keysOfLease(ID, createReader(this.#calls, options)) : [];
     const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', { ID }, options);
     // etcd's API reports a lease that has ended with a TTL of -1.

@@ -1,7 +1,4 @@
-/**
- * Holds the auth token of a client that was connected with a user. When the token expires, it logs in again and retries
- * the call, so that the program does not notice.
- */
+/** Holds the auth token of a client. When the token expires, it logs in again and retries the call transparently. */
 import { ANONYMOUS } from '../../../core/session/frames.js';
 import { callMethod } from './call-method.js';
 import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
@@ -56,14 +53,14 @@ export class Login implements UserLogin {
       } catch (error) {
         if (!(error instanceof RelevoError) || !LOGIN_REQUIRED_CODES.has(error.code)) throw error;
         // An earlier attempt may have been carried out. Then only its id keeps the write from happening twice.
-        const isUnknown = error.outcome === 'unknown';
-        if (logins >= loginsMax || (isUnknown && !error.requestId)) throw error;
-        if (isUnknown) requestId = parseRequestId(error.requestId ?? '');
+        const mayBeApplied = error.outcome === 'unknown';
+        if (logins >= loginsMax || (mayBeApplied && !error.requestId)) throw error;
+        if (mayBeApplied) requestId = parseRequestId(error.requestId ?? '');
         // Another call may have renewed the token meanwhile.
         if (this.token !== token) continue;
         await this.renew().catch((failure: unknown) => {
           // A failed login must not hide that the write may have happened.
-          throw isUnknown ? error : failure;
+          throw mayBeApplied ? error : failure;
         });
       }
     }

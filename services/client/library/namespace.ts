@@ -76,12 +76,12 @@ export class Namespace extends Keyspace implements Keys {
 
   async range(selector: KeySelector, options: RangeOptions = {}): Promise<RangeResult> {
     const { onPart } = options;
-    const parts = onPart && {
+    const onPartOption = onPart && {
       onPart: (part: RangePart) => onPart({ ...part, pairs: part.pairs.map(this.#stripPair) }),
     };
     const result = await this.#parent.range(this.#prefixSelector(selector), {
       ...options,
-      ...parts,
+      ...onPartOption,
     });
     return { ...result, pairs: result.pairs.map(this.#stripPair) };
   }
@@ -126,7 +126,7 @@ export class Namespace extends Keyspace implements Keys {
     const key = this.#prefixKey(selector.key);
     if (selector.end === undefined) return { key };
     const end = asBytes(toKeyRange(selector).rangeEnd);
-    // As in etcd, a zero byte means no upper bound. It must not reach beyond the namespace.
+    // As in etcd, a zero byte means no upper bound. The range must still end with the namespace.
     const isUnbounded = end.length === 1 && end[0] === 0;
     return { key, end: isUnbounded ? endOfPrefix(this.#prefix) : this.#prefixKey(end) };
   }

@@ -24,7 +24,7 @@ export interface LockOptions {
 export interface Ownership extends AsyncDisposable {
   /** The owner's key, which exists as long as the ownership lasts. */
   readonly key: string;
-  /** The fencing revision. Each later owner has a higher one, so another system can refuse the requests of an earlier owner. */
+  /** The fencing token. Each later owner has a higher one, so another system can reject an earlier owner's requests. */
   readonly revision: number;
   /** Keys with this lease are deleted when the owner releases, or dies. */
   readonly lease: LeaseId;
@@ -35,11 +35,11 @@ export interface Ownership extends AsyncDisposable {
    * too late, so guard critical writes with `isOwner` or `revision`.
    */
   readonly signal: AbortSignal;
-  /** Lets the next candidate win. It may be called again. If it rejects, the ownership ends after its time to live. */
+  /** Lets the next candidate win. It is idempotent. If it rejects, the ownership ends after its time to live. */
   release(options?: CallOptions): Promise<void>;
 }
 
-/** What a candidate needs of a client. */
+/** The client to use, the name of the lock or election, and the value of the candidate's key. */
 export interface Candidacy {
   readonly keys: Pick<Keys, 'txn' | 'range' | 'watch'>;
   readonly leases: Leases;
@@ -100,7 +100,7 @@ class Candidate implements Ownership {
   readonly #candidacy: Candidacy;
   readonly #limits: WaitLimits;
   readonly #keepAlive: KeptAlive;
-  readonly #lost = new AbortController();
+  readonly #ownershipEnded = new AbortController();
   /** The revision that created this candidate's key; 0 until `enter` has written the key. */
   #revision = 0;
 
@@ -111,7 +111,7 @@ class Candidate implements Ownership {
     this.#limits = limits;
     this.#keepAlive = candidacy.leases.keepAlive(lease, leftMs);
     void this.#keepAlive.ended.then(
-      (error) => error && this.#markLost(`its lease is lost: ${error.message}`),
+      (error) => error && this.#endOwnership(`its lease is lost: ${error.message}`),
     );
   }
 
@@ -131,6 +131,7 @@ class Candidate implements Ownership {
       const { key } = candidate;
       const { succeeded, revision } = await keys.txn(
         {
+          // A create revision of 0 means that the key does not exist.
           compares: [{ key, target: 'create', result: 'equal', number: 0 }],
           success: [{ kind: 'put', key, value, lease }],
         },
@@ -147,7 +148,7 @@ class Candidate implements Ownership {
   }
 
   get signal(): AbortSignal {
-    return this.#lost.signal;
+    return this.#ownershipEnded.signal;
   }
 
   get isOwner(): Compare {
@@ -167,13 +168,13 @@ class Candidate implements Ownership {
   async waitForTurn(shouldWait: boolean): Promise<boolean> {
     const isOldest = await this.#withdrawOnError(() => this.#becomeOldest(shouldWait));
     if (isOldest)
-      this.#watchOwnKey().catch((error: unknown) => this.#markLost((error as Error).message));
+      this.#watchOwnKey().catch((error: unknown) => this.#endOwnership((error as Error).message));
     else await this.release(this.#limits.options());
     return isOldest;
   }
 
   async release(options: CallOptions = {}): Promise<void> {
-    this.#markLost('it was released');
+    this.#endOwnership('it was released');
     try {
       await this.#candidacy.leases.revoke(this.lease, options);
     } catch (error) {
@@ -191,17 +192,17 @@ class Candidate implements Ownership {
    */
   async #becomeOldest(shouldWait: boolean): Promise<boolean> {
     const { keys, name } = this.#candidacy;
-    const view = { sortBy: 'create', descending: true, limit: 2, keysOnly: true } as const;
+    const newestTwo = { sortBy: 'create', descending: true, limit: 2, keysOnly: true } as const;
     for (;;) {
       const options = this.#limits.options(this.signal);
       const { pairs, revision } = await keys.range(selectCandidates(name), {
         ...options,
-        ...view,
+        ...newestTwo,
         maxCreateRevision: this.#revision,
       });
       // The range goes backwards from this candidate's revision, so its own key comes first.
       const [own, predecessor] = pairs;
-      if (own?.keyText !== this.key) this.#markLost('its key was deleted');
+      if (own?.keyText !== this.key) this.#endOwnership('its key was deleted');
       this.signal.throwIfAborted();
       if (predecessor === undefined || !shouldWait) return predecessor === undefined;
       await waitForChange(keys, { key: predecessor.key }, revision, options.signal);
@@ -215,7 +216,8 @@ class Candidate implements Ownership {
     for (let revision = this.#revision; !signal.aborted;) {
       await waitForChange(keys, { key }, revision, signal);
       const read = await keys.range({ key }, { keysOnly: true, signal });
-      if (read.pairs[0]?.createRevision !== this.#revision) this.#markLost('its key was deleted');
+      if (read.pairs[0]?.createRevision !== this.#revision)
+        this.#endOwnership('its key was deleted');
       revision = read.revision;
     }
   }
@@ -230,10 +232,10 @@ class Candidate implements Ownership {
     }
   }
 
-  #markLost(reason: string): void {
+  #endOwnership(reason: string): void {
     this.#keepAlive.stop();
     const message = `this client does not own ${this.#candidacy.name}: ${reason}`;
-    this.#lost.abort(new RelevoError('not-owner', 'refused', message));
+    this.#ownershipEnded.abort(new RelevoError('not-owner', 'refused', message));
   }
 }
 

@@ -68,9 +68,8 @@ const CLOSE_TIMEOUT_MS = 5_000;
 export type RelevoClient = Pick<Relevo, keyof Relevo>;
 
 /**
- * A client of one cluster. Calls that are in flight at the same time have no guaranteed order: await a call before you start
- * the next one. All methods reject only with a `RelevoError`. The exception is a programming mistake, such as a key of a wrong
- * type or an unknown option, which is a `TypeError`. Nothing is sent then.
+ * A client of one cluster. Calls that are in flight at the same time have no guaranteed order: await a call before you
+ * start the next one. Methods reject with a `RelevoError`, or with a `TypeError` for an invalid argument.
  */
 export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   static {
@@ -94,10 +93,10 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Connects to one of the endpoints, which are proxies or nodes: `host:port`, a URL, or only a port for this machine. Several
-   * are given as a list, or separated by commas. The first one is tried first. When a connection breaks, the next one
-   * is tried. Rejects with a `RelevoError`, with a `TypeError` for a wrong endpoint, or with a `TlsProblem` for a wrong
-   * file.
+   * Connects to one of the endpoints, which are proxies or nodes: `host:port`, a URL, or only a port for this machine.
+   * Several are given as a list, or separated by commas. The first one is tried first. When a connection breaks, the
+   * next one is tried. Rejects with a `RelevoError`, with a `TypeError` for an invalid endpoint, or with a `TlsProblem`
+   * for an invalid TLS file.
    */
   static async connect(
     endpoints: string | readonly string[],
@@ -200,6 +199,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
       options,
       onPart && { onMessage },
     );
+    // The final response holds the last part. That is also the first part if no message came before it.
     await onPart?.(rangePart(response, messages.length === 0));
     const pairs = onPart === undefined ? collectPairs(messages, response) : [];
     const { revision, servedBy, linearizable } = written;
@@ -213,7 +213,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return { ...written, ...toDeleteResult(response) };
   }
 
-  /** Compares and carries out operations in one step. A transaction that can change nothing is a read. */
+  /** Runs a transaction atomically. A transaction without writes is sent as a read. */
   async txn(txn: Txn, options: TxnOptions = {}): Promise<TxnResult> {
     const { response, written } = await callWithPairs(this.#calls, 'Txn', txnRequest(txn), options);
     return { ...written, ...toTxnResult(response) };
@@ -267,7 +267,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     try {
       return { ...(await this.put(key, value, { ...rest, returnPrevious, lease })), lease };
     } catch (error) {
-      // If the outcome is unknown, the key may exist, and should live as long as it was meant to.
+      // If the put may have been applied, the lease must stay: revoking it would delete the key early.
       const mayBeApplied = error instanceof RelevoError && error.outcome === 'unknown';
       if (!mayBeApplied) this.lease.revoke(lease).catch(() => undefined);
       throw error;

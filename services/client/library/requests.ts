@@ -34,6 +34,7 @@ export function toWireBytes(data: Data): Uint8Array | string {
     : Buffer.from(data);
 }
 
+/** Converts a bigint to a number if that is exact, so that each id has one representation. */
 export const normalizeLeaseId = (lease: LeaseId): LeaseId =>
   typeof lease === 'bigint' ? int64Of(lease) : lease;
 
@@ -84,7 +85,7 @@ export function putRequest(key: Data, value: Data, options: PutOptions): NewRequ
 
 export function rangeRequest(selector: KeySelector, options: RangeOptions): NewRequest<'Range'> {
   const { keysOnly, countOnly, sortBy, descending } = options;
-  const ascending = sortBy === undefined ? SortOrder.NONE : SortOrder.ASCEND;
+  const defaultOrder = sortBy === undefined ? SortOrder.NONE : SortOrder.ASCEND;
   return {
     ...toKeyRange(selector),
     limit: options.limit,
@@ -93,7 +94,7 @@ export function rangeRequest(selector: KeySelector, options: RangeOptions): NewR
     keysOnly,
     countOnly,
     sortTarget: SORT_TARGETS[sortBy ?? 'key'],
-    sortOrder: descending === true ? SortOrder.DESCEND : ascending,
+    sortOrder: descending === true ? SortOrder.DESCEND : defaultOrder,
   };
 }
 

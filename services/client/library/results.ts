@@ -26,9 +26,9 @@ import type {
 export type Done = Extract<Settlement, { outcome: 'ok' }>;
 
 export interface MethodResult<Response> {
-  /** Its bytes are views of a larger message. Copy those that you return. */
+  /** Its byte arrays share the buffer of the received message. Copy them before you pass them to the user. */
   readonly response: Response;
-  /** The revision, the node that answered, and the request id. The result of each write has these. */
+  /** The metadata of the response, also for a read: the revision, the node that answered, and the request id. */
   readonly written: Written;
   /** For a long range: the encoded responses before the last one. */
   readonly messages: readonly Uint8Array[];
@@ -49,6 +49,7 @@ export function parseRequestId(text: string): RequestId {
   );
 }
 
+/** Despite its name, `ignoreBOM` keeps a byte order mark in the text. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Decodes UTF-8. Returns null if the bytes are not valid UTF-8. */
@@ -102,8 +103,8 @@ class DecodedPair implements Pair {
   toJSON(): object {
     const { key, value, createRevision, modRevision, version, lease } = this;
     const id = typeof lease === 'bigint' ? String(lease) : lease;
-    const texts = { ...bytesJson('key', key), ...bytesJson('value', value) };
-    return { ...texts, createRevision, modRevision, version, lease: id };
+    const keyAndValue = { ...bytesJson('key', key), ...bytesJson('value', value) };
+    return { ...keyAndValue, createRevision, modRevision, version, lease: id };
   }
 
   [INSPECT](): object {
@@ -195,7 +196,6 @@ export function getResult(done: Done): Pair | null {
   return firstPair(response);
 }
 
-/** Returns null if the range is empty. */
 export function firstPair({ kvs }: RangeResponse<Uint8Array>): Pair | null {
   return kvs[0] === undefined ? null : toPair(kvs[0]);
 }
@@ -205,12 +205,14 @@ export function rangePart(response: RangeResponse<Uint8Array>, isFirst: boolean)
   return { revision: requireRevision(response), pairs: kvs.map(toPair), count, isFirst };
 }
 
-/** Collects the pairs of a long range. `before` has the encoded responses that came before the last one. */
+/** Collects the pairs of a range whose response came in several messages. */
 export function collectPairs(
-  before: readonly Uint8Array[],
+  earlierMessages: readonly Uint8Array[],
   last: RangeResponse<Uint8Array>,
 ): Pair[] {
-  const earlier = before.flatMap((part) => decodeResponse(RangeResponse, part).kvs.map(toPair));
+  const earlier = earlierMessages.flatMap((part) =>
+    decodeResponse(RangeResponse, part).kvs.map(toPair),
+  );
   return earlier.concat(last.kvs.map(toPair));
 }
 

@@ -24,6 +24,7 @@ const isData = (value: unknown): boolean =>
   typeof value === 'string' || value instanceof Uint8Array;
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
+// Each check returns null for a valid value, or else the end of an error message.
 const TEXT_OR_BYTES = is<Api.Data>('text or bytes', isData);
 const TEXT = is<string>('text', isText);
 /** UTF-8 cannot encode a lone surrogate, so different texts that contain one would become the same key. */
@@ -72,7 +73,7 @@ const READ_FIELDS = {
 };
 const WRITE_FIELDS = { ...CALL_FIELDS, requestId: optional(TEXT), once: FLAG };
 const PUT_FIELDS = { lease: optional(LEASE), keepLease: FLAG, returnPrevious: FLAG };
-const VIEW_FIELDS: Checks<Api.RangeView> = {
+const RANGE_FIELDS: Checks<Api.RangeView> = {
   limit: COUNT,
   keysOnly: FLAG,
   countOnly: FLAG,
@@ -159,7 +160,7 @@ const OPERATION: Check<Api.TxnOperation> = variants<Api.TxnOperation, 'kind'>('k
   range: withSelector<Operation<'range'>>({
     kind: oneOf('range'),
     revision: COUNT,
-    ...VIEW_FIELDS,
+    ...RANGE_FIELDS,
   }),
   delete: withSelector<Operation<'delete'>>({ kind: oneOf('delete'), returnPrevious: FLAG }),
   txn: object<Operation<'txn'>>({ kind: oneOf('txn'), ...TXN_FIELDS }),
@@ -171,7 +172,7 @@ const PATH: Check<string> = (value) =>
     : ' has to be a path as text, and not the content of a file';
 const OPTIONAL_PATH: Check<string | null | undefined> = (value) =>
   value === undefined || value === null ? null : PATH(value);
-const TLS_FIELDS = object<{ directory?: string } & Exclude<Api.TlsFiles, { directory: string }>>(
+const TLS_FILES = object<{ directory?: string } & Exclude<Api.TlsFiles, { directory: string }>>(
   {
     directory: optional(PATH),
     authority: OPTIONAL_PATH,
@@ -198,7 +199,7 @@ export const CONNECT_SIGNATURES = {
     ),
     options<Api.ConnectOptions>({
       ...CALL_FIELDS,
-      tls: optional<Api.TlsFiles>((value) => TLS_FIELDS(value)),
+      tls: optional<Api.TlsFiles>((value) => TLS_FILES(value)),
       plaintext: FLAG,
       user: options<Api.User>({ name: TEXT, password: TEXT }),
       name: optional(TEXT),
@@ -216,7 +217,7 @@ export const NAMESPACE_SIGNATURES = {
     SELECTOR,
     options<Api.RangeOptions>({
       ...READ_FIELDS,
-      ...VIEW_FIELDS,
+      ...RANGE_FIELDS,
       onPart: is('a function', (value) => value === undefined || typeof value === 'function'),
     }),
   ),
@@ -253,7 +254,7 @@ export const CLIENT_SIGNATURES = {
   close: asyncMethod('timeoutMs', TIMEOUT),
 };
 
-/** `JSON.stringify` writes each of these as `{}`. */
+/** Rejects a Promise, a Map and a Set, which `JSON.stringify` would silently write as `{}`. */
 const JSON_VALUE = is<unknown>('a value that JSON can hold', (value) =>
   [Promise, Map, Set].every((type) => !(value instanceof type)),
 );

@@ -14,7 +14,7 @@ export interface LinkEvents {
   /** `rejected` means that the other side refused us, and would do so again. This is not called after `close()`. */
   lost(reason: string, rejected: boolean): void;
   replies(replies: readonly Reply[]): void;
-  /** A long message is arriving slowly. */
+  /** Part of a large message has arrived, which shows that the server is alive. */
   receiving?(): void;
 }
 

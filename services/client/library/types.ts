@@ -9,8 +9,8 @@ import type { RelevoError } from './error.js';
 export type Data = string | Uint8Array;
 
 /**
- * The id of a lease: any 64 bits with a sign, as in etcd. The library returns a number if that is exact, and otherwise a bigint.
- * So `===` compares the ids that it returns.
+ * The id of a lease: a signed 64-bit integer, as in etcd. The library returns a number if that is exact, and otherwise
+ * a bigint. So `===` compares the ids that it returns.
  */
 export type LeaseId = number | bigint;
 
@@ -21,7 +21,7 @@ export type LeaseId = number | bigint;
 export type TlsFiles =
   | { readonly directory: string }
   | {
-      /** The authorities of the proxies. Default: those that Node.js knows. */
+      /** The CA certificates that verify the proxies. Default: the root CAs of Node.js. */
       readonly authority?: string | null;
       /** The certificate of this client, followed by its intermediates. Default: none. */
       readonly certificate?: string | null;
@@ -32,13 +32,13 @@ export type TlsFiles =
 export interface ConnectOptions {
   /** The default timeout of a call, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number;
-  /** Identifies this client in the logs of the other side. */
+  /** Identifies this client in the logs of the server. */
   readonly name?: string;
   /** The id or the name of the cluster that must answer. If it is left out, any cluster may answer. */
   readonly clusterId?: string;
   /** The files for TLS. Without this option, connections are not encrypted. */
   readonly tls?: TlsFiles;
-  /** Allows connections without TLS to other machines. Everybody on the way can then read and change the data. */
+  /** Allows connections without TLS to other machines. Anyone on the network path can then read and change the data. */
   readonly plaintext?: boolean;
   /** The user of all requests. Needed if the cluster has authentication enabled. */
   readonly user?: User;
@@ -78,10 +78,7 @@ export interface WriteOptions extends CallOptions {
    * this write, which happens at most once, and returns its answer. The operation must be the same.
    */
   readonly requestId?: string;
-  /**
-   * Send the write once, without a session. It needs no other entry in the log before it, but if the connection breaks,
-   * its outcome stays unknown, and it cannot be repeated. For tools that show what one node does.
-   */
+  /** Sends the write without a session. If the connection breaks, the outcome is unknown, and no retry is safe. */
   readonly once?: boolean;
 }
 
@@ -140,9 +137,9 @@ export interface WatchOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Some changes of the keys that you watch, in order. */
+/** A batch of changes of the watched keys, in order. */
 export interface Changes {
-  /** You have all changes up to this revision. Continue with the next one if your program starts again. */
+  /** You have all changes up to this revision. To resume after a restart, watch from the next revision. */
   readonly revision: number;
   /** The list is empty in the first message, and in the progress messages of an idle watch (every few seconds). */
   readonly changes: readonly Change[];
@@ -187,15 +184,15 @@ export interface KeyHistory {
 export interface RangePart {
   readonly pairs: readonly Pair[];
   readonly revision: number;
-  /** The number of keys in the whole range. Only the last part is sure to have it: earlier ones may have a lower number. */
+  /** The number of keys in the whole range. It is exact in the last part, and may be lower in earlier ones. */
   readonly count: number;
   /** The answer starts, or starts again because its node was lost. All earlier parts must be discarded. */
   readonly isFirst: boolean;
 }
 
 /**
- * A key and its value, at one revision. `console.log` and `JSON.stringify` show `key` and `value` as text. Bytes that are not UTF-8 are
- * shown in base64, as `key64` and `value64`.
+ * A key-value pair at one revision. `console.log` and `JSON.stringify` show `key` and `value` as text. Bytes that are
+ * not UTF-8 are shown in base64, as `key64` and `value64`.
  */
 export interface Pair {
   readonly key: Uint8Array;
@@ -295,7 +292,7 @@ export interface DeleteResult extends Written {
 export interface TxnResult extends Written {
   /** Whether all compares held. */
   readonly succeeded: boolean;
-  /** The results of the list that was carried out, in its order. */
+  /** The results of the branch that ran (`success` or `failure`), in its order. */
   readonly results: readonly TxnOperationResult[];
 }
 

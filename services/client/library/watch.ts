@@ -1,7 +1,6 @@
 /**
- * Implements `client.watch` as an async iterator. It acknowledges a message only when the program asks for the next
- * one, so a slow program slows the server down instead of filling its memory. The session resumes the watch after a
- * failover.
+ * Implements `client.watch` as an async iterator. For backpressure, it acknowledges a message only when the program
+ * asks for the next one. The session resumes the watch after a failover.
  */
 import { encode } from '../../../core/protobuf/index.js';
 import {
@@ -33,12 +32,12 @@ export class Watch implements Watcher {
   /** If a compaction has ended the watch: the oldest revision at which a new one can begin. Otherwise null. */
   oldestRevision: number | null = null;
   readonly #call: OpenWatch;
-  readonly #stop = new AbortController();
+  readonly #stopController = new AbortController();
   readonly #received: ReceivedMessage[] = [];
-  /** The message that the caller works on. */
-  #current: ReceivedMessage | null = null;
+  /** The message that `next` returned last. */
+  #unacknowledged: ReceivedMessage | null = null;
   /** This is null while the watch runs. Afterwards, `error` is null if the caller has stopped it. */
-  #end: { readonly error: Error | null } | null = null;
+  #outcome: { readonly error: Error | null } | null = null;
   /** Resumes a call of `next` that waits for a message. */
   #wake: () => void = () => undefined;
 
@@ -46,7 +45,9 @@ export class Watch implements Watcher {
   constructor(calls: Calls, selector: KeySelector, options: WatchOptions) {
     const { signal } = options;
     const stopSignal =
-      signal === undefined ? this.#stop.signal : AbortSignal.any([this.#stop.signal, signal]);
+      signal === undefined
+        ? this.#stopController.signal
+        : AbortSignal.any([this.#stopController.signal, signal]);
     const onMessage = (payload: Uint8Array): Promise<void> =>
       new Promise((acknowledge) => {
         this.#received.push({ payload, acknowledge });
@@ -63,14 +64,15 @@ export class Watch implements Watcher {
   }
 
   async next(): Promise<IteratorResult<Changes, undefined>> {
-    this.#current?.acknowledge();
-    this.#current = null;
-    while (this.#received.length === 0 && this.#end === null) {
+    this.#unacknowledged?.acknowledge();
+    this.#unacknowledged = null;
+    while (this.#received.length === 0 && this.#outcome === null) {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
-    this.#current = this.#received.shift() ?? null;
-    if (this.#current !== null) return { done: false, value: decodeChanges(this.#current.payload) };
-    const error = this.#end?.error ?? null;
+    this.#unacknowledged = this.#received.shift() ?? null;
+    if (this.#unacknowledged !== null)
+      return { done: false, value: decodeChanges(this.#unacknowledged.payload) };
+    const error = this.#outcome?.error ?? null;
     if (error !== null) throw error;
     return { done: true, value: undefined };
   }
@@ -80,9 +82,8 @@ export class Watch implements Watcher {
     this.#call.askProgress();
   }
 
-  /** Ends the watch. */
   return(): Promise<IteratorResult<Changes, undefined>> {
-    this.#stop.abort();
+    this.#stopController.abort();
     return Promise.resolve({ done: true, value: undefined });
   }
 
@@ -95,7 +96,7 @@ export class Watch implements Watcher {
   }
 
   #finish(error: Error | null): void {
-    this.#end = { error };
+    this.#outcome = { error };
     this.#wake();
   }
 }

@@ -1,4 +1,4 @@
-/** A session for tests. The test itself plays the other side. */
+/** A test bench that records all output of a `ClientSession`. The test acts as the server and controls the clock. */
 import {
   emptyReply,
   Outcome,
@@ -62,7 +62,7 @@ export class Bench {
     this.session.handle(event, this.now);
   }
 
-  connected(change: { requestsMax?: number; bytesMax?: number; nodeId?: number } = {}): void {
+  connected(overrides: { requestsMax?: number; bytesMax?: number; nodeId?: number } = {}): void {
     const welcome = {
       protocol: 1,
       clusterId: 'c',
@@ -72,7 +72,7 @@ export class Bench {
       bytesMax: 0,
       sessionTimeoutMs: 60_000,
       release: '',
-      ...change,
+      ...overrides,
     };
     this.handle({ type: 'connected', welcome });
   }
@@ -109,14 +109,15 @@ export class Bench {
     });
   }
 
+  /** Returns the requests that were sent since the last call. */
   take(): Request[] {
     const sent = this.sent;
     this.sent = [];
     return sent;
   }
 
-  reply(request: Request | undefined, change: Partial<Reply> = {}): void {
-    const replies = [{ ...emptyReply(request?.id ?? -1, Outcome.ok), ...change }];
+  reply(request: Request | undefined, overrides: Partial<Reply> = {}): void {
+    const replies = [{ ...emptyReply(request?.id ?? -1, Outcome.ok), ...overrides }];
     this.handle({ type: 'replies', replies });
   }
 
@@ -131,6 +132,7 @@ export class Bench {
     return this;
   }
 
+  /** Advances the clock, and fires the timers that become due. */
   pass(ms: number): void {
     const end = this.now + ms;
     while (this.session.deadline() <= end) {

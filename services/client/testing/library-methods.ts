@@ -17,7 +17,7 @@ import { Relevo, type Transport } from '../index.js';
 import { Keyspace } from '../library/keyspace.js';
 import { LeaseCalls } from '../library/leases.js';
 
-/** One for each type of argument. */
+/** One sample value for each type of argument. */
 const SAMPLES: readonly unknown[] = [
   'read',
   1,
@@ -25,7 +25,7 @@ const SAMPLES: readonly unknown[] = [
   { success: [{ kind: 'put', key: 'a', value: 'b' }] },
 ];
 
-/** They take no options. */
+/** These methods take no options, so they are skipped. */
 const WITHOUT_OPTIONS = new Set(['constructor', 'close', 'keepAlive', 'namespace', 'election']);
 
 export interface LibraryMethod {
@@ -62,11 +62,11 @@ function methodsOf(
 export interface Attempt {
   /** The requests that name a method of the API. */
   readonly sent: readonly Request[];
-  /** Undefined: the call succeeded. */
+  /** The error is undefined if the call succeeded. */
   readonly error: unknown;
 }
 
-/** Calls the method on a new client. Of a watch, it waits for the first message. */
+/** Calls the method on a new client. For a watch, it waits for the first message. */
 export async function attempt(method: LibraryMethod, args: readonly unknown[]): Promise<Attempt> {
   const server = new AgreeingServer();
   const client = await Relevo.over(server, ['server']);
@@ -94,13 +94,13 @@ export async function argumentsFor(method: LibraryMethod): Promise<(readonly unk
   return found;
 }
 
-/** The same arguments with `options` after them, in each place where it may belong: up to two parameters may have defaults. */
+/** Appends `options` after 0, 1 and 2 skipped parameters, because its position among the optional ones is unknown. */
 export function withOptions(args: readonly unknown[], options: object): unknown[][] {
   return [[], [undefined], [undefined, undefined]].map((skipped) => [...args, ...skipped, options]);
 }
 
 /** The response has only its header. A watch is refused, so that it ends. */
-function leastReplies({ id, kind }: Request, { response }: Method): Reply[] {
+function minimalReplies({ id, kind }: Request, { response }: Method): Reply[] {
   if (kind === RequestKind.watch) return [failure(id, Outcome.refused, 'unimplemented', '')];
   return [
     { ...emptyReply(id, Outcome.ok), payload: encode(response, { header: { revision: 1 } }) },
@@ -111,7 +111,7 @@ function leastReplies({ id, kind }: Request, { response }: Method): Reply[] {
 export class AgreeingServer implements Transport {
   readonly sent: Request[] = [];
 
-  constructor(private readonly repliesTo = leastReplies) {}
+  constructor(private readonly repliesTo = minimalReplies) {}
 
   readonly dial: Transport['dial'] = (_, events) => {
     const limits = { requestsMax: 0, bytesMax: 0, sessionTimeoutMs: 60_000 };

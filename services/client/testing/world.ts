@@ -18,10 +18,10 @@ import {
 } from '../core/session-types.js';
 
 /** The server's replicated state, as simple as possible: which writes were applied, and how often. */
-class Model {
+class ServerModel {
   lastSession = 0;
-  readonly answers = new Map<number, Set<number>>();
-  /** How often each write was applied, by payload. */
+  readonly sequencesBySession = new Map<number, Set<number>>();
+  /** How often each write was applied, by call id. The payload of a write is its call id. */
   readonly applied = new Map<number, number>();
 
   answer(request: Request): Partial<Reply> {
@@ -29,18 +29,18 @@ class Model {
     switch (request.kind) {
       case RequestKind.openSession:
         this.lastSession += 1;
-        this.answers.set(this.lastSession, new Set());
+        this.sequencesBySession.set(this.lastSession, new Set());
         return { session: this.lastSession };
       case RequestKind.keepAlive:
       case RequestKind.closeSession:
-        return this.answers.has(request.session) ? {} : expired;
+        return this.sequencesBySession.has(request.session) ? {} : expired;
       case RequestKind.write: {
-        const answered = this.answers.get(request.session);
+        const answered = this.sequencesBySession.get(request.session);
         if (answered === undefined) return expired;
         if (answered.has(request.sequence)) return {};
         answered.add(request.sequence);
-        const key = keyOf(request);
-        this.applied.set(key, (this.applied.get(key) ?? 0) + 1);
+        const callId = decodeCallId(request);
+        this.applied.set(callId, (this.applied.get(callId) ?? 0) + 1);
         return {};
       }
       default:
@@ -49,10 +49,14 @@ class Model {
   }
 }
 
-function keyOf(request: Request): number {
+function decodeCallId(request: Request): number {
   return (request.payload[0] ?? 0) * 256 + (request.payload[1] ?? 0);
 }
 
+/**
+ * `deliver` lets the server handle a request. `refuse` fails it with a retryable error, and `decline` with a final one.
+ * `answer` passes replies to the client. `break` drops the connection, and `expire` ends all sessions.
+ */
 type Step =
   | {
       readonly do:
@@ -91,9 +95,9 @@ export function steps(): fc.Arbitrary<Step[]> {
 
 /** Requests and replies are in two ordered queues. A broken connection empties both. */
 class World {
-  readonly model = new Model();
+  readonly model = new ServerModel();
   now = 0;
-  up = false;
+  isConnected = false;
   dialled = false;
   toServer: Request[] = [];
   toClient: Reply[] = [];
@@ -118,7 +122,7 @@ class World {
         this.dialled = true;
       },
       hangUp: () => {
-        this.cut();
+        this.dropConnection();
       },
       send: (requests) => {
         this.toServer.push(...requests);
@@ -131,8 +135,8 @@ class World {
     };
   }
 
-  cut(): void {
-    this.up = false;
+  dropConnection(): void {
+    this.isConnected = false;
     this.toServer = [];
     this.toClient = [];
   }
@@ -141,7 +145,7 @@ class World {
     this.session.handle(event, this.now);
     if (!this.dialled) return;
     this.dialled = false;
-    this.up = true;
+    this.isConnected = true;
     const limits = { requestsMax: 4, bytesMax: 0, sessionTimeoutMs: 300 };
     const welcome = { protocol: 1, clusterId: '', name: 'p', nodeId: 0, release: '', ...limits };
     this.handle({ type: 'connected', welcome });
@@ -171,14 +175,14 @@ class World {
         break;
       }
       case 'break':
-        if (this.up) this.cut();
+        if (this.isConnected) this.dropConnection();
         this.handle({ type: 'lost', reason: 'broken', rejected: false });
         break;
       case 'expire':
-        this.model.answers.clear();
+        this.model.sequencesBySession.clear();
         break;
       case 'pass':
-        this.pass(action.ms);
+        this.advanceClock(action.ms);
         break;
     }
   }
@@ -200,7 +204,7 @@ class World {
     });
   }
 
-  pass(ms: number): void {
+  advanceClock(ms: number): void {
     const end = this.now + ms;
     while (this.session.deadline() <= end) {
       this.now = Math.max(this.now, this.session.deadline());
@@ -215,12 +219,12 @@ class World {
     for (let round = 0; round < 2_000 && this.settled.size < this.calls; round += 1) {
       this.run({ do: 'deliver' });
       this.run({ do: 'answer' });
-      if (this.toServer.length === 0 && this.toClient.length === 0) this.pass(20);
+      if (this.toServer.length === 0 && this.toClient.length === 0) this.advanceClock(20);
     }
   }
 
-  /** What is wrong with the outcomes; null if nothing is. */
-  verdict(): string | null {
+  /** Describes the first outcome that contradicts the server's state, or returns null. */
+  findViolation(): string | null {
     for (let call = 1; call <= this.calls; call += 1) {
       const settlement = this.settled.get(call);
       const applied = this.model.applied.get(call) ?? 0;
@@ -238,7 +242,7 @@ class World {
   }
 }
 
-/** Runs these steps. Returns what is wrong with the outcomes; null: nothing. */
+/** Runs the steps. Returns a description of the first violation, or null if there is none. */
 export function runWorld(
   steps: readonly Step[],
   rules: SessionRules = SESSION_RULES,
@@ -246,5 +250,5 @@ export function runWorld(
   const world = new World(rules);
   for (const action of steps) world.run(action);
   world.settle();
-  return world.verdict();
+  return world.findViolation();
 }

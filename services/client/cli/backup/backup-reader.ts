@@ -1,7 +1,6 @@
 /**
- * Reads a backup, or a snapshot file of a node, for `relevo restore` and `relevo recover`. The file may be larger than
- * the memory, so it is read in chunks and more than once: first to verify it, then to write the state of the new
- * cluster.
+ * Reads a backup, or a snapshot file of a node, for `relevo restore` and `relevo recover`. The file may not fit into
+ * memory, so it is streamed in several passes: first to verify it, then to write the state of the new cluster.
  */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import {
@@ -22,19 +21,19 @@ import type { Progress } from '../output/progress.js';
 const CHUNK_BYTES = 1024 * 1024;
 
 export class BackupReader {
-  readonly #file: string;
+  readonly #path: string;
   readonly #progress: Progress;
   /** The checksum that the file had when it was first read. */
-  #crc: number | null = null;
+  #firstPassCrc: number | null = null;
 
-  constructor(file: string, progress: Progress) {
-    this.#file = file;
+  constructor(path: string, progress: Progress) {
+    this.#path = path;
     this.#progress = progress;
   }
 
   /**
-   * Verifies the file, and throws a UsageError if it is incomplete or invalid. `header` is its first line. `head`
-   * describes the restored state without its keys: the revision, the counts, the leases and the users.
+   * Verifies the file, and throws a UsageError if it is incomplete or invalid. `header` identifies the file. `head` is
+   * the restored state except for its keys: the revision, the counts, the leases and the users.
    */
   check(): { readonly header: BackupHeader; readonly head: RestoredHead } {
     const check = new BackupCheck();
@@ -45,16 +44,16 @@ export class BackupReader {
       return { header, head: check.restored() };
     } catch (error) {
       if (error instanceof SnapshotMalformed) {
-        // The file has one more line than the state: the header.
+        // `error.line` does not count the header line.
         throw new UsageError(
-          `${this.#file}, line ${error.line + 1}: it ${error.problem}; use another backup`,
+          `${this.#path}, line ${error.line + 1}: it ${error.problem}; use another backup`,
         );
       }
       throw error;
     }
   }
 
-  /** Yields all lines of the new cluster's state. `head` comes from `check`. */
+  /** Yields the new cluster's state: a summary line, the keys, then leases and users. `head` comes from `check`. */
   *lines(head: RestoredHead): Generator<string, void> {
     yield head.line;
     yield* this.keyLines(head);
@@ -67,6 +66,7 @@ export class BackupReader {
     const reader = backupReader({
       begin: () => undefined,
       add: (text) => {
+        // The result is null for a line that is not a key, and for a key whose lease has ended.
         const line = restoredLine(text, head);
         if (line !== null) lines.push(line);
       },
@@ -82,29 +82,31 @@ export class BackupReader {
   /** Ends one pass over the file and returns its header. Throws a UsageError if the file is damaged or was replaced. */
   #finishPass(reader: LineFileReader<BackupHeader>): BackupHeader {
     const result = reader.end();
-    // A string describes the damage.
+    // For a damaged file, the result is an error message.
     if (typeof result === 'string')
-      throw new UsageError(`${this.#file}: ${result}; use another backup`);
-    this.#crc ??= result.crc;
-    if (result.crc === this.#crc) return result.header;
-    throw new UsageError(`${this.#file} was replaced while it was read; run this command again`);
+      throw new UsageError(`${this.#path}: ${result}; use another backup`);
+    this.#firstPassCrc ??= result.crc;
+    if (result.crc === this.#firstPassCrc) return result.header;
+    throw new UsageError(`${this.#path} was replaced while it was read; run this command again`);
   }
 
   *#readChunks(progressLabel: string): Generator<Uint8Array, void> {
-    const file = tryRead(this.#file, () => openSync(this.#file, 'r'));
+    const descriptor = tryRead(this.#path, () => openSync(this.#path, 'r'));
     try {
-      const { size } = fstatSync(file);
+      const { size } = fstatSync(descriptor);
       const buffer = new Uint8Array(CHUNK_BYTES);
-      for (let at = 0; ;) {
-        const from = at;
-        const read = tryRead(this.#file, () => readSync(file, buffer, 0, buffer.length, from));
-        if (read === 0) return;
-        at += read;
-        yield buffer.subarray(0, read);
-        this.#progress.update(progressLabel, at, size);
+      for (let offset = 0; ;) {
+        const chunkOffset = offset;
+        const bytesRead = tryRead(this.#path, () =>
+          readSync(descriptor, buffer, 0, buffer.length, chunkOffset),
+        );
+        if (bytesRead === 0) return;
+        offset += bytesRead;
+        yield buffer.subarray(0, bytesRead);
+        this.#progress.update(progressLabel, offset, size);
       }
     } finally {
-      closeSync(file);
+      closeSync(descriptor);
     }
   }
 }

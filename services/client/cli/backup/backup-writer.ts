@@ -1,7 +1,4 @@
-/**
- * Writes a backup to a file or to standard output, for `relevo backup` and `relevo recover`. The keys are streamed, so
- * a backup of any size needs little memory.
- */
+/** Writes a backup to a file or to standard output, for `relevo backup` and `relevo recover`. */
 import { createHash } from 'node:crypto';
 import type { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
 import {
@@ -33,9 +30,9 @@ export class BackupStream implements BackupOutput {
     this.#stdout = stdout;
   }
 
-  write(part: Uint8Array): void {
+  write(chunk: Uint8Array): void {
     this.#isEmpty = false;
-    this.#stdout.write(part);
+    this.#stdout.write(chunk);
   }
 
   restart(): void {
@@ -72,7 +69,7 @@ export class BackupWriter {
     this.#clusterId = clusterId;
   }
 
-  /** Starts the backup, or starts it again. */
+  /** Starts the backup. A second call, after a lost connection, discards what was written. */
   begin(revision: number): void {
     if (this.#encoder !== null) this.#output.restart();
     this.#hash = createHash('sha256');
@@ -80,6 +77,7 @@ export class BackupWriter {
     this.bytes = 0;
     const takenAt = new Date().toISOString();
     this.#encoder = backupWriter({ clusterId: this.#clusterId, takenAt });
+    // The number of keys is not known yet, so it is null.
     this.#write(this.#encoder.add(backupHead(revision, null)));
   }
 
@@ -102,19 +100,22 @@ export class BackupWriter {
   }
 
   /** Commits the backup and returns its SHA-256 in hexadecimal. Throws a UsageError for a wrong number of keys. */
-  end(keys: number): string {
-    if (this.#encoder === null || this.keys !== keys) {
-      throw new UsageError(`received ${this.keys} keys instead of ${keys}; take another backup`);
+  end(expectedKeys: number): string {
+    if (this.#encoder === null || this.keys !== expectedKeys) {
+      throw new UsageError(
+        `received ${this.keys} keys instead of ${expectedKeys}; take another backup`,
+      );
     }
     this.#write(this.#encoder.end());
     this.#output.commit();
     return this.#hash.digest('hex');
   }
 
-  #write(part: Uint8Array | null | undefined): void {
-    if (!part) return;
-    this.#output.write(part);
-    this.#hash.update(part);
-    this.bytes += part.length;
+  /** `chunk` is null while the encoder is still buffering lines, and undefined before `begin`. */
+  #write(chunk: Uint8Array | null | undefined): void {
+    if (!chunk) return;
+    this.#output.write(chunk);
+    this.#hash.update(chunk);
+    this.bytes += chunk.length;
   }
 }

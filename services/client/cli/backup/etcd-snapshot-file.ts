@@ -1,7 +1,4 @@
-/**
- * Reads a file of `etcdctl snapshot save` for `relevo restore`. This file does the I/O and verifies the checksum;
- * `EtcdImport` decodes etcd's database.
- */
+/** Reads a file of `etcdctl snapshot save` for `relevo restore`, and verifies its checksum. `EtcdImport` decodes it. */
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
 import { DatabaseDamaged, isDatabase, type FileBytes } from '../../../../core/bbolt/index.js';
@@ -18,7 +15,7 @@ export class EtcdSnapshotFile {
   readonly #progress: Progress;
   readonly #descriptor: number;
   readonly #statsAtOpen: Stats;
-  #bytesRead = 0;
+  #totalBytesRead = 0;
 
   /** Opens the file. Returns null if it is not an etcd database. */
   static open(path: string, progress: Progress): EtcdSnapshotFile | null {
@@ -35,10 +32,10 @@ export class EtcdSnapshotFile {
     this.#statsAtOpen = fstatSync(this.#descriptor);
   }
 
-  /** Reads and verifies the whole file. With `skipsHash`, a missing or wrong checksum is accepted. */
-  check(skipsHash: boolean): EtcdImport {
+  /** Reads and verifies the whole file. With `skipsChecksum`, a missing or wrong checksum is accepted. */
+  check(skipsChecksum: boolean): EtcdImport {
     const { size } = this.#statsAtOpen;
-    if (!skipsHash) this.#checkHash();
+    if (!skipsChecksum) this.#verifyChecksum();
     try {
       return new EtcdImport(this.#createReader(hasChecksum(size) ? size - CHECKSUM_BYTES : size));
     } catch (error) {
@@ -60,19 +57,20 @@ export class EtcdSnapshotFile {
     closeSync(this.#descriptor);
   }
 
-  #checkHash(): void {
+  /** A snapshot is etcd's database followed by the SHA-256 of that database. */
+  #verifyChecksum(): void {
     if (!hasChecksum(this.#statsAtOpen.size)) {
       throw new UsageError(
         `${this.#path} is a database of etcd without a checksum at its end. If \`etcdctl snapshot save\` wrote it, it is ` +
           'incomplete; use another snapshot. If it is the file member/snap/db of a stopped etcd, add --skip-hash-check',
       );
     }
-    const end = this.#statsAtOpen.size - CHECKSUM_BYTES;
+    const databaseBytes = this.#statsAtOpen.size - CHECKSUM_BYTES;
     const hash = createHash('sha256');
-    for (let at = 0; at < end; at += HASH_CHUNK_BYTES) {
-      hash.update(this.#read(at, Math.min(HASH_CHUNK_BYTES, end - at)));
+    for (let at = 0; at < databaseBytes; at += HASH_CHUNK_BYTES) {
+      hash.update(this.#read(at, Math.min(HASH_CHUNK_BYTES, databaseBytes - at)));
     }
-    if (hash.digest().equals(this.#read(end, CHECKSUM_BYTES))) return;
+    if (hash.digest().equals(this.#read(databaseBytes, CHECKSUM_BYTES))) return;
     throw this.#explainError(new DatabaseDamaged('its SHA-256 does not match its contents'));
   }
 
@@ -89,8 +87,8 @@ export class EtcdSnapshotFile {
       if (read === 0) throw this.#fileChangedError();
       at += read;
     }
-    this.#bytesRead += length;
-    this.#progress.update('reading the snapshot several times; so far', this.#bytesRead, null);
+    this.#totalBytesRead += length;
+    this.#progress.update('reading the snapshot several times; so far', this.#totalBytesRead, null);
     return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
   }
 
@@ -103,6 +101,7 @@ export class EtcdSnapshotFile {
     return new UsageError(`${this.#path} changed while it was read; stop etcd, or use a snapshot`);
   }
 
+  /** Turns `DatabaseDamaged` into a UsageError. A file that changed during the read only looks damaged. */
   #explainError(error: unknown): unknown {
     if (!(error instanceof DatabaseDamaged)) return error;
     if (this.#hasChanged()) return this.#fileChangedError();

@@ -14,19 +14,20 @@ import { UsageError } from '../exit-code.js';
 import type { Printer } from '../output/printer.js';
 
 const MIB = 1024 * 1024;
-/** The suggested quota leaves this much room for new data. */
+/** The suggested quota is this multiple of the data size, to leave room for new data. */
 const HEADROOM_FACTOR = 1.5;
 /** The data may exceed the quota by this factor, because the last write of a full cluster goes beyond the quota. */
 const QUOTA_TOLERANCE = 1.02;
 
-type Size = Pick<EtcdImport['counts'], 'memory' | 'historyMemory' | 'pairBytesMax'>;
+/** In bytes: the memory for the current keys, the memory for old versions, and the largest key with its value. */
+type DataSize = Pick<EtcdImport['counts'], 'memory' | 'historyMemory' | 'pairBytesMax'>;
 type Limits = Pick<NodeConfig, 'dataBytesMax' | 'historyBytes' | 'historyRevisions'>;
 
 const toMib = (bytes: number): number => Math.ceil(bytes / MIB);
 const quotaBytes = ({ dataBytesMax }: Limits): number => dataBytesMax ?? capacityOfHost();
 
-/** Throws a UsageError if a node with these settings can't hold the data, or can't send a key. Warns if it will be full. */
-export function checkSize(size: Size, limits: Limits, print: Printer): void {
+/** Throws a UsageError if the data, or one key with its value, is too large. Warns if the quota is just exceeded. */
+export function checkSize(size: DataSize, limits: Limits, print: Printer): void {
   const { memory, historyMemory, pairBytesMax } = size;
   if (pairBytesMax > REQUEST_BYTES_CEILING) {
     throw new UsageError(
@@ -34,18 +35,18 @@ export function checkSize(size: Size, limits: Limits, print: Printer): void {
         'that key in the old cluster, compact the history, and save the data again',
     );
   }
-  const needed = memory + historyMemory;
+  const neededBytes = memory + historyMemory;
   const quota = quotaBytes(limits);
-  if (needed < quota) return;
-  const suggestedQuota = needed * HEADROOM_FACTOR;
+  if (neededBytes < quota) return;
+  const suggestedQuota = neededBytes * HEADROOM_FACTOR;
   const history = historyMemory > 0 ? `, of which ${toMib(historyMemory)} MiB are history` : '';
   // The default quota grows with the host's memory up to a ceiling, which is `capacityOfHost(Infinity)`.
   const remedy =
     limits.dataBytesMax === null && suggestedQuota <= capacityOfHost(Infinity)
       ? `Use hosts with ${toMib(memoryFor(suggestedQuota))} MiB of memory`
       : `Set MAX_DATA_BYTES=${toMib(suggestedQuota)}MiB for this command and for the nodes`;
-  const problem = `the data need ${toMib(needed)} MiB of memory${history}, and the quota of this node is ${toMib(quota)} MiB`;
-  if (needed > quota * QUOTA_TOLERANCE) throw new UsageError(`${problem}. ${remedy}`);
+  const problem = `the data need ${toMib(neededBytes)} MiB of memory${history}, and the quota of this node is ${toMib(quota)} MiB`;
+  if (neededBytes > quota * QUOTA_TOLERANCE) throw new UsageError(`${problem}. ${remedy}`);
   print.note(`${problem}, so the new cluster will refuse new data. ${remedy}, or delete keys`);
 }
 
@@ -74,20 +75,23 @@ export function listOmissions(
   return [...notes.filter((note) => note !== false), ...passwordWarnings(state)];
 }
 
-/** Warns if the history exceeds its limits or half of the free quota. Returns false if it fits. */
+/** Returns a warning if the history exceeds its limits or half of the free quota, and otherwise false. */
 function historyWarning(
   { revision, compacted, counts }: EtcdImport,
   limits: Limits,
 ): string | false {
   const bytesMax = Math.min(limits.historyBytes, (quotaBytes(limits) - counts.memory) / 2);
-  const isLong = limits.historyRevisions > 0 && revision - compacted > limits.historyRevisions;
+  // The setting 0 means no limit on the number of revisions.
+  const hasTooManyRevisions =
+    limits.historyRevisions > 0 && revision - compacted > limits.historyRevisions;
   return (
-    (isLong || counts.historyMemory > bytesMax) &&
+    (hasTooManyRevisions || counts.historyMemory > bytesMax) &&
     `the history has ${revision - compacted} revisions and ${toMib(counts.historyMemory)} MiB, so the leader will compact its ` +
       'oldest part. To keep it, raise HISTORY_BYTES, HISTORY_REVISIONS or MAX_DATA_BYTES'
   );
 }
 
+/** Warns about unsupported password hashes (`verifier`). An empty hash means a user without a password. */
 function passwordWarnings({ auth }: EtcdImport): string[] {
   return [...auth.tables.users]
     .filter(([, { verifier }]) => verifier !== '' && parseCost(verifier) === null)

@@ -1,6 +1,6 @@
 /**
  * Reads the state of a survivor for `relevo recover`. A survivor is a node whose data directory still exists after the
- * cluster has lost its majority for good. Its state is its newest snapshot plus its log.
+ * cluster has lost its majority permanently. Its state is its newest snapshot plus its log.
  */
 import { join } from 'node:path';
 import {
@@ -27,7 +27,7 @@ import type { Progress } from '../output/progress.js';
 import { inspectDirectory } from '../files/data-directory.js';
 
 /** The state after all entries of the log. */
-interface State extends BackupTables {
+interface RecoveredState extends BackupTables {
   readonly keys: number;
   readonly revision: number;
   /** The highest node id that the cluster has used. See `Store.highestMember`. */
@@ -36,7 +36,7 @@ interface State extends BackupTables {
   keyLines(): Iterable<string>;
 }
 
-export interface Survivor extends State {
+export interface Survivor extends RecoveredState {
   readonly identity: Identity;
   readonly inspection: Inspection;
   /** The index and the term at which its log ends. */
@@ -54,20 +54,20 @@ export function readSurvivor(directory: string, progress: Progress): Survivor {
   const inspection = inspectDirectory(directory);
   const { identity, entries, base, snapshots } = inspection;
   if (identity === null) throw new UsageError(`${directory}: no node has used this directory`);
-  // The snapshots are sorted newest first. The log begins after the index `base`, so a snapshot must reach it.
-  const newest = snapshots.find(({ fault }) => fault === null);
-  if ((newest?.index ?? 0) < base) {
+  // The snapshots are sorted newest first. The log begins after the index `base`, so the snapshot must cover `base`.
+  const snapshot = snapshots.find(({ fault }) => fault === null);
+  if ((snapshot?.index ?? 0) < base) {
     throw new UsageError(
       `${directory}: its log begins after entry ${base}, and no undamaged data file contains the earlier entries`,
     );
   }
   const state =
-    newest !== undefined && isUpToDate(newest, inspection)
-      ? readSnapshotState(join(directory, newest.path), progress)
-      : replayLog(directory, newest, inspection);
+    snapshot !== undefined && hasCurrentKeys(snapshot, inspection)
+      ? readSnapshotState(join(directory, snapshot.path), progress)
+      : replayLog(directory, snapshot, inspection);
   const { index: last, term: lastTerm } = entries.at(-1) ?? {
     index: base,
-    term: newest?.term ?? 0,
+    term: snapshot?.term ?? 0,
   };
   const highestMember = Math.max(state.highestMember, ...entries.flatMap(listMemberIds));
   return { ...state, highestMember, identity, inspection, last, lastTerm };
@@ -90,7 +90,7 @@ const KEYLESS_COMMANDS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(
 ]);
 
 /** Whether the snapshot has all keys, because the entries after it changed none. */
-function isUpToDate({ index }: SnapshotFile, { entries }: Inspection): boolean {
+function hasCurrentKeys({ index }: SnapshotFile, { entries }: Inspection): boolean {
   return entries.every((entry) => {
     if (entry.index <= index || entry.kind !== 'command') return true;
     const command = decodeEntry(entry);
@@ -111,8 +111,8 @@ function decodeEntry({ index, text }: Inspection['entries'][number]): Command {
   }
 }
 
-/** Reads the file in parts, so its size does not matter. */
-function readSnapshotState(path: string, progress: Progress): State {
+/** Streams the snapshot, which needs much less memory than `replayLog`. */
+function readSnapshotState(path: string, progress: Progress): RecoveredState {
   const source = new BackupReader(path, progress);
   const { head } = source.check();
   const { keys, revision, highestMember, leases, auth } = head;
@@ -133,15 +133,16 @@ const ALL_KEYS: Range = {
 /** Applies the log, as the node would. This needs as much memory as the node. */
 function replayLog(
   directory: string,
-  newest: SnapshotFile | undefined,
+  snapshot: SnapshotFile | undefined,
   { entries }: Inspection,
-): State {
+): RecoveredState {
   const restorer = new SnapshotRestorer();
-  if (newest !== undefined) readDirectory(directory, readState(newest.index, restorer));
-  const store = newest === undefined ? new Store() : Store.restored(restorer, newest.index);
+  if (snapshot !== undefined) readDirectory(directory, readState(snapshot.index, restorer));
+  const store = snapshot === undefined ? new Store() : Store.restored(restorer, snapshot.index);
   for (const entry of entries) {
     const { index, kind } = entry;
     if (index <= store.appliedIndex) continue;
+    // The text of the entry can be empty, because the store gets the decoded command.
     if (kind === 'command') store.apply(index, '', decodeEntry(entry));
     else store.skip(index);
   }

@@ -1,7 +1,4 @@
-/**
- * Parses the arguments of `relevo member add`, and writes the instructions that tell the operator how to start the new
- * node.
- */
+/** Parses the arguments of `relevo member add`, and builds the instructions for starting the new node. */
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import type { MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
 import {
@@ -18,13 +15,14 @@ export interface NewMember {
   readonly id: number;
   /** The name and the address may be empty. The node then reports them when it connects. */
   readonly name: string;
-  /** The address has the same form as in the setting NODES. */
+  /** `HOST:PORT`, written as in the setting NODES. */
   readonly address: string;
 }
 
 /**
- * Reads the arguments `NAME HOST[:PORT]`, `ID=HOST[:PORT]` or `ID`. If a learner has this name and address, the result is
- * that learner. Throws a `UsageError`, also if another member has the name or the address.
+ * Returns the member that the arguments describe. If it was already added as a learner (a member without a vote), it
+ * keeps its id. Throws a `UsageError` for invalid arguments, and a `PreconditionFailed` if another member has the id,
+ * the name or the address.
  */
 export function resolveNewMember(
   list: MemberList,
@@ -50,25 +48,32 @@ export function resolveNewMember(
   );
 }
 
+/**
+ * Accepts `NAME ADDRESS`, which gets the next unused id, and the forms without a name: `ID`, `ID ADDRESS` and
+ * `ID=ADDRESS`. An address is `HOST[:PORT]`. `addressArgument` is empty if the user gave only one argument.
+ */
 function parseArguments(
   { nextId }: MemberList,
   nameOrId: string,
   addressArgument: string,
 ): NewMember {
-  const [, id, address] = /^(\d{1,10})(?:=(.+))?$/.exec(nameOrId) ?? [];
-  if (id !== undefined && (address === undefined || addressArgument === '')) {
-    const given = address ?? addressArgument;
-    return { id: Number(id), name: '', address: given === '' ? '' : normalizeAddress(given) };
+  const [, id, inlineAddress] = /^(\d{1,10})(?:=(.+))?$/.exec(nameOrId) ?? [];
+  // `ID=ADDRESS` followed by a second address is rejected below, as an invalid name.
+  if (id !== undefined && (inlineAddress === undefined || addressArgument === '')) {
+    const address = inlineAddress ?? addressArgument;
+    return { id: Number(id), name: '', address: address === '' ? '' : normalizeAddress(address) };
   }
-  const example = 'expected a name and an address, as in: member add dee 10.0.0.4';
-  if (addressArgument === '') throw new UsageError(example);
+  const usageHint = 'expected a name and an address, as in: member add dee 10.0.0.4';
+  if (addressArgument === '') throw new UsageError(usageHint);
+  // A name of only digits and dots is probably an IP address in the wrong position.
   if (nodeName.parse(nameOrId) === null || /^[\d.]+$/.test(nameOrId)) {
-    throw new UsageError(`"${nameOrId}" is not a name; ${example}`);
+    throw new UsageError(`"${nameOrId}" is not a name; ${usageHint}`);
   }
   return { id: nextId, name: nameOrId, address: normalizeAddress(addressArgument) };
 }
 
 function normalizeAddress(text: string): string {
+  // The parser of NODES also accepts `ID=` and lists, but only one plain address is valid here.
   const [node, ...others] = (text.includes('=') ? null : parseNodeList(text)) ?? [];
   if (node !== undefined && others.length === 0) return formatNodeAddress(node);
   throw new UsageError(`"${text}" is not an address; expected HOST, or HOST:PORT`);
@@ -95,11 +100,11 @@ export function joinInstructions(
     ...(hasTls || isLocal ? [] : ['PLAINTEXT=all']),
   ].map(indent);
   const tlsFlag = hasTls ? '--certificates NODE_CERTS' : '--plaintext';
-  const certificate = [
+  const certificateStep = [
     "Create its certificate beside the cluster's others, and copy the new directory (NODE_CERTS below) to its host:",
     indent(`${invocation.cli.command} certs DIRECTORY --nodes ${id}=${name || 'NAME'}@${host}`),
   ];
-  const start = isLocal
+  const startStep = isLocal
     ? ['Start a follower with an empty data directory, and these settings:', ...settings]
     : [
         'Start it on its host, with an empty data directory:',
@@ -107,10 +112,13 @@ export function joinInstructions(
         '   Or start a follower by hand, with these lines in its .env:',
         ...settings,
       ];
-  const promote = ['Make it a voter:', indent(`${invocation.cli.command} member promote ${id}`)];
-  const steps = [...(hasTls ? [certificate] : []), start, promote];
+  const promoteStep = [
+    'Make it a voter:',
+    indent(`${invocation.cli.command} member promote ${id}`),
+  ];
+  const steps = [...(hasTls ? [certificateStep] : []), startStep, promoteStep];
   const label = name === '' ? `node ${id}` : `${name} (node ${id})`;
-  const numbered = steps.map((lines, at) => `${at + 1}. ${lines.join('\n')}\n`);
+  const numbered = steps.map((lines, index) => `${index + 1}. ${lines.join('\n')}\n`);
   return `${label} is a learner now: it does not vote yet.\n${numbered.join('')}`;
 }
 

@@ -25,18 +25,17 @@ const FIRST_CHECK_MS = 5_000;
 const CHECK_TIMEOUT_MS = 2_000;
 const CHECK_INTERVAL_MS = 1_000;
 
-/** Monitors one run of one command. */
 export class OutageMonitor {
   readonly #settings: Settings;
   readonly #cli: CliEnvironment;
-  /** Whether the command needs a leader until its end. Others may outlast an outage once they are connected. */
+  /** Whether a loss of quorum aborts the command after it has connected. A stale read needs no quorum. */
   readonly #failsFast: boolean;
   readonly #commandAbort = new AbortController();
   readonly #monitorAbort = new AbortController();
   #hasStarted = false;
   #isConnecting = false;
   /** Why the monitor aborted the command, or null if it did not. */
-  #cause: string | null = null;
+  #abortReason: string | null = null;
 
   constructor(settings: Settings, cli: CliEnvironment, failsFast: boolean) {
     this.#settings = settings;
@@ -54,7 +53,8 @@ export class OutageMonitor {
     interrupt.addEventListener('abort', abort);
     try {
       const exit = await command(this.#commandAbort.signal);
-      if (exit === ExitCode.interrupted && this.#cause !== null) throw new Interrupted();
+      // The command mistook the monitor's abort for Ctrl+C. The `catch` below replaces this error by the cause.
+      if (exit === ExitCode.interrupted && this.#abortReason !== null) throw new Interrupted();
       return exit;
     } catch (error) {
       throw await this.#explainError(error);
@@ -69,10 +69,10 @@ export class OutageMonitor {
     if (this.#hasStarted) return;
     this.#hasStarted = true;
     this.#isConnecting = true;
-    const ended = (): void => {
+    const onSettled = (): void => {
       this.#isConnecting = false;
     };
-    attempt.then(ended, ended);
+    attempt.then(onSettled, onSettled);
     this.#monitor().catch((error: unknown) => {
       if (!this.#monitorAbort.signal.aborted) throw error;
     });
@@ -90,10 +90,11 @@ export class OutageMonitor {
       signal.throwIfAborted();
       if (cause === null) await pause(CHECK_INTERVAL_MS, undefined, { signal });
       else if (isTimeoutGiven || cause.mayBeTransient) {
+        // The user chose the timeout, or the outage may end soon. So report it once, and let the command wait.
         this.#cli.stderr.write(`relevo: still waiting: ${printable(cause.text)}\n`);
         return;
       } else {
-        this.#cause = cause.text;
+        this.#abortReason = cause.text;
         this.#commandAbort.abort();
         return;
       }
@@ -105,31 +106,31 @@ export class OutageMonitor {
    * command is connecting, because later it may be a proxy that restarts.
    */
   async #findOutage(isConnecting: () => boolean): Promise<Outage | null> {
-    const causes = await Promise.all(
+    const diagnoses = await Promise.all(
       this.#settings.endpoints.map(async (endpoint) => {
         const outage = await diagnoseEndpoint(endpoint, this.#settings, this.#cli);
         const isRelevant = isConnecting() || (this.#failsFast && outage?.kind === 'no-quorum');
         return isRelevant ? outage : null;
       }),
     );
-    const found = causes.filter((cause) => cause !== null);
-    if (found.length < causes.length) return null;
-    const text = [...new Set(found.map((cause) => cause.text))].join('\n');
-    return { text, mayBeTransient: found.some(({ mayBeTransient }) => mayBeTransient) };
+    const outages = diagnoses.filter((cause) => cause !== null);
+    if (outages.length < diagnoses.length) return null;
+    const text = [...new Set(outages.map((cause) => cause.text))].join('\n');
+    return { text, mayBeTransient: outages.some(({ mayBeTransient }) => mayBeTransient) };
   }
 
   /** Replaces the generic error of the command by one that names the cause, if the cause is known. */
   async #explainError(error: unknown): Promise<unknown> {
-    if (this.#cause === null) {
+    if (this.#abortReason === null) {
       if (findGrpcError(error)?.code !== status.UNAVAILABLE || !this.#hasStarted) return error;
       const cause = await this.#findOutage(() => true);
       return cause === null ? error : new StatusUnavailable(cause.text);
     }
-    if (error instanceof Interrupted) return new StatusUnavailable(this.#cause);
+    if (error instanceof Interrupted) return new StatusUnavailable(this.#abortReason);
     if (!hasCode(error, 'cancelled')) return error;
     const explained = new RelevoError('no-leader', error.outcome, '', error.requestId);
     // The constructor would escape the line breaks.
-    explained.message = this.#cause;
+    explained.message = this.#abortReason;
     return explained;
   }
 }
@@ -156,8 +157,8 @@ async function diagnoseEndpoint(
   const reader = cli.openStatus([endpoint], tls, clusterId);
   try {
     const view = await reader.read(CHECK_TIMEOUT_MS);
-    const head = 'the cluster is not available, because too few nodes are connected:';
-    const text = [head, ...connectionCauses(view)].join('\n  ');
+    const heading = 'the cluster is not available, because too few nodes are connected:';
+    const text = [heading, ...connectionCauses(view)].join('\n  ');
     return isPartitioned(view)
       ? { kind: 'no-quorum', text, mayBeTransient: mayNodeBeRestarting(view) }
       : null;
@@ -165,7 +166,8 @@ async function diagnoseEndpoint(
     const failure = findGrpcError(error);
     if (failure === null) return null;
     const end = streamEnd(endpoint, failure);
-    // If the probe found the port open, a timeout means a busy proxy, and a refusal one that has just started.
+    // The TCP probe returns null for an open port. A timeout then means that the proxy is busy, and a refused
+    // connection means that it has just started. Neither is an outage.
     const isTransient = failure.code === status.DEADLINE_EXCEEDED || end.refused;
     const text = (await portProbe)?.text ?? (isTransient ? null : end.message);
     if (text === null) return null;

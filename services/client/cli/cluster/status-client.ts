@@ -1,7 +1,6 @@
 /**
- * The client of the gRPC service `Admin`: cluster status, members, leadership transfer and key checksums. These are
- * unary calls outside the library's session, so this class does its own failover between the endpoints. The command
- * line and the local cluster use it.
+ * The client of the gRPC service `Admin`: cluster status, members, leadership transfer and key checksums. These unary
+ * calls do not use the library's session, so this class does its own failover between the endpoints.
  */
 import { promisify } from 'node:util';
 import {
@@ -68,7 +67,7 @@ export class StatusClient {
   readonly #identity: TlsIdentity | null;
   readonly #clients: readonly AdminClient[];
   /** The endpoint that answered last. It is asked first. */
-  #preferred = 0;
+  #preferredIndex = 0;
 
   /**
    * `tls` is null for plaintext connections. `clusterId` is the cluster that must answer, or null for any. Throws a
@@ -97,7 +96,7 @@ export class StatusClient {
     const view = toClusterView(response);
     if (matchesCluster(response.clusterId, this.#clusterId ?? '')) return view;
     throw new WrongCluster(
-      `${this.#endpoints[this.#preferred] ?? ''} belongs to cluster ${view.clusterId}, but the cluster of this directory ` +
+      `${this.#endpoints[this.#preferredIndex] ?? ''} belongs to cluster ${view.clusterId}, but the cluster of this directory ` +
         `is ${this.#clusterId}; choose one with --endpoints HOST:PORT`,
     );
   }
@@ -159,19 +158,22 @@ export class StatusClient {
     call: UnaryCall<Response>,
   ): Promise<Response> {
     let lastError: unknown = 'there are no endpoints';
-    const count = this.#clients.length;
+    const endpointCount = this.#clients.length;
     const clients = [...this.#clients.entries()];
-    const order = [...clients.slice(this.#preferred), ...clients.slice(0, this.#preferred)];
-    for (const [tried, [index, client]] of order.entries()) {
+    const order = [
+      ...clients.slice(this.#preferredIndex),
+      ...clients.slice(0, this.#preferredIndex),
+    ];
+    for (const [attempt, [index, client]] of order.entries()) {
       // The loop also visits the slow endpoints that it appends. At that second visit they get the whole timeout.
-      const mayWait = count === 1 || tried >= count;
-      if (!mayWait && (await isSlowToConnect(client, timeoutMs))) {
+      const isLastChance = endpointCount === 1 || attempt >= endpointCount;
+      if (!isLastChance && (await isSlowToConnect(client, timeoutMs))) {
         order.push([index, client]);
         continue;
       }
       try {
         const response = await promisify(call)(client, { deadline: Date.now() + timeoutMs });
-        this.#preferred = index;
+        this.#preferredIndex = index;
         return escapeStrings(response);
       } catch (error) {
         // No failover in these cases: a change could happen twice, or the next endpoint would refuse too.
@@ -191,12 +193,12 @@ async function isSlowToConnect(client: AdminClient, timeoutMs: number): Promise<
   const channel = client.getChannel();
   const deadline = Date.now() + Math.min(CONNECT_TIMEOUT_MS, timeoutMs);
   for (;;) {
-    const state = channel.getConnectivityState(true);
+    const state = channel.getConnectivityState(/* tryToConnect */ true);
     if (state !== connectivityState.IDLE && state !== connectivityState.CONNECTING) return false;
-    const timeout = await new Promise((resolve) =>
+    const timeoutFailure = await new Promise((resolve) =>
       channel.watchConnectivityState(state, deadline, resolve),
     );
-    if (timeout !== undefined) return true;
+    if (timeoutFailure !== undefined) return true;
   }
 }
 

@@ -1,7 +1,4 @@
-/**
- * `relevo auth`, `relevo user` and `relevo role` manage logins and permissions, with the same model as etcd. Each
- * action calls the library's `Auth`.
- */
+/** `relevo auth`, `relevo user` and `relevo role` manage logins and permissions, with the same model as etcd. */
 import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
@@ -17,9 +14,9 @@ interface ActionContext {
 }
 
 /** An action resolves with true if it has printed its own output. Otherwise `runAction` prints OK. */
-type Action = (context: ActionContext, ...words: string[]) => Promise<unknown>;
+type Action = (context: ActionContext, ...args: string[]) => Promise<unknown>;
 
-const ACCESS: readonly Access[] = ['read', 'write', 'read-write'];
+const ACCESS_LEVELS: readonly Access[] = ['read', 'write', 'read-write'];
 
 const AUTH_ACTIONS: Actions<Action> = {
   status: ['', showStatus],
@@ -79,14 +76,14 @@ The role root permits everything.`,
 async function runAction(
   run: Action,
   invocation: Invocation,
-  words: string[],
+  args: string[],
   { prefix }: { prefix?: true },
 ): Promise<ExitCode> {
   const { print } = invocation;
   const { auth } = await invocation.client();
   const options = invocation.writeOptions();
   const context = { invocation, auth, options, isPrefix: prefix === true };
-  const hasPrinted = (await run(context, ...words)) === true;
+  const hasPrinted = (await run(context, ...args)) === true;
   if (!hasPrinted && print.isJson) print.json({ ok: true });
   else if (!hasPrinted) print.line('OK');
   return ExitCode.ok;
@@ -112,9 +109,10 @@ async function setPassword(context: ActionContext, name: string, argument: strin
 }
 
 function permit(context: ActionContext, name: string, access: string, key: string): Promise<void> {
-  const known = ACCESS.find((each) => each === access);
-  if (known === undefined) throw new UsageError(`"${access}": use ${ACCESS.join(', ')}`);
-  return context.auth.permit(name, known, parseSelector(context, key), context.options);
+  const accessLevel = ACCESS_LEVELS.find((each) => each === access);
+  if (accessLevel === undefined)
+    throw new UsageError(`"${access}": use ${ACCESS_LEVELS.join(', ')}`);
+  return context.auth.permit(name, accessLevel, parseSelector(context, key), context.options);
 }
 
 function forbid(context: ActionContext, name: string, key: string): Promise<void> {
@@ -131,21 +129,21 @@ async function showStatus({ invocation, auth }: ActionContext): Promise<true> {
 
 async function showUsers({ invocation, auth }: ActionContext): Promise<true> {
   const { print } = invocation;
-  const { users, all } = await auth.status(invocation.readOptions());
+  const { users, all: isComplete } = await auth.status(invocation.readOptions());
   if (print.isJson) print.json({ users });
   else {
     const rows = users.map(({ name, roles, hasPassword }) => {
       return [name, roles.join(', '), hasPassword ? 'yes' : 'no'];
     });
     print.table(['USER', 'ROLES', 'PASSWORD'], rows);
-    if (!all) print.note('only users with the role root see the others');
+    if (!isComplete) print.note('only users with the role root see the others');
   }
   return true;
 }
 
 async function showRoles({ invocation, auth }: ActionContext): Promise<true> {
   const { print } = invocation;
-  const { roles, all } = await auth.status(invocation.readOptions());
+  const { roles, all: isComplete } = await auth.status(invocation.readOptions());
   if (print.isJson) {
     const toJson = (each: Permission) => ({ access: each.access, keys: formatRange(each) });
     print.json({
@@ -159,7 +157,7 @@ async function showRoles({ invocation, auth }: ActionContext): Promise<true> {
       : permissions.map((each) => [name, each.access, formatRange(each)]),
   );
   print.table(['ROLE', 'ACCESS', 'KEYS'], rows);
-  if (!all) print.note('only users with the role root see the others');
+  if (!isComplete) print.note('only users with the role root see the others');
   return true;
 }
 

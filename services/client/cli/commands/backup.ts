@@ -19,7 +19,7 @@ import { Progress } from '../output/progress.js';
 import { refuseExisting, type Command } from '../command.js';
 
 /** The limit for the whole backup, unless the user's timeout is longer. `copyKeys` gives up if no data arrives. */
-const TIMEOUT_MS = 3_600_000;
+const TOTAL_TIMEOUT_MS = 3_600_000;
 const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 export const backup: Command<[string], { force?: true }> = {
@@ -49,9 +49,10 @@ export const backup: Command<[string], { force?: true }> = {
     for (const signal of TERMINATION_SIGNALS) process.once(signal, abandonAndExit);
     try {
       result = await copyKeys(invocation, writer);
-      await addTables(invocation, writer);
+      await addLeasesAndAuth(invocation, writer);
       sha256 = writer.end(result.count);
     } finally {
+      // This removes an unfinished file, and does nothing after `end`.
       output.abandon();
       for (const signal of TERMINATION_SIGNALS) process.off(signal, abandonAndExit);
     }
@@ -73,10 +74,10 @@ export const backup: Command<[string], { force?: true }> = {
 };
 
 /**
- * The leases are read after the keys: a lease that has ended meanwhile has deleted its keys, and `restore` leaves them
- * out. Only the leader knows the leases, so a backup of a node without a leader works only if no key has one.
+ * Call this after `copyKeys`. A lease that ended in between is then missing, and `restore` omits its keys. Only the
+ * leader can list leases, so a stale backup skips them if no key has a lease, and then works without a leader.
  */
-async function addTables(invocation: Invocation, writer: BackupWriter): Promise<void> {
+async function addLeasesAndAuth(invocation: Invocation, writer: BackupWriter): Promise<void> {
   const { consistency } = invocation.settings;
   const client = await invocation.client();
   const skipsLeases = consistency === 'stale' && !writer.hasLeases;
@@ -85,13 +86,13 @@ async function addTables(invocation: Invocation, writer: BackupWriter): Promise<
   writer.addTables({ leases: new Map(leases.map(({ lease, ttl }) => [lease, ttl])), auth });
 }
 
-/** Refuses a user who can't see all users: a cluster from that backup would be open to everybody. */
+/** Reads users and roles, with password hashes if `secrets` is set. Throws unless the caller may see all of them. */
 async function readAuth(
   invocation: Invocation,
-  view: { readonly secrets: boolean },
+  options: { readonly secrets: boolean },
 ): Promise<AuthStatus> {
   const client = await invocation.client();
-  const status = await client.auth.status({ ...invocation.readOptions(), ...view });
+  const status = await client.auth.status({ ...invocation.readOptions(), ...options });
   if (status.all) return status;
   throw new PreconditionFailed(
     'a backup contains the users and roles, which only the role root may read; use --user with a user who has that role',
@@ -132,7 +133,10 @@ async function copyKeys(invocation: Invocation, writer: BackupWriter): Promise<R
   };
   const signal = AbortSignal.any([invocation.signal, stalled.signal]);
   try {
-    const options = { ...invocation.readOptions(), timeoutMs: Math.max(timeoutMs, TIMEOUT_MS) };
+    const options = {
+      ...invocation.readOptions(),
+      timeoutMs: Math.max(timeoutMs, TOTAL_TIMEOUT_MS),
+    };
     return await client.range({ all: true }, { ...options, signal, onPart });
   } catch (error) {
     if (!stalled.signal.aborted) throw error;

@@ -35,8 +35,8 @@ export const cas: Command<[string, string[]], CasOptions> = {
       )
       .addHelpText('after', VALUES_HELP);
   },
-  async run(invocation, [name, values], options) {
-    const key = invocation.key(name);
+  async run(invocation, [keyArgument, values], options) {
+    const key = invocation.key(keyArgument);
     const { compare, value } = await parseCondition(invocation, key, values, options);
     const client = await invocation.client();
     const startedMs = invocation.cli.now();
@@ -48,7 +48,7 @@ export const cas: Command<[string, string[]], CasOptions> = {
       },
       invocation.writeOptions(),
     );
-    if (!result.succeeded) return reportMismatch(invocation, name, result);
+    if (!result.succeeded) return reportMismatch(invocation, keyArgument, result);
     reportWritten(invocation, 'OK', result, startedMs, { succeeded: true });
     return ExitCode.ok;
   },
@@ -72,6 +72,7 @@ async function parseCondition(
   }
   const value = await invocation.value(newArgument);
   const result = 'equal';
+  // As in etcd, a key that does not exist has version 0.
   if (absent) return { value, compare: { key, result, target: 'version', number: 0 } };
   if (revision !== undefined) {
     return { value, compare: { key, result, target: 'mod', number: revision } };

@@ -1,6 +1,6 @@
 /**
- * `relevo certs` creates and renews the certificate authorities of a cluster, and a certificate for each process. This
- * file parses the options and prints the result; `runtime/tls/authority` issues the certificates.
+ * `relevo certs` creates and renews a cluster's two certificate authorities (CAs), and a certificate for each process
+ * (node, proxy or client). This file parses options and prints; `runtime/tls/authority` issues the certificates.
  */
 import type {
   Certificate,
@@ -15,8 +15,8 @@ import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
 
 const VALIDITY_DAYS = 90;
-const RENEW_DAYS = 30;
-/** An authority lasts ten years, because replacing it means new files for every process. */
+const RENEW_BEFORE_EXPIRY_DAYS = 30;
+/** A CA is valid for ten years, because replacing it means new files for every process. */
 const AUTHORITY_DAYS = 3_650;
 
 interface CertsOptions {
@@ -55,7 +55,7 @@ export const certs: Command<[string], CertsOptions> = {
         '--renew <days>',
         'renew certificates that expire within this number of days',
         parseWholeNumber,
-        RENEW_DAYS,
+        RENEW_BEFORE_EXPIRY_DAYS,
       );
   },
   async run(invocation, [directory], options) {
@@ -68,14 +68,14 @@ export const certs: Command<[string], CertsOptions> = {
       await import('../../../../runtime/tls/authority/index.js');
     const validity = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
     const store = new CertificateDirectory(directory, validity);
-    const namesProcesses = ['nodes', 'proxies', 'clients'].some((name) => name in options);
-    if (rotateAuthority !== undefined && namesProcesses) {
+    const hasProcessOptions = ['nodes', 'proxies', 'clients'].some((name) => name in options);
+    if (rotateAuthority !== undefined && hasProcessOptions) {
       throw new UsageError(
         '--rotate-authority adds no certificates; do that in a command of its own',
       );
     }
-    const given = parseProcesses(options);
-    if (given.length === 0 && !store.hasProcesses) {
+    const requested = parseProcesses(options);
+    if (requested.length === 0 && !store.hasProcesses) {
       throw new UsageError(
         `${directory} has no certificates yet; list the processes that need one: --nodes 6787=ada@10.0.0.1,... --proxies p1@10.0.0.9 --clients me`,
       );
@@ -83,8 +83,9 @@ export const certs: Command<[string], CertsOptions> = {
     const hint = `copy the directory of each process to its host, and set TLS_DIR to it; keep ${directory}/authorities secret`;
     try {
       return await whileLocked(directory, async () => {
-        if (rotateAuthority !== undefined) return rotate(invocation, store, rotateAuthority);
-        printCertificates(invocation, await store.ensure(mergeProcesses(store, given)), hint);
+        if (rotateAuthority !== undefined)
+          return rotateAuthorities(invocation, store, rotateAuthority);
+        printCertificates(invocation, await store.ensure(mergeProcesses(store, requested)), hint);
         return ExitCode.ok;
       });
     } catch (error) {
@@ -93,7 +94,7 @@ export const certs: Command<[string], CertsOptions> = {
   },
 };
 
-/** What the user must do after each step. */
+/** What the user must do after each step of a CA rotation. */
 const NEXT_STEPS = {
   trust:
     'copy each directory to its host. When `relevo doctor` shows two authorities on every host, and the clients have their files, continue with --rotate-authority issue',
@@ -102,15 +103,17 @@ const NEXT_STEPS = {
   drop: 'copy each directory to its host. Until then, the host still accepts certificates of the old authority',
 } as const;
 
-async function rotate(
+async function rotateAuthorities(
   invocation: Invocation,
   store: CertificateDirectory,
-  given: string,
+  stepArgument: string,
 ): Promise<ExitCode> {
   const { OutOfOrder, ROTATION_STEPS } = await import('../../../../runtime/tls/authority/index.js');
-  const step = ROTATION_STEPS.find((each) => each === given);
+  const step = ROTATION_STEPS.find((each) => each === stepArgument);
   if (step === undefined) {
-    throw new UsageError(`--rotate-authority ${given}: expected ${ROTATION_STEPS.join(', ')}`);
+    throw new UsageError(
+      `--rotate-authority ${stepArgument}: expected ${ROTATION_STEPS.join(', ')}`,
+    );
   }
   try {
     printCertificates(invocation, await store.rotate(step), NEXT_STEPS[step]);
@@ -137,9 +140,9 @@ function printCertificates(
   print.line(hint);
 }
 
-/** Adds `given` to the processes that have certificates, and replaces those of the same kind and name. */
-function mergeProcesses(store: CertificateDirectory, given: readonly Process[]): Process[] {
-  const all = [...store.listProcesses(given), ...given];
+/** Adds `requested` to the processes that have certificates, and replaces those of the same kind and name. */
+function mergeProcesses(store: CertificateDirectory, requested: readonly Process[]): Process[] {
+  const all = [...store.listProcesses(requested), ...requested];
   const ids = all.flatMap(({ nodeId }) => (nodeId === undefined ? [] : [nodeId]));
   const duplicate = ids.find((id, at) => ids.indexOf(id) !== at);
   if (duplicate !== undefined) throw new UsageError(`two nodes have the id ${duplicate}`);
@@ -156,7 +159,7 @@ function parseProcesses({ nodes, proxies, clients }: CertsOptions): Process[] {
 }
 
 const isName = (text: string): boolean => nodeName.parse(text) !== null;
-const HOST = /^[a-z0-9:]([a-z0-9.:_-]{0,252}[a-z0-9:])?$/i;
+const HOST_PATTERN = /^[a-z0-9:]([a-z0-9.:_-]{0,252}[a-z0-9:])?$/i;
 
 function parseNode(text: string): Process {
   const [, id = '', rest = ''] = /^(\d{1,10})=(.*)$/.exec(text) ?? [];
@@ -184,6 +187,6 @@ function parseClient(name: string): Process {
 function parseNameAndHosts(text: string): Pick<Process, 'name' | 'hosts'> {
   const [, name = '', list = ''] = /^([^@]+)@(.+)$/.exec(text) ?? [];
   const hosts = list.split('+');
-  const isValid = isName(name) && hosts.every((host) => HOST.test(host));
+  const isValid = isName(name) && hosts.every((host) => HOST_PATTERN.test(host));
   return { name, hosts: isValid ? hosts : [] };
 }

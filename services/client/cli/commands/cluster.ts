@@ -1,7 +1,4 @@
-/**
- * `relevo cluster` shows a table of the nodes with their roles, health and log positions. Its exit code reports the
- * health of the cluster, so that scripts can use it as a check.
- */
+/** `relevo cluster` shows the role, health and log indexes of each node. Its exit code reports the cluster's health. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { healthText, isHalted, type ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 import { connectionCauses } from '../../../../runtime/rpc/admin/connection-causes.js';
@@ -26,7 +23,7 @@ const COLUMNS = [
 
 const LEADER: number = NodeRole.NODE_ROLE_LEADER;
 
-/** The columns that are left out on a narrow terminal, in this order. The address always stays: it tells which host to look at. */
+/** The columns that are left out on a narrow terminal, in this order. */
 const OPTIONAL_COLUMNS = [
   'FORMAT',
   'PROTOCOL',
@@ -52,14 +49,14 @@ export const cluster = clusterCommand();
 
 /**
  * Creates the command. The cluster sees only that a node does not answer. `npm start` knows whether the process is
- * paused or stopped, and adds that through `withProcess`.
+ * paused or stopped, and adds that through `addProcessState`.
  */
 export function clusterCommand(
-  withProcess: (node: NodeView) => NodeView = (node) => node,
+  addProcessState: (node: NodeView) => NodeView = (node) => node,
 ): Command<[], { watch?: true }> {
   const readStatus = async (invocation: Invocation): Promise<ClusterView> => {
     const status = await fillInNames(invocation, await invocation.status());
-    return { ...status, nodes: status.nodes.map(withProcess) };
+    return { ...status, nodes: status.nodes.map(addProcessState) };
   };
   return {
     name: 'cluster',
@@ -103,11 +100,11 @@ async function fillInNames(invocation: Invocation, view: ClusterView): Promise<C
 
 /** Returns one row for each node, in the order of `COLUMNS`. */
 function formatRows(response: ClusterView): readonly (readonly string[])[] {
-  const committed = Math.max(0, ...response.nodes.map(({ state }) => state?.commitIndex ?? 0));
-  return response.nodes.map((view) => formatRow(view, committed));
+  const commitMax = Math.max(0, ...response.nodes.map(({ state }) => state?.commitIndex ?? 0));
+  return response.nodes.map((view) => formatRow(view, commitMax));
 }
 
-function formatRow(view: NodeView, committed: number): readonly string[] {
+function formatRow(view: NodeView, commitMax: number): readonly string[] {
   const { state, address } = view;
   // The incarnation identifies one run of a node's process. It is empty unless the node itself has reported.
   if (state === undefined || state.incarnation === '') return formatPartialRow(view);
@@ -117,7 +114,7 @@ function formatRow(view: NodeView, committed: number): readonly string[] {
     formatRoleCell(view, withProblem(role, view.problem)),
     healthyText(view),
     ...[state.term, state.lastIndex, state.commitIndex, state.appliedIndex].map(String),
-    String(Math.max(0, committed - state.appliedIndex)),
+    String(Math.max(0, commitMax - state.appliedIndex)),
     ...[state.snapshotIndex, view.reads, view.writes].map(String),
     address,
     state.processId === 0 ? '-' : String(state.processId),
@@ -126,8 +123,8 @@ function formatRow(view: NodeView, committed: number): readonly string[] {
 }
 
 /**
- * Returns the cells RELEASE, PROTOCOL and FORMAT, for example `0.1.0`, `1-2`, `1 of 2`. The last one is the format
- * level that the cluster writes, and the highest level that the node reads. Members of etcd have only a release.
+ * Returns the cells RELEASE, PROTOCOL and FORMAT, for example `0.1.0`, `1-2`, `1 of 2`. FORMAT is the version of the
+ * data format in use, and the highest that the node supports. An etcd member has neither, and reports protocol 0.
  */
 function versionCells(state: NodeState): readonly string[] {
   const { protocolMin, protocolMax, formatLevel, formatMax } = state;
@@ -154,7 +151,7 @@ function formatPartialRow(view: NodeView): readonly string[] {
 
 const healthyText = ({ problem }: NodeView): string => (problem === '' ? 'yes' : 'no');
 
-/** For a silent or unreachable node, shows the time since its last answer: its role may be outdated. */
+/** Replaces the role of a node that does not answer by the time since its last answer (0 if it never answered). */
 function formatRoleCell({ connected, silentMs, problem }: NodeView, role: string): string {
   const seconds = (silentMs / 1_000).toFixed(silentMs < 10_000 ? 1 : 0);
   if (!connected) return silentMs === 0 ? 'unreachable' : `unreachable ${seconds} s`;
@@ -165,11 +162,11 @@ function formatRoleCell({ connected, silentMs, problem }: NodeView, role: string
 const roleLabel = (role: number): string | undefined =>
   role === LEADER ? 'leader ★' : ROLE_NAMES[role];
 
-const withProblem = (name: string, problem: string): string =>
-  problem === '' ? name : `${name} (${problem})`;
+const withProblem = (role: string, problem: string): string =>
+  problem === '' ? role : `${role} (${problem})`;
 
 /** Replaces the number of the role by its name, for the JSON output. */
-function viewJson(view: NodeView): unknown {
+function nodeJson(view: NodeView): unknown {
   const { state } = view;
   return state === undefined
     ? view
@@ -205,10 +202,10 @@ function healthLines(view: ClusterView): readonly string[] {
   const problems = nodes
     .filter(({ problem }) => problem !== '')
     .map(({ state, address, problemText }) => `${state?.name || address}: ${problemText}`);
-  return [...problems, ...connectionCauses(view), healthText(health), ...dataLines(view)];
+  return [...problems, ...connectionCauses(view), healthText(health), ...quotaLines(view)];
 }
 
-function dataLines(view: ClusterView): readonly string[] {
+function quotaLines(view: ClusterView): readonly string[] {
   const usage = describeQuotaUsage(view);
   if (usage === null) return [];
   return [`data: ${usage.text}${usage.remedy === '' ? '' : `; ${usage.remedy}`}`];
@@ -231,9 +228,9 @@ function failoverLines(view: ClusterView): readonly string[] {
 
 function printStatus({ print, cli }: Invocation, response: ClusterView): ExitCode {
   if (print.format === 'json') {
-    print.json({ ...response, nodes: response.nodes.map(viewJson) });
+    print.json({ ...response, nodes: response.nodes.map(nodeJson) });
   } else if (print.format === 'ndjson') {
-    for (const view of response.nodes) print.json(viewJson(view));
+    for (const view of response.nodes) print.json(nodeJson(view));
   } else if (print.isInteractive) {
     printTable(print, formatRows(response), cli.stdout.columns);
     for (const line of [...healthLines(response), ...failoverLines(response)]) print.line(line);

@@ -1,7 +1,4 @@
-/**
- * `relevo completion` prints a completion script for bash or zsh. The script calls `relevo ls`, so that it offers the
- * current keys.
- */
+/** `relevo completion` prints a completion script for bash or zsh. The script gets the keys from `relevo ls`. */
 import { Command as Parser } from 'commander';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { addGlobalOptions, OUTPUT_FORMATS } from '../settings.js';

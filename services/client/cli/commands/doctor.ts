@@ -1,7 +1,6 @@
 /**
- * `relevo doctor` checks this host, its connections and the cluster, and prints one finding for each check, with a
- * remedy. This file chooses the checks for the role of the host (node, proxy or client); the checks are in
- * `../doctor/`.
+ * `relevo doctor` checks this host, its connections and the cluster, and prints each result (a finding) with a remedy.
+ * This file selects the checks of `../doctor/` that fit the role of the host: node, proxy or client.
  */
 import {
   parseEndpoint,
@@ -82,7 +81,7 @@ function chooseRole({ cli, settings }: Invocation, options: DoctorOptions): Host
 }
 
 /** What is checked on this host, depending on its role. */
-interface Host {
+interface CheckPlan {
   readonly targets: readonly Target[];
   /** The `host:port` of each target, in the same order. */
   readonly addresses: readonly string[];
@@ -107,19 +106,19 @@ interface DoctorReport {
 }
 
 async function runChecks(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
-  const host = loadHost(invocation, role);
-  const { targets, profiles, dataDirectory } = host;
+  const plan = planChecks(invocation, role);
+  const { targets, profiles, dataDirectory } = plan;
   // This runs first and alone, because the time for reading certificates would otherwise count as network latency.
   const reachability = await Promise.all(targets.map(checkReachability));
-  const answers = await queryTargets(invocation, host);
-  const view = answers === null ? null : combineAnswers(host, answers);
+  const answers = await queryTargets(invocation, plan);
+  const view = answers === null ? null : combineAnswers(plan, answers);
   const findings = [
     checkNodeVersion(),
-    ...host.warnings.map((warning) => warnFinding('settings', warning, '')),
+    ...plan.warnings.map((warning) => warnFinding('settings', warning, '')),
     ...checkCertificates(profiles),
     ...(dataDirectory === null ? [] : checkDisk(dataDirectory)),
     ...reachability.flat(),
-    ...(answers === null ? [CLUSTER_SKIPPED] : answerFindings(host, answers)),
+    ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers)),
     ...(view === null ? [] : checkHealth(view)),
   ];
   return { findings, view, wasQueried: answers !== null };
@@ -131,12 +130,15 @@ const CLUSTER_SKIPPED = skippedFinding(
 );
 
 /** Reads the status of each target. Returns null if this host has no valid certificate for that. */
-async function queryTargets(invocation: Invocation, host: Host): Promise<readonly Answer[] | null> {
-  const { profiles } = host;
+async function queryTargets(
+  invocation: Invocation,
+  plan: CheckPlan,
+): Promise<readonly Answer[] | null> {
+  const { profiles } = plan;
   if (profiles instanceof TlsProblem) return null;
   try {
-    const readers = host.addresses.map((address) => {
-      return invocation.cli.openStatus([address], profiles.client, host.clusterId);
+    const readers = plan.addresses.map((address) => {
+      return invocation.cli.openStatus([address], profiles.client, plan.clusterId);
     });
     return await Promise.all(readers.map((reader) => queryStatus(reader, STATUS_TIMEOUT_MS)));
   } catch (error) {
@@ -145,31 +147,32 @@ async function queryTargets(invocation: Invocation, host: Host): Promise<readonl
   }
 }
 
-function combineAnswers({ expected }: Host, answers: readonly Answer[]): ClusterView | null {
+/** A node or proxy has asked each node about itself. A client has asked proxies, and one answer covers all nodes. */
+function combineAnswers({ expected }: CheckPlan, answers: readonly Answer[]): ClusterView | null {
   if (expected !== null) return combineNodeViews(expected.nodes, answers);
   return answers.find(({ view }) => view !== null)?.view ?? null;
 }
 
-function answerFindings({ targets, expected }: Host, answers: readonly Answer[]): Finding[] {
-  const clocks = answers.map((answer, at) => {
+function checkAnswers({ targets, expected }: CheckPlan, answers: readonly Answer[]): Finding[] {
+  const findings = answers.map((answer, at) => {
     const name = targets[at]?.name ?? '';
     if (answer.view !== null) return checkClock(name, answer);
     return skippedFinding(`clock of ${name}`, 'it does not answer');
   });
   if (answers.every(({ view }) => view === null)) {
     const [first] = answers;
-    clocks.push(
+    findings.push(
       badFinding('cluster', first?.failure ?? '', 'start the services, and check their logs'),
     );
   }
-  if (expected !== null) return [...clocks, ...checkIdentity(expected, answers)];
+  if (expected !== null) return [...findings, ...checkIdentity(expected, answers)];
   const why =
     'a client has no NODES setting; on the host of a service, use --as node or --as proxy';
-  return [...clocks, skippedFinding('list of nodes', why)];
+  return [...findings, skippedFinding('list of nodes', why)];
 }
 
 /** Loads the settings of the role. Throws a ConfigError that names all mistakes, as the service itself would. */
-function loadHost({ cli, settings }: Invocation, role: HostRole): Host {
+function planChecks({ cli, settings }: Invocation, role: HostRole): CheckPlan {
   const { environment, directory } = cli;
   if (role === 'client') {
     const { endpoints, clusterId, unreachableReason, tls } = settings;

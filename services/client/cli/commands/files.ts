@@ -1,7 +1,4 @@
-/**
- * `relevo files` lists the files in a node's data directory with their checksums, so that a user can compare the nodes.
- * It reads the local disk, so it must run on the host of the node.
- */
+/** `relevo files` lists the files of a node with their checksums. It must run on the host of that node. */
 import { printableLine } from '../../../../core/text/safe-text.js';
 import type { Invocation } from '../invocation.js';
 import { findLeader } from '../cluster/status-client.js';
@@ -28,12 +25,12 @@ export const files: Command<[string]> = {
     else if (print.format === 'ndjson') for (const file of found) print.json(file);
     else if (print.format === 'raw')
       for (const file of found) print.line(`${file.sha256}  ${file.path}`);
-    else reportTable(invocation, directory, found);
+    else printTable(invocation, directory, found);
     return ExitCode.ok;
   },
 };
 
-function reportTable(
+function printTable(
   { print, cli }: Invocation,
   directory: string,
   found: readonly DataFile[],
@@ -54,7 +51,7 @@ function reportTable(
   }
 }
 
-/** A path is used as it is. For the name of a node, returns the directory that this node reports. */
+/** Returns a path unchanged. For a node's name, its id, or `leader`, returns the directory that the node reports. */
 async function resolveDirectory(invocation: Invocation, argument: string): Promise<string> {
   if (argument.includes('/') || argument.includes('\\')) return argument;
   const response = await invocation.status();

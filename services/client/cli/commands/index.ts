@@ -1,7 +1,4 @@
-/**
- * Lists all commands of `relevo` on a host of the cluster, in the order of the help. It adds the commands for operators
- * to those of `remote.ts`, which the npm package has too.
- */
+/** All commands of `relevo`, in the order of the help: those of `remote.ts`, and then those for operators. */
 import { certs } from './certs.js';
 import { doctor } from './doctor.js';
 import { files } from './files.js';

@@ -1,7 +1,6 @@
 /**
  * `relevo inspect` shows the identity, vote, log and snapshots in data directories, and finds damage and contradictions
- * between them. It only reads, so the nodes may run meanwhile. The options `--follow` and `--cluster` are in
- * `../inspect/`.
+ * between them. It only reads, so the nodes may keep running. `../inspect/` implements `--follow` and `--cluster`.
  */
 import { Option } from 'commander';
 import { escapeControl, escapeLines } from '../../../../core/text/safe-text.js';
@@ -33,7 +32,7 @@ import type { Command } from '../command.js';
 const DEFAULT_ENTRY_COUNT = 10;
 
 /** The legend for entries that are not committed yet. */
-const STATE_LEGEND: Readonly<Record<Exclude<EntryStatus, 'committed'>, string>> = {
+const STATUS_LEGEND: Readonly<Record<Exclude<EntryStatus, 'committed'>, string>> = {
   confirmed: 'the entry is on disk, but the log does not say yet that it is committed',
   unconfirmed: 'the entry may not be synced to disk, so a crash could lose it',
 };
@@ -75,16 +74,16 @@ export const inspect: Command<[string[]], InspectOptions> = {
         ]),
       );
   },
-  async run(invocation, [paths], options) {
+  async run(invocation, [pathArguments], options) {
     const isJson = options.json === true || invocation.print.isJson;
     if (options.cluster === true) {
-      if (paths.length > 0)
+      if (pathArguments.length > 0)
         throw new UsageError('--cluster asks the nodes, and takes no directory');
       return compareNodes(invocation, isJson);
     }
-    const names = paths.length > 0 ? paths : findLocalDirectories(invocation.cli);
-    if (options.follow !== true) return printDirectories(invocation, names, options, isJson);
-    const [name = '', ...others] = names;
+    const paths = pathArguments.length > 0 ? pathArguments : findLocalDirectories(invocation.cli);
+    if (options.follow !== true) return printDirectories(invocation, paths, options, isJson);
+    const [name = '', ...others] = paths;
     if (others.length > 0) {
       throw new UsageError(`--follow takes one directory, such as: inspect --follow ${name}`);
     }
@@ -94,11 +93,11 @@ export const inspect: Command<[string[]], InspectOptions> = {
 
 function printDirectories(
   invocation: Invocation,
-  names: readonly string[],
+  paths: readonly string[],
   options: InspectOptions,
   isJson: boolean,
 ): ExitCode {
-  const directories = names.map((name) => ({ name, inspection: inspectDirectory(name) }));
+  const directories = paths.map((name) => ({ name, inspection: inspectDirectory(name) }));
   const comparison = directories.length > 1 ? compare(directories) : null;
   const { print } = invocation;
   if (isJson) {
@@ -134,11 +133,11 @@ function printDirectory(
   const newest = inspection.snapshots.find(({ fault }) => fault === null);
   print.line(newest === undefined ? '  there is no snapshot yet' : `  lines of ${newest.path}:`);
   if (newest === undefined) return;
-  const reader = {
+  const linePrinter = {
     begin: () => undefined,
     add: (line: string) => print.line(`    ${escapeControl(line)}`),
   };
-  readDirectory(name, readState(newest.index, reader));
+  readDirectory(name, readState(newest.index, linePrinter));
 }
 
 type Row = readonly [title: string, text: string];
@@ -182,6 +181,7 @@ function snapshotRows({ snapshots }: Inspection): readonly Row[] {
 }
 
 function printEntries(print: Printer, { entries }: Inspection, count: number): void {
+  // `slice(-0)` would return all entries.
   const newest = count === 0 ? [] : entries.slice(-count);
   if (newest.length === 0) return;
   const rows = newest.map(({ index, term, status, text }) => {
@@ -192,7 +192,7 @@ function printEntries(print: Printer, { entries }: Inspection, count: number): v
   }
   for (const status of ['confirmed', 'unconfirmed'] as const) {
     if (newest.some((entry) => entry.status === status)) {
-      print.line(`  ${print.colors.dim(`${status}: ${STATE_LEGEND[status]}`)}`);
+      print.line(`  ${print.colors.dim(`${status}: ${STATUS_LEGEND[status]}`)}`);
     }
   }
 }

@@ -8,6 +8,8 @@ import { parseLeaseId, parseSeconds } from '../option-values.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 import { reportWritten } from '../output/results.js';
 
+const AUTO_ASSIGNED_ID = 0;
+
 interface Options {
   readonly id?: LeaseId;
   readonly once?: true;
@@ -20,7 +22,7 @@ const ACTIONS: Actions<Action> = {
   grant: ['TIME', grant],
   revoke: ['ID', revoke],
   'keep-alive': ['ID', keepAlive],
-  timetolive: ['ID', timetolive],
+  timetolive: ['ID', showTimeToLive],
   list: ['', listLeases],
 };
 
@@ -66,12 +68,14 @@ async function runAction(
 async function grant(invocation: Invocation, argument: string, { id }: Options): Promise<ExitCode> {
   const ttl = parseTtl(argument);
   const client = await invocation.client();
-  const granted = await client.lease.grant(ttl, { ...invocation.writeOptions(), lease: id ?? 0 });
+  const granted = await client.lease.grant(ttl, {
+    ...invocation.writeOptions(),
+    lease: id ?? AUTO_ASSIGNED_ID,
+  });
   const { print } = invocation;
   const { lease: grantedId, requestId } = granted;
   if (print.isJson) print.json({ ok: true, lease: grantedId, ttl: granted.ttl, requestId });
   else if (print.isInteractive) print.line(`lease ${grantedId}, for ${granted.ttl} s`);
-  // In a script, the id is all that is needed.
   else print.line(String(grantedId));
   return ExitCode.ok;
 }
@@ -106,7 +110,7 @@ async function keepAlive(
   throw failure;
 }
 
-async function timetolive(
+async function showTimeToLive(
   invocation: Invocation,
   argument: string,
   options: Options,

@@ -42,10 +42,10 @@ that it writes to must refuse a lower revision than it has seen.`,
   async run(invocation, [name, program], options) {
     requireName(name);
     const client = await invocation.client();
-    const settings = lockOptions(invocation, options.ttl);
+    const acquireOptions = lockOptions(invocation, options.ttl);
     const ownership = await (options.try === true
-      ? client.tryLock(name, settings)
-      : client.lock(name, settings));
+      ? client.tryLock(name, acquireOptions)
+      : client.lock(name, acquireOptions));
     if (ownership !== null) return hold(invocation, ownership, program);
     invocation.print.note(`somebody else holds ${name}`);
     return ExitCode.negative;
@@ -89,12 +89,13 @@ function lockOptions({ signal, settings }: Invocation, ttl: number | undefined):
   return { signal, ...(ttl !== undefined && { ttl }), ...(isTimeoutGiven && { timeoutMs }) };
 }
 
-/** Keeps the ownership while the program runs, or until Ctrl+C if there is no program. Then releases it. */
+/** Holds the lock or leadership while the program runs, or until Ctrl+C if there is no program. Then releases it. */
 async function hold(
   invocation: Invocation,
   ownership: Ownership,
   [program, ...args]: readonly string[],
 ): Promise<ExitCode> {
+  // `ownership.signal` is aborted when the lock or leadership is lost.
   const stopSignal = AbortSignal.any([invocation.signal, ownership.signal]);
   try {
     const exit = await (program === undefined

@@ -1,7 +1,4 @@
-/**
- * `relevo ls` lists the keys with a prefix. It reads them in pages of one revision, so the list is consistent at any
- * size.
- */
+/** `relevo ls` lists the keys with a prefix. It reads all pages at the same revision, so the list is consistent. */
 import { Option } from 'commander';
 import { endOfPrefix } from '../../index.js';
 import type { Pair, RangeOptions, RangeResult, RelevoClient } from '../../index.js';
@@ -67,6 +64,7 @@ async function reportPairs(
   let count: number | null = null;
   let revision = 0;
   for await (const page of readPages(await invocation.client(), prefix, limit, range)) {
+    // A page counts the keys from its start to the end of the range, so only the first page has the total.
     count ??= page.count;
     revision = page.revision;
     if (print.format === 'ndjson') for (const pair of page.pairs) print.json(asJson(pair));
@@ -92,8 +90,8 @@ function reportRaw({ print }: Invocation, pair: Pair, keysOnly: boolean): void {
 
 function reportTotal({ print }: Invocation, listed: number, count: number, revision: number): void {
   const keys = count === 1 ? '1 key' : `${count} keys`;
-  const first = listed < count ? `, of which the first ${listed} are shown` : '';
-  print.line(print.colors.dim(`${keys} at rev ${revision}${first}`));
+  const limitNote = listed < count ? `, of which the first ${listed} are shown` : '';
+  print.line(print.colors.dim(`${keys} at rev ${revision}${limitNote}`));
 }
 
 function pairRow({ key, value, modRevision, version }: Pair): readonly string[] {
@@ -108,13 +106,14 @@ async function* readPages(
   options: RangeOptions,
 ): AsyncGenerator<RangeResult> {
   const end = endOfPrefix(prefix);
-  // The server refuses an empty key, so the smallest possible key stands for it.
+  // The server refuses an empty key, so an empty prefix starts at the smallest key, one zero byte.
   let key = prefix.length === 0 ? new Uint8Array(1) : prefix;
   let revision = options.revision ?? 0;
   let remaining = limit;
   for (;;) {
     const size = limit === 0 ? PAGE_SIZE : Math.min(PAGE_SIZE, remaining);
     const page = await client.range({ key, end }, { ...options, limit: size, revision });
+    // Revision 0 means the latest. The following pages must use the revision of the first page.
     if (revision === 0) revision = page.revision;
     yield { ...page, revision };
     remaining -= page.pairs.length;

@@ -20,7 +20,7 @@ const DEFAULT_WAIT_MS = 600_000;
 const RETRY_INTERVAL_MS = 200;
 const CHANGE_TIMEOUT_MS = 5_000;
 const PROGRESS_INTERVAL_MS = 5_000;
-/** With this target of a transfer, the leader chooses its successor. */
+/** As the target of a leadership transfer, this id lets the leader choose its successor. */
 const ANY_NODE = 0;
 
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;
@@ -72,15 +72,17 @@ Until then the new node is a learner: it gets the data and answers reads, but do
   },
 );
 
-/** A second run with the same arguments changes nothing, and prints the instructions again. */
+/** Adds a learner. A second run with the same arguments only prints the instructions again. */
 async function add(
   invocation: Invocation,
   { node, address }: MemberArguments,
 ): Promise<MemberList> {
   const before = await invocation.members();
   const joining = resolveNewMember(before, node, address);
-  const isAdded = before.members.some(({ id, learner }) => id === joining.id && learner);
-  const after = isAdded ? before : await changeWithRetry(invocation, { type: ADD, ...joining });
+  const isAlreadyLearner = before.members.some(({ id, learner }) => id === joining.id && learner);
+  const after = isAlreadyLearner
+    ? before
+    : await changeWithRetry(invocation, { type: ADD, ...joining });
   invocation.print.note(joinInstructions(invocation, after, joining));
   return after;
 }
@@ -106,7 +108,7 @@ async function replace(
   { node, waitMs }: MemberArguments,
 ): Promise<MemberList> {
   const before = await invocation.members();
-  const found = before.members.find((each) => isNamed(each, node));
+  const found = before.members.find((each) => hasNameOrId(each, node));
   // An interrupted run may have removed the node. Then only its id can name it.
   const isId = Number.isInteger(Number(node)) && Number(node) >= 1;
   const id = found === undefined && isId ? Number(node) : findMember(before, node).id;
@@ -132,11 +134,13 @@ async function removeMember(invocation: Invocation, id: number): Promise<MemberL
   const status = await invocation.status();
   if (findLeader(status)?.nodeId === id) {
     const { members } = await invocation.members();
-    const others = members.filter((each) => each.id !== id && !each.learner).map((each) => each.id);
-    const down = status.nodes.filter(
-      (node) => !node.connected && others.includes(node.state?.nodeId ?? 0),
+    const otherVoters = members
+      .filter((each) => each.id !== id && !each.learner)
+      .map((each) => each.id);
+    const unreachableVoters = status.nodes.filter(
+      (node) => !node.connected && otherVoters.includes(node.state?.nodeId ?? 0),
     );
-    if (2 * down.length < others.length) await invocation.transfer(ANY_NODE);
+    if (2 * unreachableVoters.length < otherVoters.length) await invocation.transfer(ANY_NODE);
   }
   return changeWithRetry(invocation, { type: REMOVE, id, address: '' });
 }
@@ -185,17 +189,17 @@ async function promoteMember(
   }
 }
 
-/** Returns the message of an error that a retry may solve, with `node 7` for `#7`. Rethrows any other error. */
+/** Returns the message of an error that a retry may solve, and rewrites `#7` as `node 7`. Rethrows other errors. */
 function describeRetryableError(error: unknown): string {
   if (error instanceof StatusUnavailable) return error.message.replace(/#(\d+)/g, 'node $1');
   throw error;
 }
 
-const isNamed = ({ id, name }: Member, nameOrId: string): boolean =>
+const hasNameOrId = ({ id, name }: Member, nameOrId: string): boolean =>
   String(id) === nameOrId || name === nameOrId;
 
 function findMember({ members }: MemberList, nameOrId: string): Member {
-  const found = members.find((each) => isNamed(each, nameOrId));
+  const found = members.find((each) => hasNameOrId(each, nameOrId));
   if (found !== undefined) return found;
   const known = members.map(({ id, name }) => (name === '' ? String(id) : `${id} (${name})`));
   throw new UsageError(`there is no member ${nameOrId}; the members are ${known.join(', ')}`);

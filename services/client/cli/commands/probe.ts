@@ -1,7 +1,4 @@
-/**
- * `relevo probe` writes continuously, so that an operator can see what a failover does to a client. This file has the
- * options and connects the parts in `../probe/`.
- */
+/** `relevo probe` writes continuously, to show what a failover does to a client. Its parts are in `../probe/`. */
 import { randomBytes } from 'node:crypto';
 import process from 'node:process';
 import { InvalidArgumentError } from 'commander';
@@ -17,7 +14,7 @@ import type { Command } from '../command.js';
 const WRITES_PER_SECOND = 20;
 const WRITES_PER_SECOND_MAX = 1_000;
 const REDRAW_MS = 100;
-/** `timeout` and a closed terminal send these signals. The probe then removes its keys, as after Ctrl+C. */
+/** The Unix command `timeout` and a closed terminal send these signals. The probe treats them like Ctrl+C. */
 const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 const EXIT_CODES: Readonly<Record<Verdict, ExitCode>> = {
@@ -57,6 +54,7 @@ export const probe: Command<[], { prefix: string; rate: number; seconds?: number
     try {
       return await runProbe(invocation, prefix, options.rate, options.seconds);
     } catch (error) {
+      // The library's code is `permission-denied`, and etcd's is `PERMISSION_DENIED`.
       if (!(error instanceof RelevoError) || !/^permission.denied$/i.test(error.code)) throw error;
       throw new UsageError(
         `this user may not read and write the keys ${prefix}*; choose other keys with --prefix`,
@@ -100,7 +98,7 @@ async function runProbe(
   return EXIT_CODES[verdict];
 }
 
-/** Uses the client library. A proxy in front of etcd refuses the library, and gets etcd's API instead. */
+/** Connects with the client library. Falls back to etcd's API if the proxy is in front of an etcd cluster. */
 async function openStore(invocation: Invocation, prefix: string): Promise<ProbeStore> {
   try {
     const client = await invocation.client();

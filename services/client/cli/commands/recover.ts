@@ -1,7 +1,6 @@
 /**
- * `relevo recover` is the last resort after a cluster has lost its majority for good. It reads the data directory of
- * one surviving node. It can describe the data, write a backup of it, or turn the node into a new cluster with one
- * member.
+ * `relevo recover` is the last resort after a permanent loss of quorum. It reads the data directory of one surviving
+ * node (the survivor), and describes the data, writes a backup, or turns the node into a new one-member cluster.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, renameSync, rmSync } from 'node:fs';
@@ -36,14 +35,14 @@ export const recover: Command<[string, string?], { newCluster?: true; force?: tr
   },
   async run(invocation, [directory, file], { newCluster = false, force = false }) {
     if (file !== undefined) refuseExisting(file, force);
-    const read = (): Survivor => {
+    const readAndBackUp = (): Survivor => {
       const survivor = readSurvivor(directory, new Progress(invocation));
       if (file !== undefined) writeBackup(survivor, file, force);
       return survivor;
     };
-    if (newCluster) await replaceWithNewCluster(invocation, resolve(directory), read);
+    if (newCluster) await replaceWithNewCluster(invocation, resolve(directory), readAndBackUp);
     else {
-      printSurvivor(invocation, directory, read());
+      printSurvivor(invocation, directory, readAndBackUp());
       printNextStep(invocation, directory, file);
     }
     return ExitCode.ok;
@@ -59,6 +58,7 @@ function writeBackup(survivor: Survivor, file: string, replaces: boolean): void 
     writer.addTables(survivor);
     writer.end(survivor.keys);
   } finally {
+    // This removes an unfinished file, and does nothing after `end`.
     output.abandon();
   }
 }
@@ -92,21 +92,22 @@ async function createCluster(newDirectory: string, survivor: Survivor): Promise<
 async function replaceWithNewCluster(
   invocation: Invocation,
   directory: string,
-  read: () => Survivor,
+  readAndBackUp: () => Survivor,
 ): Promise<void> {
   const newDirectory = `${directory}.new-${process.pid}`;
-  const oldCopy = `${directory}.before-recovery`;
-  if (existsSync(oldCopy)) throw new UsageError(`${oldCopy} already exists; move it away`);
+  const archivedDirectory = `${directory}.before-recovery`;
+  if (existsSync(archivedDirectory))
+    throw new UsageError(`${archivedDirectory} already exists; move it away`);
   checkReadable(directory);
   const { survivor, clusterId } = await whileLocked(directory, async () => {
-    const found = read();
+    const found = readAndBackUp();
     return { survivor: found, clusterId: await createCluster(newDirectory, found) };
   });
   try {
     // Under sudo the new directory belongs to root, and the user of the service could not open it.
     copyOwner(directory, newDirectory);
-    // This fails if another run was faster, because `oldCopy` is not empty then.
-    renameSync(directory, oldCopy);
+    // This fails if a concurrent recovery has already created `archivedDirectory`.
+    renameSync(directory, archivedDirectory);
     renameSync(newDirectory, directory);
     syncDirectory(dirname(directory));
   } catch (error) {
@@ -118,7 +119,7 @@ async function replaceWithNewCluster(
   if (print.isJson) return;
   print.line(
     `${directory}: now the only member of the new cluster ${clusterId}, with the keys of revision ${survivor.revision}. The ` +
-      `old directory is ${oldCopy}`,
+      `old directory is ${archivedDirectory}`,
   );
   print.line(
     `start this node, and restart the proxies. Writes work at once. Then add the other nodes, with empty disks: ` +
@@ -136,11 +137,12 @@ function* encodeState(survivor: Survivor): Iterable<string> {
 
 function printSurvivor({ print }: Invocation, directory: string, survivor: Survivor): void {
   const { inspection, keys, revision, last, lastTerm } = survivor;
-  const { committed, bad, base, verdict } = inspection;
-  // This counts the entries that are not known to be committed. A snapshot covers those up to `base`.
+  const { committed, bad: badLine, base, verdict } = inspection;
+  // `beyond` counts the entries after the last known commit. A snapshot covers the entries up to the index `base`.
   const beyond = Math.max(0, last - Math.max(committed, base));
   const refusal = verdict.code === 'refused' ? verdict.message : null;
-  const damage = bad === null ? refusal : `${bad.path}, line ${bad.line}: ${bad.why}`;
+  const damage =
+    badLine === null ? refusal : `${badLine.path}, line ${badLine.line}: ${badLine.why}`;
   if (print.isJson) {
     print.json({ directory, keys, revision, last, lastTerm, beyond, damage });
     return;
@@ -153,7 +155,7 @@ function printSurvivor({ print }: Invocation, directory: string, survivor: Survi
     );
   }
   if (damage !== null)
-    print.line(`  ${bad === null ? 'it is damaged' : 'it ends early'}: ${damage}`);
+    print.line(`  ${badLine === null ? 'it is damaged' : 'it ends early'}: ${damage}`);
   print.line(
     '  writes that never reached this node are missing. If several directories are left, use the one whose log ends with the ' +
       'highest term. If the terms are equal, use the longest log',

@@ -1,4 +1,4 @@
-/** Lists the commands that need only a connection to the cluster. The npm package, which users install on any host, has just these. */
+/** Lists the commands that need only a connection to the cluster. The npm package has only these. */
 import type { Command } from '../command.js';
 import { backup } from './backup.js';
 import { cas } from './cas.js';

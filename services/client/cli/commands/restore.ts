@@ -52,7 +52,7 @@ export const restore: Command<[string, string?], Options> = {
   },
   async run(invocation, [file, directory], options) {
     const argv = [
-      // These two flags pass the node's network checks: this command opens no port, and may run on another host.
+      // These flags only satisfy the validation of a node's network settings. This command opens no port.
       '--plaintext=all',
       '--host=0.0.0.0',
       ...toArgv(options, NODE_FLAGS),
@@ -60,15 +60,16 @@ export const restore: Command<[string, string?], Options> = {
     ];
     const config = loadNodeConfig(argv, invocation.cli.environment, invocation.cli.directory);
     requireEmpty(config.dataDirectory);
-    const snapshot = EtcdSnapshotFile.open(file, new Progress(invocation));
+    // This is null if the file is in Relevo's own format.
+    const etcdSnapshot = EtcdSnapshotFile.open(file, new Progress(invocation));
     try {
       const result =
-        snapshot === null
+        etcdSnapshot === null
           ? await restoreBackup(invocation, file, config, options)
-          : await restoreEtcdSnapshot(invocation, snapshot, config, options);
-      report(invocation, config, result);
+          : await restoreEtcdSnapshot(invocation, etcdSnapshot, config, options);
+      printResult(invocation, config, result);
     } finally {
-      snapshot?.close();
+      etcdSnapshot?.close();
     }
     return ExitCode.ok;
   },
@@ -101,21 +102,23 @@ async function restoreBackup(
 
 async function restoreEtcdSnapshot(
   invocation: Invocation,
-  snapshot: EtcdSnapshotFile,
+  etcdSnapshot: EtcdSnapshotFile,
   config: NodeConfig,
   options: Options,
 ): Promise<RestoreResult> {
   const keepsRevisions = options['keepRevisions'] === true;
-  const state = snapshot.check(options['skipHashCheck'] === true);
+  const state = etcdSnapshot.check(options['skipHashCheck'] === true);
   const historyMemory = keepsRevisions ? state.counts.historyMemory : 0;
   checkSize({ ...state.counts, historyMemory }, config, invocation.print);
-  const clusterId = await writeDataDirectory(config, () => snapshot.lines(state, keepsRevisions));
+  const clusterId = await writeDataDirectory(config, () =>
+    etcdSnapshot.lines(state, keepsRevisions),
+  );
   for (const note of listOmissions(state, keepsRevisions, config)) invocation.print.note(note);
   const { revision, leases, auth, counts } = state;
   return { clusterId, keys: counts.keys, revision, leases, auth, keepsRevisions };
 }
 
-function report({ print }: Invocation, config: NodeConfig, result: RestoreResult): void {
+function printResult({ print }: Invocation, config: NodeConfig, result: RestoreResult): void {
   const { clusterId, keys, revision, keepsRevisions } = result;
   const directory = config.dataDirectory;
   const leases = result.leases.size;
@@ -166,7 +169,7 @@ async function writeDataDirectory(
   const { nodeId, name, nodes, dataDirectory } = config;
   const identity = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
   const voters = nodes.map(({ id }) => id);
-  const isNew = !existsSync(dataDirectory);
+  const createsDirectory = !existsSync(dataDirectory);
   await whileLocked(dataDirectory, () => {
     // Another process may have written files between the first check and the lock.
     requireEmpty(dataDirectory);
@@ -174,7 +177,7 @@ async function writeDataDirectory(
       makeDirectory(dataDirectory, restoreDirectory(identity, voters, lines()));
     } catch (error) {
       // The parent directories stay, because the restore of another node may use them.
-      for (const entry of isNew ? ['.'] : readdirSync(dataDirectory)) {
+      for (const entry of createsDirectory ? ['.'] : readdirSync(dataDirectory)) {
         rmSync(join(dataDirectory, entry), { recursive: true, force: true });
       }
       throw error instanceof LineTooLong ? new UsageError(error.message) : error;

@@ -17,7 +17,7 @@ const DEFAULT_WAIT_MS = 120_000;
 /** The next node waits until no node is more than this many log entries behind. */
 const DEFAULT_LAG_MAX = 1_000;
 const POLL_MS = 100;
-/** With this target of a transfer, the leader chooses its successor. */
+/** As the target of a leadership transfer, this id lets the leader choose its successor. */
 const ANY_NODE = 0;
 /** How long the proxy may take to notice a new process. */
 const RESTART_DETECTION_MS = 3_000;
@@ -59,14 +59,14 @@ export const rolling: Command<[], RollingOptions> = {
     await refuseIncompatible(invocation);
     // An unsafe name or host is refused before the first node is changed.
     for (const node of await readStates(invocation)) expandTemplate(options.run, node);
-    const done = new Set<number>();
+    const finishedIds = new Set<number>();
     for (;;) {
-      const node = await chooseNextNode(invocation, done);
+      const node = await chooseNextNode(invocation, finishedIds);
       if (node === null) break;
       await restartNode(invocation, node, options);
-      done.add(node.nodeId);
+      finishedIds.add(node.nodeId);
     }
-    invocation.print.line(`done: ${done.size} nodes, and all are healthy`);
+    invocation.print.line(`done: ${finishedIds.size} nodes, and all are healthy`);
     return ExitCode.ok;
   },
 };
@@ -74,14 +74,11 @@ export const rolling: Command<[], RollingOptions> = {
 interface RollingOptions {
   readonly run: string;
   readonly maxLag: number;
-  /** The time is in milliseconds. */
+  /** How long a node may take to become healthy, in milliseconds. */
   readonly wait: number;
 }
 
-/**
- * Checks that the new release can work with the existing nodes. This command must be of the new release, because it
- * compares its own versions with theirs.
- */
+/** Throws if the nodes are incompatible with the release of this program, which is assumed to be the new release. */
 async function refuseIncompatible(invocation: Invocation): Promise<void> {
   const problem = findUpgradeConflict(
     invocation.cli.program,
@@ -98,9 +95,9 @@ async function refuseIncompatible(invocation: Invocation): Promise<void> {
 /** Chooses the followers in the order of their ids, and then the leader. Returns null when all are done. */
 async function chooseNextNode(
   invocation: Invocation,
-  done: ReadonlySet<number>,
+  finishedIds: ReadonlySet<number>,
 ): Promise<NodeState | null> {
-  const remaining = (await readStates(invocation)).filter(({ nodeId }) => !done.has(nodeId));
+  const remaining = (await readStates(invocation)).filter(({ nodeId }) => !finishedIds.has(nodeId));
   return remaining.find(({ role }) => role !== LEADER) ?? remaining[0] ?? null;
 }
 
@@ -122,10 +119,10 @@ async function restartNode(
         'check the cluster with `relevo cluster`, and run this command again',
     );
   }
-  const wasRestarted = await waitForRestart(invocation, node);
+  const restartedPromptly = await waitForRestart(invocation, node);
   await waitUntilHealthy(invocation, options, `after ${name}`);
   // On a slow host, the new process may appear only after `waitForRestart` has given up.
-  const restarted = wasRestarted || (await hasNewProcess(invocation, node));
+  const restarted = restartedPromptly || (await hasNewProcess(invocation, node));
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
   print.line(`${name}: healthy after ${seconds} s${restarted ? '' : ' (it was not restarted)'}`);
 }
@@ -154,7 +151,7 @@ async function transferLeadership(
   invocation: Invocation,
   { nodeId, name }: NodeState,
 ): Promise<void> {
-  const leader = await transferAway(invocation, nodeId);
+  const leader = await requestTransfer(invocation, nodeId);
   if (leader === nodeId)
     throw new PreconditionFailed(`${name} could not transfer the leadership; try again`);
   const next = (await readStates(invocation)).find((state) => state.nodeId === leader);
@@ -162,7 +159,7 @@ async function transferLeadership(
 }
 
 /** Transfers the leadership away from the node `from`, and returns the id of the new leader. */
-async function transferAway(invocation: Invocation, from: number): Promise<number> {
+async function requestTransfer(invocation: Invocation, from: number): Promise<number> {
   try {
     return (await invocation.transfer(ANY_NODE)).leader;
   } catch (error) {
@@ -201,6 +198,7 @@ function runShell(invocation: Invocation, shellCommand: string): Promise<number>
         invocation.signal.aborted ? new Interrupted() : new UsageError(`--run: ${error.message}`),
       ),
     );
+    // The code is null if a signal ended the command.
     child.once('close', (code) => resolve(code ?? 1));
   });
 }

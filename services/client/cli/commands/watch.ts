@@ -1,7 +1,4 @@
-/**
- * `relevo watch` prints each change of the keys with a prefix. The library resumes the watch after a failover, so no
- * change is missed or printed twice.
- */
+/** `relevo watch` prints each change of the keys with a prefix exactly once, also across a failover. */
 import type { Change } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';

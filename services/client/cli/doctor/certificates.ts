@@ -1,7 +1,4 @@
-/**
- * The certificate checks of `relevo doctor`. They find files that would keep a service from starting, and certificates
- * and authorities that expire soon.
- */
+/** The TLS checks of `relevo doctor`. They find invalid files, and certificates and CAs that expire soon. */
 import type { X509Certificate } from 'node:crypto';
 import {
   readMaterial,
@@ -17,9 +14,10 @@ export type Profiles = Pick<NodeProfiles, 'client'> & Partial<NodeProfiles>;
 const ROLES = ['peer', 'server', 'client', 'cluster'] as const;
 const DAY_MS = 86_400_000;
 const WARNING_DAYS = 14;
-/** The warning for an authority comes earlier, because replacing it takes three rounds over all hosts. */
+/** The warning for a certificate authority (CA) comes earlier, because a rotation updates every host three times. */
 const AUTHORITY_WARNING_DAYS = 90;
-const WOULD_NOT_START = 'correct this before you restart the service, because it would not start';
+const INVALID_FILES_REMEDY =
+  'correct this before you restart the service, because it would not start';
 
 /** Calls `load`. A TlsProblem is returned instead of thrown, because it becomes a finding. */
 export function tryLoadProfiles(load: () => Profiles): Profiles | TlsProblem {
@@ -34,7 +32,7 @@ export function tryLoadProfiles(load: () => Profiles): Profiles | TlsProblem {
 /** Checks each certificate once, even if several roles share it. */
 export function checkCertificates(profiles: Profiles | TlsProblem): Finding[] {
   if (profiles instanceof TlsProblem) {
-    return [badFinding('certificates', profiles.problems.join('; '), WOULD_NOT_START)];
+    return [badFinding('certificates', profiles.problems.join('; '), INVALID_FILES_REMEDY)];
   }
   const checked: Profile[] = [];
   const findings = ROLES.flatMap((role) => {
@@ -63,12 +61,13 @@ function checkProfile(role: string, profile: Profile): Finding[] {
     ];
   } catch (error) {
     if (!(error instanceof TlsProblem)) throw error;
-    return [badFinding(label, error.problems.join('; '), WOULD_NOT_START)];
+    return [badFinding(label, error.problems.join('; '), INVALID_FILES_REMEDY)];
   }
 }
 
 const daysUntil = (ms: number): number => Math.floor((ms - Date.now()) / DAY_MS);
 
+/** `expiresAt` is null for a client that uses TLS without a certificate of its own. */
 function checkExpiry(label: string, expiresAt: number | null): Finding {
   if (expiresAt === null) return okFinding(label, 'none; connections are encrypted');
   const days = daysUntil(expiresAt);
@@ -84,7 +83,7 @@ function checkExpiry(label: string, expiresAt: number | null): Finding {
 function checkAuthorities(label: string, authorities: readonly X509Certificate[]): Finding[] {
   if (authorities.length === 0) return [];
   const days = authorities.map(({ validTo }) => daysUntil(Date.parse(validTo)));
-  // Files that `relevo certs` did not create may be bundles, in which an old authority does no harm.
+  // Relevo's own files have two CAs only during a rotation. Other files may be bundles, where an old CA is harmless.
   const areFromRelevo = authorities.every(({ subject }) =>
     /^CN=relevo (peer|client)s$/.test(subject),
   );
@@ -95,6 +94,8 @@ function checkAuthorities(label: string, authorities: readonly X509Certificate[]
     return [warnFinding(label, `${days.length} authorities are trusted, ${detail}`, remedy)];
   }
   if (Math.max(...days) >= AUTHORITY_WARNING_DAYS) return [okFinding(label, detail)];
-  const how = areFromRelevo ? '; start with `relevo certs DIR --rotate-authority trust`' : '';
-  return [warnFinding(label, detail, `replace it soon${how}`)];
+  const rotationHint = areFromRelevo
+    ? '; start with `relevo certs DIR --rotate-authority trust`'
+    : '';
+  return [warnFinding(label, detail, `replace it soon${rotationHint}`)];
 }

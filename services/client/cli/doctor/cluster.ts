@@ -33,7 +33,7 @@ export type ExpectedCluster = Pick<NodeConfig, 'clusterName' | 'nodes'>;
 export interface Answer {
   /** The cluster as the process sees it, or null if the process did not answer. */
   readonly view: ClusterView | null;
-  /** Why there was no answer. */
+  /** The error message, or an empty string if the process answered. */
   readonly failure: string;
   /** How far its clock is ahead of this host's clock, in ms. */
   readonly aheadMs: number;
@@ -65,10 +65,7 @@ export function checkClock(name: string, { aheadMs }: Answer): Finding {
   return warnFinding(subject, detail, remedy);
 }
 
-/**
- * Builds the view of the cluster from what each node reports about itself, for hosts that know no proxy. Returns null
- * if no node answered.
- */
+/** Merges what each node reports about itself. `answers` is in the order of `nodes`. Returns null if none answered. */
 export function combineNodeViews(
   nodes: readonly NodeAddress[],
   answers: readonly Answer[],
@@ -79,9 +76,9 @@ export function combineNodeViews(
   const findName = (id: number): string =>
     views.flatMap((view) => view.nodes).find(({ state }) => state?.nodeId === id && state.name)
       ?.state?.name ?? '';
-  const reports = nodes.map(({ id, host, port }, at) => {
-    const own = answers[at]?.view?.nodes.find(({ state }) => state?.nodeId === id);
-    if (own !== undefined) return own;
+  const reports = nodes.map(({ id, host, port }, index) => {
+    const selfReport = answers[index]?.view?.nodes.find(({ state }) => state?.nodeId === id);
+    if (selfReport !== undefined) return selfReport;
     const state = unknownNodeState(id, findName(id));
     const address = `${host}:${port}`;
     return { state, address, connected: false, silentMs: 0, reads: 0, writes: 0 };
@@ -171,7 +168,7 @@ function checkReleases(states: readonly NodeState[]): Finding {
     );
   }
   const [first] = states;
-  // A member of etcd has no format level.
+  // The format level is the version of the data format. It is 0 for a member of etcd.
   const format = first?.formatLevel ? `, format level ${first.formatLevel}` : '';
   return first === undefined
     ? warnFinding('releases', 'no node reports its release', 'check the logs of the nodes')

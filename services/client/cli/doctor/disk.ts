@@ -1,7 +1,4 @@
-/**
- * The disk checks of `relevo doctor` on the host of a node: free space, file ownership, and the latency of a sync,
- * which limits the speed of every write.
- */
+/** The disk checks of `relevo doctor` on the host of a node: free space, file ownership, and fsync latency. */
 import {
   closeSync,
   existsSync,
@@ -22,6 +19,7 @@ const SYNC_COUNT = 30;
 const SAMPLE_LINE = Buffer.alloc(200, 'x');
 /** A median latency of at least this gives a warning, because every write of the cluster waits for syncs. */
 const SLOW_MS = 25;
+/** One sync that takes this long gives a warning, and such a median gives an error. */
 const VERY_SLOW_MS = 250;
 const GIB = 1024 ** 3;
 const FREE_BYTES_MIN = GIB / 4;
@@ -32,11 +30,12 @@ const FREE_SPACE_REMEDY =
 /** Runs all disk checks. To measure the latency, it writes a temporary file next to the data. */
 export function checkDisk(dataDirectory: string): Finding[] {
   const directory = findExistingDirectory(dataDirectory);
-  const owners = directory === dataDirectory ? checkOwners(directory) : [];
-  return [checkFreeSpace(directory), ...owners, checkSyncLatency(directory)];
+  // Before the node's first start, the data directory does not exist and has no files to check.
+  const ownerFindings = directory === dataDirectory ? checkOwners(directory) : [];
+  return [checkFreeSpace(directory), ...ownerFindings, checkSyncLatency(directory)];
 }
 
-/** Finds files with another owner. After one start as root, the user of the service cannot read its newest files. */
+/** Finds files with another owner than the directory. A node that once ran as root leaves such unreadable files. */
 function checkOwners(directory: string): Finding[] {
   const { uid } = statSync(directory);
   const files = ['', 'log', 'data'].flatMap((subdirectory) =>
@@ -88,25 +87,28 @@ function findExistingDirectory(directory: string): string {
 
 function checkFreeSpace(directory: string): Finding {
   const { bavail, bsize } = statfsSync(directory);
-  const free = bavail * bsize;
-  const detail = `${(free / GIB).toFixed(1)} GiB free at ${directory}`;
-  if (free >= FREE_BYTES_RECOMMENDED) return okFinding('disk space', detail);
-  const createFinding = free < FREE_BYTES_MIN ? badFinding : warnFinding;
+  const freeBytes = bavail * bsize;
+  const detail = `${(freeBytes / GIB).toFixed(1)} GiB free at ${directory}`;
+  if (freeBytes >= FREE_BYTES_RECOMMENDED) return okFinding('disk space', detail);
+  const createFinding = freeBytes < FREE_BYTES_MIN ? badFinding : warnFinding;
   return createFinding('disk space', detail, FREE_SPACE_REMEDY);
 }
 
 function checkSyncLatency(directory: string): Finding {
   const subdirectory = join(directory, `.relevo-doctor-${process.pid}`);
-  let times: number[];
+  let durationsMs: number[];
   try {
     mkdirSync(subdirectory);
-    times = measureSyncs(join(subdirectory, 'log'));
+    durationsMs = measureSyncs(join(subdirectory, 'log'));
   } catch (error) {
     return explainWriteError(directory, (error as NodeJS.ErrnoException).code ?? String(error));
   } finally {
     if (existsSync(subdirectory)) rmSync(subdirectory, { recursive: true, force: true });
   }
-  const [median = 0, worst = 0] = [times[Math.floor(times.length / 2)], times.at(-1)];
+  const [median = 0, worst = 0] = [
+    durationsMs[Math.floor(durationsMs.length / 2)],
+    durationsMs.at(-1),
+  ];
   const detail = `a sync takes ${median.toFixed(1)} ms (median) and ${worst.toFixed(1)} ms (slowest of ${SYNC_COUNT})`;
   if (median < SLOW_MS && worst < VERY_SLOW_MS) return okFinding('disk latency', detail);
   const remedy = 'use a faster disk, or move other programs away from this one';
@@ -116,16 +118,16 @@ function checkSyncLatency(directory: string): Finding {
 
 /** Returns the duration of each sync in milliseconds, in ascending order. */
 function measureSyncs(path: string): number[] {
-  const file = openSync(path, 'w');
+  const descriptor = openSync(path, 'w');
   try {
-    const times = Array.from({ length: SYNC_COUNT }, () => {
+    const durationsMs = Array.from({ length: SYNC_COUNT }, () => {
       const startedMs = performance.now();
-      writeSync(file, SAMPLE_LINE);
-      fdatasyncSync(file);
+      writeSync(descriptor, SAMPLE_LINE);
+      fdatasyncSync(descriptor);
       return performance.now() - startedMs;
     });
-    return times.sort((a, b) => a - b);
+    return durationsMs.sort((a, b) => a - b);
   } finally {
-    closeSync(file);
+    closeSync(descriptor);
   }
 }

@@ -1,7 +1,4 @@
-/**
- * A finding is the result of one check of `relevo doctor`. All checks create theirs with these functions. The fields
- * are also the JSON output of the command.
- */
+/** A finding is the result of one check of `relevo doctor`. Its fields are also the JSON output of the command. */
 
 export type Grade = 'ok' | 'warn' | 'bad' | 'skipped';
 

@@ -1,7 +1,4 @@
-/**
- * The network checks of `relevo doctor`. They test whether the names of the other hosts resolve, and whether their
- * ports accept connections quickly.
- */
+/** The network checks of `relevo doctor`: whether host names resolve, and whether ports accept connections quickly. */
 import { lookup } from 'node:dns/promises';
 import type { Destination } from '../../../../core/diagnostics/connection-cause.js';
 import { endpointText } from '../../../../runtime/config/index.js';
@@ -12,6 +9,7 @@ import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 const CONNECT_ATTEMPTS = 5;
 const SLOW_CONNECT_MS = 50;
 
+/** A port to check. A node has two ports; `otherPort` is the second one, which shows whether the host is up. */
 export interface Port extends Pick<Destination, 'port' | 'otherPort'> {
   /** The purpose of the port, for example `port for peers`. */
   readonly purpose: string;
@@ -57,11 +55,11 @@ async function checkPort(
   { purpose, port, otherPort, slowRemedy }: Port,
 ): Promise<Finding> {
   const subject = `${purpose} of ${name}`;
-  const cause = await probeCause({ kind, host, port, otherPort });
-  if (cause !== null) return badFinding(subject, cause.text, '');
-  const ms = await measureConnectMs(address, port);
-  const detail = `connected to ${endpointText(host, port)} in ${ms.toFixed(1)} ms`;
-  return ms < SLOW_CONNECT_MS
+  const failure = await probeCause({ kind, host, port, otherPort });
+  if (failure !== null) return badFinding(subject, failure.text, '');
+  const connectMs = await measureConnectMs(address, port);
+  const detail = `connected to ${endpointText(host, port)} in ${connectMs.toFixed(1)} ms`;
+  return connectMs < SLOW_CONNECT_MS
     ? okFinding(subject, detail)
     : warnFinding(subject, detail, slowRemedy);
 }

@@ -21,7 +21,7 @@ import type { CliEnvironment } from '../environment.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
 
 const INSPECT_ATTEMPTS_MAX = 5;
-/** This is enough for the first line of keys.txt, `# revision N`. */
+/** Enough for the first line, `# revision N`, of keys.txt, which is a node's human-readable copy of its keys. */
 const KEYS_HEADER_BYTES = 32;
 
 const errorCode = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
@@ -90,10 +90,10 @@ export function readOrRefuse<Result>(directory: string, steps: Steps<Result>): R
 export function inspectDirectory(directory: string): Inspection {
   for (let attempt = 1; ; attempt++) {
     checkReadable(directory);
-    const before = listFileNames(directory);
+    const namesBefore = joinFileNames(directory);
     const inspection = readOrRefuse(directory, inspectSteps());
-    // A running node may replace its snapshot and shorten its log while they are read. That looks like damage.
-    const isReliable = isIntact(inspection) || listFileNames(directory) === before;
+    // A running node may replace files during the read, which looks like damage. So retry if the file names changed.
+    const isReliable = isIntact(inspection) || joinFileNames(directory) === namesBefore;
     if (isReliable || attempt === INSPECT_ATTEMPTS_MAX) return inspection;
   }
 }
@@ -102,7 +102,7 @@ function isIntact({ verdict, snapshots }: Inspection): boolean {
   return verdict.code !== 'refused' && snapshots.every(({ fault }) => fault === null);
 }
 
-function listFileNames(directory: string): string {
+function joinFileNames(directory: string): string {
   const paths = [LOG, DATA].map((name) => join(directory, name));
   return paths.flatMap((path) => (existsSync(path) ? readdirSync(path) : [])).join();
 }
@@ -110,22 +110,22 @@ function listFileNames(directory: string): string {
 /** Describes the size and the revision of keys.txt, or why it cannot be read. */
 export function describeKeysFile(directory: string): string {
   const path = join(directory, KEYS);
-  const start = Buffer.alloc(KEYS_HEADER_BYTES);
+  const header = Buffer.alloc(KEYS_HEADER_BYTES);
   let size: number;
   try {
     ({ size } = statSync(path));
-    const file = openSync(path, 'r');
+    const descriptor = openSync(path, 'r');
     try {
-      readSync(file, start);
+      readSync(descriptor, header);
     } finally {
-      closeSync(file);
+      closeSync(descriptor);
     }
   } catch (error) {
     return errorCode(error) === 'ENOENT'
       ? 'not written yet'
       : `cannot be read (${errorCode(error)})`;
   }
-  const [, revision] = /^# revision (\d+)\n/.exec(start.toString('latin1')) ?? [];
+  const [, revision] = /^# revision (\d+)\n/.exec(header.toString('latin1')) ?? [];
   if (revision === undefined) return 'damaged; this does no harm, and the node writes it again';
   return `${size} bytes, the keys and values at revision ${revision}`;
 }

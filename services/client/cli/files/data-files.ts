@@ -1,7 +1,4 @@
-/**
- * Lists the files of a node's data directory with their checksums. `relevo files` prints them, and the smoke test
- * compares them between nodes.
- */
+/** Lists the files of a data directory with their checksums, for `relevo files` and the smoke test. */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
@@ -33,6 +30,7 @@ export async function listDataFiles(directory: string): Promise<readonly DataFil
 /** Returns the newest snapshot (`data/<index>.jsonl`), or null if there is none yet. */
 export async function newestStateFile(directory: string): Promise<DataFile | null> {
   const names = await readdir(join(directory, 'data')).catch((): string[] => []);
+  // The indexes are padded with zeros, so the alphabetical order is the numerical order.
   const newest = names
     .filter((name) => /^\d+\.jsonl$/.test(name))
     .sort()
@@ -40,6 +38,7 @@ export async function newestStateFile(directory: string): Promise<DataFile | nul
   return newest === undefined ? null : describeFile(directory, join('data', newest));
 }
 
+/** Returns null if `name` is not a regular file, or no longer exists. */
 async function describeFile(directory: string, name: string): Promise<DataFile | null> {
   const file = join(directory, name);
   try {

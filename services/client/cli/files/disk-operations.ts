@@ -1,7 +1,6 @@
 /**
- * Runs the storage code on a real directory without a node. `core/storage` does no I/O: it yields disk operations
- * (`Steps`). This file performs them synchronously, so that `inspect`, `recover` and `restore` use the same format code
- * as a node.
+ * Lets `inspect`, `recover` and `restore` use a node's storage code. That code does no I/O: it consists of generators
+ * (`Steps`) that yield disk operations. This file performs the operations synchronously on a real directory.
  */
 import {
   appendFileSync,
@@ -80,13 +79,13 @@ function readRange(
   path: string,
   { offset, length }: { readonly offset: number; readonly length: number },
 ): Uint8Array {
-  const file = openSync(path, 'r');
+  const descriptor = openSync(path, 'r');
   try {
-    const remaining = Math.max(0, fstatSync(file).size - offset);
+    const remaining = Math.max(0, fstatSync(descriptor).size - offset);
     const data = new Uint8Array(Math.min(length, remaining));
-    return data.subarray(0, readSync(file, data, 0, data.length, offset));
+    return data.subarray(0, readSync(descriptor, data, 0, data.length, offset));
   } finally {
-    closeSync(file);
+    closeSync(descriptor);
   }
 }
 
@@ -120,15 +119,15 @@ export function copyOwner(reference: string, directory: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(reference);
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-  // Children come before their parents. Otherwise the new owner could redirect root with a symbolic link.
+  // Children come first. Otherwise the new owner could swap in a symbolic link, and make root chown other files.
   for (const name of [...names.reverse(), '.']) lchownSync(join(directory, name), uid, gid);
 }
 
 function syncFile(path: string): void {
-  const file = openSync(path, 'r+');
+  const descriptor = openSync(path, 'r+');
   try {
-    fsyncSync(file);
+    fsyncSync(descriptor);
   } finally {
-    closeSync(file);
+    closeSync(descriptor);
   }
 }

@@ -1,7 +1,6 @@
 /**
- * `relevo inspect --cluster` verifies that all nodes have the same keys. While clients write, the nodes are at different
- * revisions. So it first asks for their revisions, and then for the checksum at the highest one, which each node
- * computes from its history.
+ * `relevo inspect --cluster` verifies that all nodes have the same keys. While clients write, the nodes are at
+ * different revisions. So it first asks for their revisions, and then for their checksums at the highest one.
  */
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';
@@ -15,13 +14,13 @@ const SHA256_DIGITS = 16;
 const REVISION_ONLY = 0;
 
 /** What is known about the keys of one node. */
-interface NodeKeys {
+interface NodeReport {
   readonly node: number;
   readonly name: string;
   readonly address: string;
   /** The revision is null if the node has not answered. */
   readonly revision: number | null;
-  /** This and `sha256` are null if the node was not compared. `problem` then says why. */
+  /** The number of keys. It and `sha256` are null if the node was not compared; `problem` then says why. */
   readonly keys: number | null;
   readonly sha256: string | null;
   readonly problem: string | null;
@@ -32,7 +31,7 @@ interface NodeKeys {
 /** Prints the checksums and a verdict. The exit code is 1 if nodes differ, and 3 if too few could be compared. */
 export async function compareNodes(invocation: Invocation, isJson: boolean): Promise<ExitCode> {
   const { timeoutMs } = invocation.settings;
-  const members = (await invocation.status()).nodes.map(initialEntry);
+  const members = (await invocation.status()).nodes.map(initialReport);
   const firstRound = await Promise.all(
     members.map((node) =>
       queryNode(invocation, node, REVISION_ONLY, Math.min(timeoutMs, REVISION_TIMEOUT_MS)),
@@ -40,6 +39,7 @@ export async function compareNodes(invocation: Invocation, isJson: boolean): Pro
   );
   const revision = Math.max(0, ...firstRound.map((node) => node.revision ?? 0));
   const refusal = firstRound.find(({ isRefusal }) => isRefusal)?.problem ?? null;
+  // The revision is 0 if no node has reported one.
   if (revision === 0 && refusal !== null) throw new PreconditionFailed(refusal);
   const nodes = await Promise.all(
     firstRound.map((node) => queryNode(invocation, node, revision, timeoutMs)),
@@ -60,7 +60,7 @@ export async function compareNodes(invocation: Invocation, isJson: boolean): Pro
   return exit;
 }
 
-function initialEntry({ state, address, connected }: NodeView): NodeKeys {
+function initialReport({ state, address, connected }: NodeView): NodeReport {
   const node = state?.nodeId ?? 0;
   const name = state === undefined || state.name === '' ? `node ${node}` : state.name;
   const problem = connected ? null : 'it is unreachable';
@@ -76,24 +76,25 @@ function initialEntry({ state, address, connected }: NodeView): NodeKeys {
   };
 }
 
-/** Adds the node's checksum at `revision` to `entry`. Skips a node that already has a problem. */
+/** Adds the node's checksum at `revision` to `report`. Skips a node that already has a problem. */
 async function queryNode(
   invocation: Invocation,
-  entry: NodeKeys,
+  report: NodeReport,
   revision: number,
   timeoutMs: number,
-): Promise<NodeKeys> {
-  if (entry.problem !== null) return entry;
+): Promise<NodeReport> {
+  if (report.problem !== null) return report;
   try {
-    const answer = await invocation.hashKeys({ node: entry.node, revision }, timeoutMs);
-    if (answer.sha256 !== '') return { ...entry, ...answer, revision };
+    const answer = await invocation.hashKeys({ node: report.node, revision }, timeoutMs);
+    if (answer.sha256 !== '') return { ...report, ...answer, revision };
     const problem =
       revision === REVISION_ONLY ? null : explainMissingChecksum(answer.revision, revision);
-    return { ...entry, revision: answer.revision, problem };
+    return { ...report, revision: answer.revision, problem };
   } catch (error) {
-    if (error instanceof AdminRefused) return { ...entry, problem: error.message, isRefusal: true };
+    if (error instanceof AdminRefused)
+      return { ...report, problem: error.message, isRefusal: true };
     if (!(error instanceof StatusUnavailable)) throw error;
-    return { ...entry, problem: `it is unreachable (${error.message})` };
+    return { ...report, problem: `it is unreachable (${error.message})` };
   }
 }
 
@@ -103,23 +104,23 @@ function explainMissingChecksum(reached: number, requested: number): string {
     : `it has compacted revision ${requested} meanwhile; try again`;
 }
 
-function formatRow({ name, address, revision, keys, sha256 }: NodeKeys): string[] {
+function formatRow({ name, address, revision, keys, sha256 }: NodeReport): string[] {
   const cells = [revision, keys, sha256?.slice(0, SHA256_DIGITS)];
   return [name, address, ...cells.map((cell) => String(cell ?? '-'))];
 }
 
 function compareChecksums(
-  nodes: readonly NodeKeys[],
+  nodes: readonly NodeReport[],
   revision: number,
 ): { exit: ExitCode; verdict: string } {
   const compared = nodes.filter(({ sha256 }) => sha256 !== null);
   const checksums = [...new Set(compared.map(({ sha256 }) => sha256))];
-  const groups = checksums.map((checksum) =>
+  const namesPerChecksum = checksums.map((checksum) =>
     compared.flatMap(({ name, sha256 }) => (sha256 === checksum ? name : [])).join(' and '),
   );
-  if (groups.length > 1) {
+  if (namesPerChecksum.length > 1) {
     const verdict =
-      `DIFFERENT: at revision ${revision}, the keys of ${groups.join(' differ from those of ')}. ` +
+      `DIFFERENT: at revision ${revision}, the keys of ${namesPerChecksum.join(' differ from those of ')}. ` +
       'See docs/runbooks/state-differs.md';
     return { exit: ExitCode.negative, verdict };
   }
@@ -132,7 +133,8 @@ function compareChecksums(
       verdict: 'the cluster has one node, so there is nothing to compare',
     };
   }
-  const names = compared.length === nodes.length ? `all ${nodes.length} nodes` : groups.join();
+  const names =
+    compared.length === nodes.length ? `all ${nodes.length} nodes` : namesPerChecksum.join();
   const verdict = `equal: ${names} have the same keys and values at revision ${revision}`;
   return { exit: ExitCode.ok, verdict };
 }

@@ -1,7 +1,4 @@
-/**
- * `relevo inspect --follow` prints the entries of a log as the node writes them, like `tail -f`. It polls the files, so
- * it needs no connection to the node.
- */
+/** `relevo inspect --follow` polls the log files of a node, and prints new entries, like `tail -f`. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { LogTail, type LogEvent } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';

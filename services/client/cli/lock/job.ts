@@ -17,14 +17,11 @@ const TERMINATION_SIGNALS =
   'HUP QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
 /** These signals are caught: a suspended process would lose the lock, and its job would later run without it. */
 const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';
-/**
- * A shell script that reads lists of pids. When this process is gone, for example after SIGKILL, it kills those of the
- * last list.
- */
+/** A shell script that reads lists of pids from this process. If this process dies, the script kills the last list. */
 const WATCHDOG = 'while read -r line; do last=$line; done; kill -s KILL -- $last';
 
 const POLL_MS = 500;
-/** How long a job may clean up after its lock is lost. The next owner may run already. */
+/** How long a job may clean up after its lock is lost. The job of the next holder may already be running. */
 const LOST_GRACE_MS = 1_000;
 /** As in a shell, a program that a signal has ended gets this exit code plus the number of the signal. */
 const SIGNAL_EXIT_BASE = 128;
@@ -42,32 +39,32 @@ export interface JobOptions {
 
 export class Job {
   readonly #options: JobOptions;
-  /** Whether the job gets its own POSIX session, which identifies its processes. It would lose a terminal that way. */
+  /** A separate POSIX session identifies the job's processes. A job on a terminal gets none, to keep the terminal. */
   readonly #hasOwnSession = !isatty(0) && process.platform !== 'win32';
   /** The name of a variable that the job's processes inherit, also those that leave their parent and their session. */
   readonly #markerVariable = `RELEVO_JOB_${randomBytes(8).toString('hex')}`;
-  /** The ids of the processes that existed before the job. */
+  /** The processes that existed before the job. An id is a pid with a start time, so it is never reused. */
   readonly #earlierProcesses = new Set(listProcesses().map(({ id }) => id));
   /** The ids of the processes that got SIGTERM. A second one could interrupt their cleanup. */
-  readonly #terminated = new Set<string>();
+  readonly #sentSigterm = new Set<string>();
   #processes: readonly ProcessRow[] = [];
-  /** The id of the program and of its session. It is cleared when both have ended, because pids are reused. */
-  #pid: number | undefined;
+  /** The pid of the program, which also names its session. It is cleared when both have ended: pids are reused. */
+  #programPid: number | undefined;
   /** The exit code of the program is null while it runs. */
   #exitCode: number | null = null;
   #isTerminating = false;
   #wasSuspended = false;
   /** When the job gets SIGKILL. It is Infinity while the lock is held. */
   #killAt = Infinity;
-  #wake = new AbortController();
+  #sleepAbort = new AbortController();
 
   constructor(options: JobOptions) {
     this.#options = options;
   }
 
-  /** Resolves with the exit code of the program when the job's last process has ended. Rejects with a UsageError if it does not start. */
+  /** Resolves with the program's exit code when the whole job has ended. A failed start rejects with a UsageError. */
   async run(program: string, args: readonly string[]): Promise<number> {
-    const stopListening = this.#listen();
+    const stopListening = this.#addSignalListeners();
     const watchdog = spawn('/bin/sh', ['-c', WATCHDOG], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
@@ -78,7 +75,7 @@ export class Job {
       const pid = await this.#start(program, args);
       const updateWatchdog = (pids: readonly number[]): void => {
         // For `kill`, a negative pid means the whole process group.
-        const group = this.#pid === undefined ? [] : [-pid];
+        const group = this.#programPid === undefined ? [] : [-pid];
         watchdog.stdin.write(`${[...group, ...pids].join(' ')}\n`);
       };
       updateWatchdog([pid]);
@@ -95,10 +92,10 @@ export class Job {
     const env = { ...process.env, ...this.#options.variables, [this.#markerVariable]: '1' };
     try {
       const child = spawn(program, args, { stdio: 'inherit', env, detached: this.#hasOwnSession });
-      this.#pid = child.pid;
+      this.#programPid = child.pid;
       child.once('exit', (code, signal: NodeJS.Signals) => {
         this.#exitCode = code ?? SIGNAL_EXIT_BASE + constants.signals[signal];
-        this.#wake.abort();
+        this.#sleepAbort.abort();
       });
       await once(child, 'spawn');
       return child.pid as number;
@@ -108,13 +105,13 @@ export class Job {
   }
 
   /** Listens for all signals. Returns a function that removes the listeners. */
-  #listen(): () => void {
+  #addSignalListeners(): () => void {
     const { interrupted, lost, note } = this.#options;
-    const end = (): void => this.#beginTermination(/* isFromTerminal */ false);
-    const interrupt = (): void => this.#beginTermination(!this.#hasOwnSession);
+    const onTerminate = (): void => this.#beginTermination(/* isFromTerminal */ false);
+    const onInterrupt = (): void => this.#beginTermination(!this.#hasOwnSession);
     const onLockLost = (): void => {
       this.#killAt = performance.now() + LOST_GRACE_MS;
-      end();
+      onTerminate();
     };
     const onSuspend = (signal: string): void => {
       if (signal === 'SIGTSTP')
@@ -122,15 +119,15 @@ export class Job {
       this.#wasSuspended = true;
     };
     const listeners = [
-      ...TERMINATION_SIGNALS.split(' ').map((name) => [`SIG${name}`, end] as const),
+      ...TERMINATION_SIGNALS.split(' ').map((name) => [`SIG${name}`, onTerminate] as const),
       ...SUSPENDING_SIGNALS.split(' ').map((name) => [`SIG${name}`, onSuspend] as const),
     ];
     for (const [name, listener] of listeners) process.on(name, listener);
-    interrupted.addEventListener('abort', interrupt);
+    interrupted.addEventListener('abort', onInterrupt);
     lost.addEventListener('abort', onLockLost);
     return () => {
       for (const [name, listener] of listeners) process.off(name, listener);
-      interrupted.removeEventListener('abort', interrupt);
+      interrupted.removeEventListener('abort', onInterrupt);
       lost.removeEventListener('abort', onLockLost);
     };
   }
@@ -141,9 +138,10 @@ export class Job {
     this.#isTerminating = true;
     // The program has succeeded, but the processes that it left behind will not finish their work.
     if (this.#exitCode === 0) this.#exitCode = SIGNAL_EXIT_BASE + constants.signals.SIGTERM;
-    if (process.platform === 'win32' && this.#pid !== undefined) sendSignal([this.#pid], 'SIGTERM');
-    else if (!isFromTerminal) this.#terminate(this.#refreshProcesses());
-    this.#wake.abort();
+    if (process.platform === 'win32' && this.#programPid !== undefined)
+      sendSignal([this.#programPid], 'SIGTERM');
+    else if (!isFromTerminal) this.#sendSigtermOnce(this.#refreshProcesses());
+    this.#sleepAbort.abort();
   }
 
   async #waitForExit(updateWatchdog: (pids: readonly number[]) => void): Promise<number> {
@@ -157,24 +155,23 @@ export class Job {
       // Ctrl+Z may have stopped the job's processes, and a stopped process cannot handle SIGTERM.
       if (this.#wasSuspended || this.#isTerminating) sendSignal(pids, 'SIGCONT');
       if (this.#isTerminating) {
-        // Only processes without a parent in the job get SIGTERM here. The others may be part of their parent's
-        // cleanup.
-        this.#terminate(this.#processes.filter(({ parent }) => !pids.includes(parent)));
+        // A process with a parent in the job gets no SIGTERM here, because it may be doing that parent's cleanup.
+        this.#sendSigtermOnce(this.#processes.filter(({ parent }) => !pids.includes(parent)));
       } else if (this.#exitCode !== null && !hasPrintedNote) {
         hasPrintedNote = true;
         this.#options.note(
           `relevo: the lock is held until these processes of the job end: ${pids.join(', ')}`,
         );
       }
-      this.#wake = new AbortController();
-      await sleep(POLL_MS, undefined, { signal: this.#wake.signal }).catch(() => undefined);
+      this.#sleepAbort = new AbortController();
+      await sleep(POLL_MS, undefined, { signal: this.#sleepAbort.signal }).catch(() => undefined);
     }
   }
 
-  #terminate(rows: readonly ProcessRow[]): void {
+  #sendSigtermOnce(rows: readonly ProcessRow[]): void {
     for (const { id, pid } of rows) {
-      if (!this.#terminated.has(id)) sendSignal([pid], 'SIGTERM');
-      this.#terminated.add(id);
+      if (!this.#sentSigterm.has(id)) sendSignal([pid], 'SIGTERM');
+      this.#sentSigterm.add(id);
     }
   }
 
@@ -183,8 +180,8 @@ export class Job {
     const known = new Set(this.#processes.map(({ id }) => id));
     const rows = listProcesses().filter(({ id }) => !this.#earlierProcesses.has(id));
     const belongsToProgram = ({ pid, group }: ProcessRow): boolean =>
-      pid === this.#pid || group === this.#pid;
-    if (this.#exitCode !== null && !rows.some(belongsToProgram)) this.#pid = undefined;
+      pid === this.#programPid || group === this.#programPid;
+    if (this.#exitCode !== null && !rows.some(belongsToProgram)) this.#programPid = undefined;
     const isMember = (row: ProcessRow): boolean =>
       known.has(row.id) || belongsToProgram(row) || hasVariable(row.pid, this.#markerVariable);
     const members = new Set(rows.filter(isMember));

@@ -13,13 +13,11 @@ type Colors = Record<
   (text: string) => string
 >;
 
-/**
- * Our colours contain this placeholder instead of ESC until they are printed. It is random, so untrusted text cannot
- * forge it.
- */
+/** Stands for ESC in our colour codes, so that they survive escaping. It is random, so that no input can forge it. */
 const ESCAPE_PLACEHOLDER = randomUUID();
 
 function createColors(isOn: boolean): Colors {
+  // The numbers are the ANSI SGR codes that switch a style on and off.
   const style = (on: number, off: number) => (text: string) =>
     isOn ? `${ESCAPE_PLACEHOLDER}[${on}m${text}${ESCAPE_PLACEHOLDER}[${off}m` : text;
   return {
@@ -86,8 +84,8 @@ export class Printer {
       for (const row of rows) this.line(row.map(printableLine).join('\t'));
       return;
     }
-    const [first = '', ...others] = formatTable(head, rows);
-    for (const line of [this.colors.dim(first), ...others]) this.line(line);
+    const [headerLine = '', ...rowLines] = formatTable(head, rows);
+    for (const line of [this.colors.dim(headerLine), ...rowLines]) this.line(line);
   }
 
   /** Prints aligned columns with a header, even into a pipe. */

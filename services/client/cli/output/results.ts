@@ -18,10 +18,7 @@ export function reportMissing(invocation: Invocation, argument: string): ExitCod
   return ExitCode.negative;
 }
 
-/**
- * Reports a successful write, as in `OK rev 12 (2.1 ms)`. Only a terminal shows the time. `extraFields` are added to
- * the JSON output.
- */
+/** Reports a write, as in `OK rev 12 (2.1 ms)`. Only a terminal shows the time, and only JSON has `extraFields`. */
 export function reportWritten(
   invocation: Invocation,
   label: string,
@@ -65,7 +62,6 @@ export function pairJson(pair: Pair): Record<string, unknown> {
   };
 }
 
-/** Returns the JSON form of a change. */
 export function changeJson(change: Change): Record<string, unknown> {
   if (change.kind === 'put') return { event: 'put', ...pairJson(change.pair) };
   const { key, revision } = change;

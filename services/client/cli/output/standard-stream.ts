@@ -44,16 +44,17 @@ export class StandardStream implements Output {
   write(data: string | Uint8Array): void {
     if (this.#failure !== null) return;
     const { fd } = this.#stream;
+    // Pipes and terminals are sockets. A file is written directly, because Node's stream ignores a partial write.
     if (this.#stream instanceof Socket) this.#stream.write(data);
-    // Node's own stream for a file would not notice a partial write.
-    else this.#attempt(() => writeFileSync(fd, data));
+    else this.#catchFailure(() => writeFileSync(fd, data));
   }
 
   sync(): void {
     const { fd } = this.#stream;
-    if (fstatSync(fd).isFile()) this.#attempt(() => fsyncSync(fd));
+    if (fstatSync(fd).isFile()) this.#catchFailure(() => fsyncSync(fd));
   }
 
+  /** Replaces the constructor's `onFailure`. A closed pipe or terminal shows itself only as a failed write. */
   whenClosed(listener: () => void): void {
     this.#onFailure = listener;
   }
@@ -61,15 +62,15 @@ export class StandardStream implements Output {
   /** Resolves when the system has taken all bytes, or a write has failed. */
   async flush(): Promise<void> {
     const stream = this.#stream;
-    // An empty write fails if the reader has left, even if it got everything.
+    // An empty write waits for earlier writes. It fails on a closed pipe, so it is skipped if nothing is buffered.
     if (stream.writableLength > 0) await new Promise((resolve) => stream.write('', resolve));
     // Node emits the error event after the callbacks of the writes.
     await new Promise((resolve) => setImmediate(resolve));
   }
 
-  #attempt(step: () => void): void {
+  #catchFailure(operation: () => void): void {
     try {
-      step();
+      operation();
     } catch (error) {
       this.#fail(error as Error);
     }

@@ -1,7 +1,4 @@
-/**
- * Prints the output of `relevo probe`: a line for each event, and a summary at the end. On a terminal it also keeps a
- * live status line below the events.
- */
+/** Prints the output of `relevo probe`: a line for each event, a live status line on a terminal, and a summary. */
 import type { KeyState, NodeName, ProbeEvent, Violation } from './core/events.js';
 import type { WriteCounts } from './core/ledger.js';
 import { PAUSE_MS_MIN } from './core/pauses.js';
@@ -10,6 +7,7 @@ import { render } from '../output/printer.js';
 import { shellQuote } from '../prompt/shell-words.js';
 import type { Summary } from './run.js';
 
+const RIGHT_MARGIN = 3;
 const CLEAR_LINE = '\r\x1b[K';
 
 const EVENT_COLORS = {
@@ -69,7 +67,7 @@ export class Display {
     print.line(`${print.colors.dim(formatTime(time))}  ${text}`);
   }
 
-  /** Replaces the last line of a terminal. */
+  /** Redraws the status line. `waitingMs` is how long the probe has been waiting for a successful answer. */
   updateStatusLine(
     { acknowledged, failed, lost, appliedTwice }: WriteCounts,
     waitingMs: number,
@@ -81,7 +79,7 @@ export class Display {
       ? `waiting for an answer: ${(waitingMs / 1_000).toFixed(1)} s`
       : `${acknowledged} writes, ${failed} failed, ${lost} lost, ${appliedTwice} applied twice`;
     // A line that wraps cannot be replaced.
-    const line = `${formatTime(new Date())}  ${text}`.slice(0, cli.stdout.columns - 3);
+    const line = `${formatTime(new Date())}  ${text}`.slice(0, cli.stdout.columns - RIGHT_MARGIN);
     cli.stdout.write(CLEAR_LINE + render(print.colors[isPaused ? 'yellow' : 'dim'](line)));
   }
 

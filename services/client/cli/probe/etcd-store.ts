@@ -1,7 +1,6 @@
 /**
- * Sends the requests of `relevo probe` as plain etcd calls, because a proxy in front of an etcd cluster does not accept
- * the library's session. Without a session nothing deduplicates a retry, so a write that may have been applied is never
- * sent again.
+ * Sends the requests of `relevo probe` as plain etcd calls, for a proxy in front of an etcd cluster. Nothing
+ * deduplicates these calls, so a write that may have been applied is never retried.
  */
 import { Client, status } from '@grpc/grpc-js';
 import { METHODS, type NewRequest, type ResponseOf } from '../../../../core/api/methods.js';
@@ -34,25 +33,25 @@ const REFUSALS: ReadonlySet<status> = new Set([
 export class EtcdStore implements ProbeStore {
   readonly command = 'etcdctl';
   readonly #identity: TlsIdentity | null;
-  /** The endpoint in use comes first. */
-  readonly #endpoints: Client[];
+  /** One gRPC client for each endpoint. The first one is in use, and a failover moves it to the end. */
+  readonly #clients: Client[];
   readonly #user: User | null;
   #token: string | undefined;
 
   constructor({ endpoints, tls, user }: Settings) {
     this.#identity = tls === null ? null : loadIdentity(tls);
-    this.#endpoints = endpoints.map((address) =>
+    this.#clients = endpoints.map((address) =>
       openClient(Client, address, clientTlsOptions(this.#identity, address)),
     );
     this.#user = user;
   }
 
-  async put(key: string, value: string, limit: CallLimits): Promise<void> {
-    await this.#callWithLogin('Put', { key: Buffer.from(key), value: Buffer.from(value) }, limit);
+  async put(key: string, value: string, limits: CallLimits): Promise<void> {
+    await this.#callWithLogin('Put', { key: Buffer.from(key), value: Buffer.from(value) }, limits);
   }
 
-  async read(prefix: string, limit: CallLimits): Promise<ReadonlyMap<string, KeyState>> {
-    const { kvs } = await this.#callWithLogin('Range', toKeyRange({ prefix }), limit);
+  async read(prefix: string, limits: CallLimits): Promise<ReadonlyMap<string, KeyState>> {
+    const { kvs } = await this.#callWithLogin('Range', toKeyRange({ prefix }), limits);
     return new Map(
       kvs.map(({ key, value, version }) => [
         decodeText(key),
@@ -61,12 +60,12 @@ export class EtcdStore implements ProbeStore {
     );
   }
 
-  async remove(prefix: string, limit: CallLimits): Promise<void> {
-    await this.#callWithLogin('DeleteRange', toKeyRange({ prefix }), limit);
+  async remove(prefix: string, limits: CallLimits): Promise<void> {
+    await this.#callWithLogin('DeleteRange', toKeyRange({ prefix }), limits);
   }
 
   close(): void {
-    for (const endpoint of this.#endpoints) endpoint.close();
+    for (const client of this.#clients) client.close();
     this.#identity?.close();
   }
 
@@ -74,25 +73,25 @@ export class EtcdStore implements ProbeStore {
   async #callWithLogin<Name extends ProbeMethod>(
     method: Name,
     request: NewRequest<Name>,
-    limit: CallLimits,
+    limits: CallLimits,
   ): Promise<ResponseOf<Name>> {
     const user = this.#user;
     try {
-      return await this.#call(method, request, limit);
+      return await this.#call(method, request, limits);
     } catch (error) {
       if (user === null || !needsLogin(error)) throw error;
     }
-    await this.#logIn(user, limit);
-    return this.#call(method, request, limit);
+    await this.#logIn(user, limits);
+    return this.#call(method, request, limits);
   }
 
-  async #logIn(user: User, limit: CallLimits): Promise<void> {
+  async #logIn(user: User, limits: CallLimits): Promise<void> {
     this.#token = undefined;
     try {
-      this.#token = (await this.#call('Authenticate', user, limit)).token;
+      this.#token = (await this.#call('Authenticate', user, limits)).token;
     } catch (error) {
       if (!(error instanceof RelevoError) || error.outcome !== 'unknown') throw error;
-      // The request that needed the login was certainly not carried out.
+      // Only the outcome of the login is unknown. The request that needed the login was not carried out.
       throw new RelevoError(error.code, 'not-done', error.message);
     }
   }
@@ -100,15 +99,15 @@ export class EtcdStore implements ProbeStore {
   async #call<Name extends ProbeMethod>(
     name: Name,
     request: NewRequest<Name>,
-    limit: CallLimits,
+    limits: CallLimits,
   ): Promise<ResponseOf<Name>> {
     const method: Rpc = METHODS[name];
-    const { signal } = limit;
-    const deadline = Date.now() + limit.timeoutMs;
-    const endpoint = await this.#connect(deadline, signal);
+    const { signal } = limits;
+    const deadline = Date.now() + limits.timeoutMs;
+    const client = await this.#connect(deadline, signal);
     const answer = await new Promise<Uint8Array>((resolve, reject) => {
       const cancel = (): void => call.cancel();
-      const call = endpoint.makeUnaryRequest(
+      const call = client.makeUnaryRequest(
         method.path,
         (bytes: Uint8Array) => Buffer.from(bytes),
         (bytes) => bytes,
@@ -132,26 +131,29 @@ export class EtcdStore implements ProbeStore {
 
   async #connect(deadline: number, signal: AbortSignal): Promise<Client> {
     while (Date.now() < deadline && !signal.aborted) {
-      const [endpoint] = this.#endpoints;
-      if (endpoint === undefined) break;
+      const [client] = this.#clients;
+      if (client === undefined) break;
       const error = await new Promise((resolve) =>
-        endpoint.waitForReady(Date.now() + CONNECT_TIMEOUT_MS, resolve),
+        client.waitForReady(Date.now() + CONNECT_TIMEOUT_MS, resolve),
       );
-      if (error === undefined) return endpoint;
+      if (error === undefined) return client;
       this.#failOver();
     }
     throw new RelevoError('timeout', 'not-done', 'no proxy accepts a connection');
   }
 
   #failOver(): void {
-    this.#endpoints.push(...this.#endpoints.splice(0, 1));
+    this.#clients.push(...this.#clients.splice(0, 1));
   }
 }
 
 /** Recognises the errors of etcd's package `rpctypes` that a new login can solve. */
 function needsLogin(error: unknown): boolean {
-  const texts = /user name is empty|invalid auth token|auth store is old|revision in header is old/;
-  return error instanceof RelevoError && error.outcome === 'refused' && texts.test(error.message);
+  const loginErrors =
+    /user name is empty|invalid auth token|auth store is old|revision in header is old/;
+  return (
+    error instanceof RelevoError && error.outcome === 'refused' && loginErrors.test(error.message)
+  );
 }
 
 /** The decoder returns bytes as a string with one character per byte. This reads those bytes as UTF-8. */

@@ -32,7 +32,7 @@ const ROUTINE_PROBLEMS: ReadonlySet<string> = new Set([
 ]);
 
 /** The part of an error message that tells a caller its outcome, and how to repeat the request. */
-const ADVICE =
+const RETRY_ADVICE =
   /; (?:nothing happened|it may have happened|it was sent and may have happened):[^.]*/;
 
 export interface ProbeOptions {
@@ -59,16 +59,19 @@ export class Probe {
   readonly #options: ProbeOptions;
   readonly #ledger: Ledger;
   readonly #pauses = new Pauses();
-  /** Cancels the requests that are still in flight `FINISH_TIMEOUT_MS` after the end. */
-  readonly #giveUp = new AbortController();
-  readonly #limit: CallLimits;
+  /** Cancels the requests that are still in flight `FINISH_TIMEOUT_MS` after the stop signal. */
+  readonly #requestAbort = new AbortController();
+  readonly #callLimits: CallLimits;
 
   constructor(invocation: Invocation, store: ProbeStore, options: ProbeOptions) {
     this.#invocation = invocation;
     this.#store = store;
     this.#options = options;
     this.#ledger = new Ledger(options.prefix);
-    this.#limit = { timeoutMs: invocation.settings.timeoutMs, signal: this.#giveUp.signal };
+    this.#callLimits = {
+      timeoutMs: invocation.settings.timeoutMs,
+      signal: this.#requestAbort.signal,
+    };
   }
 
   get counts(): WriteCounts {
@@ -84,44 +87,41 @@ export class Probe {
     const { stop, prefix } = this.#options;
     const startedMs = this.#now();
     const ended = new AbortController();
-    const giveUp = (): void =>
-      void setTimeout(() => this.#giveUp.abort(), FINISH_TIMEOUT_MS).unref();
-    stop.addEventListener('abort', giveUp, { once: true });
+    const scheduleAbort = (): void =>
+      void setTimeout(() => this.#requestAbort.abort(), FINISH_TIMEOUT_MS).unref();
+    stop.addEventListener('abort', scheduleAbort, { once: true });
     const statusLoop = this.#pollCluster(ended.signal);
     try {
       while (!stop.aborted) await this.#runRound();
-      const checked = !this.#giveUp.signal.aborted && (await this.#readAndVerify());
+      const checked = !this.#requestAbort.signal.aborted && (await this.#readAndVerify());
       const now = this.#now();
       return {
         seconds: Math.round(now - startedMs) / 1_000,
         ...this.#ledger.counts,
         longestPauseMs: this.#pauses.longestMs(now),
         checked,
-        keysLeft: (await this.#removeKeys()) ? null : prefix,
+        keysLeft: (await this.#tryRemoveKeys()) ? null : prefix,
       };
     } finally {
-      stop.removeEventListener('abort', giveUp);
+      stop.removeEventListener('abort', scheduleAbort);
       ended.abort();
       await statusLoop;
     }
   }
 
-  /**
-   * Writes, reads back, and sleeps. The sleep comes last, so that a failure of the leader during it hits a write and
-   * not a read.
-   */
+  /** Writes, reads back, and sleeps. If the leader fails during the sleep, the next request is therefore a write. */
   async #runRound(): Promise<void> {
     const { writesPerSecond, stop } = this.#options;
-    const due = this.#now() + 1_000 / writesPerSecond;
-    const succeeded = (await this.#write()) && (await this.#readAndVerify());
-    await sleepUnlessAborted(succeeded ? due - this.#now() : RETRY_DELAY_MS, stop);
+    const nextRoundAt = this.#now() + 1_000 / writesPerSecond;
+    const succeeded = (await this.#tryWrite()) && (await this.#readAndVerify());
+    await sleepUnlessAborted(succeeded ? nextRoundAt - this.#now() : RETRY_DELAY_MS, stop);
   }
 
-  async #write(): Promise<boolean> {
+  async #tryWrite(): Promise<boolean> {
     const write = this.#ledger.next();
     this.#pauses.onRequest(this.#now());
     try {
-      await this.#store.put(write.key, write.value, this.#limit);
+      await this.#store.put(write.key, write.value, this.#callLimits);
     } catch (error) {
       if (!(error instanceof RelevoError)) throw error;
       const { outcome } = error;
@@ -140,7 +140,7 @@ export class Probe {
   async #readAndVerify(): Promise<boolean> {
     this.#pauses.onRequest(this.#now());
     try {
-      const stored = await this.#store.read(this.#options.prefix, this.#limit);
+      const stored = await this.#store.read(this.#options.prefix, this.#callLimits);
       this.#report([...this.#pauses.onSuccess(this.#now()), ...this.#ledger.check(stored)]);
       return true;
     } catch (error) {
@@ -151,14 +151,14 @@ export class Probe {
   }
 
   #describeFailure({ message }: RelevoError): string {
-    if (this.#giveUp.signal.aborted) return 'no answer came before the probe ended';
-    return message.replace(ADVICE, '');
+    if (this.#requestAbort.signal.aborted) return 'no answer came before the probe ended';
+    return message.replace(RETRY_ADVICE, '');
   }
 
-  async #removeKeys(): Promise<boolean> {
-    const limit = { timeoutMs: FINISH_TIMEOUT_MS, signal: new AbortController().signal };
+  async #tryRemoveKeys(): Promise<boolean> {
+    const limits = { timeoutMs: FINISH_TIMEOUT_MS, signal: new AbortController().signal };
     try {
-      await this.#store.remove(this.#options.prefix, limit);
+      await this.#store.remove(this.#options.prefix, limits);
       return true;
     } catch (error) {
       if (!(error instanceof RelevoError)) throw error;
@@ -214,7 +214,6 @@ function toNodeStatus({ state, address, problem }: NodeView): NodeStatus {
   };
 }
 
-/** Sleeps, and returns early when the signal is aborted. */
 function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<void> {
   return sleep(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
 }

@@ -14,24 +14,24 @@ export interface CallLimits {
 export interface ProbeStore {
   /** The command with which a user deletes keys of this store. */
   readonly command: string;
-  put(key: string, value: string, limit: CallLimits): Promise<unknown>;
+  put(key: string, value: string, limits: CallLimits): Promise<unknown>;
   /** Reads all keys with the prefix, linearizably. */
-  read(prefix: string, limit: CallLimits): Promise<ReadonlyMap<string, KeyState>>;
-  remove(prefix: string, limit: CallLimits): Promise<unknown>;
+  read(prefix: string, limits: CallLimits): Promise<ReadonlyMap<string, KeyState>>;
+  remove(prefix: string, limits: CallLimits): Promise<unknown>;
   close(): void;
 }
 
 export function libraryStore(client: RelevoClient, command: string): ProbeStore {
   return {
     command,
-    put: (key, value, limit) => client.put(key, value, limit),
-    read: async (prefix, limit) => {
-      const { pairs } = await client.range({ prefix }, limit);
+    put: (key, value, limits) => client.put(key, value, limits),
+    read: async (prefix, limits) => {
+      const { pairs } = await client.range({ prefix }, limits);
       return new Map(
         pairs.map(({ keyText, text, version }) => [keyText ?? '', { version, value: text }]),
       );
     },
-    remove: (prefix, limit) => client.delete({ prefix }, limit),
+    remove: (prefix, limits) => client.delete({ prefix }, limits),
     // The client belongs to the command line, which closes it.
     close: () => undefined,
   };

@@ -11,8 +11,8 @@ const KEYS_MAX = 50;
 /** After a longer wait, Tab would seem not to work. */
 const TIMEOUT_MS = 500;
 
-/** The candidates, and the part of the line that they replace. */
-export type Completion = [candidates: string[], part: string];
+/** The candidates, and the partly typed word that they replace. */
+export type Completion = [candidates: string[], typed: string];
 
 export class Completer {
   readonly #commands: readonly Command[];
@@ -28,35 +28,40 @@ export class Completer {
   /** Completes the last word of the line. If the cluster does not answer, there are no candidates. */
   async complete(line: string): Promise<Completion> {
     const words = line.trimStart().split(/\s+/);
-    const part = words.at(-1) ?? '';
-    const candidates = await this.#listCandidates(words.slice(0, -1), part).catch(
+    const typed = words.at(-1) ?? '';
+    const candidates = await this.#listCandidates(words.slice(0, -1), typed).catch(
       (): string[] => [],
     );
-    const found = candidates.filter((each) => each.startsWith(part) || each.startsWith(`'${part}`));
-    const [only] = found;
-    // A complete word gets a blank, so that the next word can follow.
-    return [found.length === 1 && only !== undefined ? [`${only} `] : found, part];
+    const matches = candidates.filter(
+      (each) => each.startsWith(typed) || each.startsWith(`'${typed}`),
+    );
+    const [firstMatch] = matches;
+    // A unique match is followed by a space, so that the user can type the next word.
+    return [matches.length === 1 && firstMatch !== undefined ? [`${firstMatch} `] : matches, typed];
   }
 
-  /** Returns the candidates for `part`, which follows the complete words `before`. */
-  async #listCandidates(before: readonly string[], part: string): Promise<readonly string[]> {
-    const words = before[0] === 'relevo' ? before.slice(1) : before;
+  /** Returns the candidates for `typed`, which follows the complete words `previousWords`. */
+  async #listCandidates(
+    previousWords: readonly string[],
+    typed: string,
+  ): Promise<readonly string[]> {
+    const words = previousWords[0] === 'relevo' ? previousWords.slice(1) : previousWords;
     const { positionals, pendingOption } = this.#parseWords(words);
-    const [name, ...others] = positionals;
+    const [name, ...commandArguments] = positionals;
     const command = findCommand(this.#commands, name);
     const options = listOptions(command);
     if (pendingOption !== null)
-      return pendingOption.argChoices ?? (await this.#listOptionValues(pendingOption, part));
-    if (part.startsWith('-')) return [...options.flatMap(({ long }) => long ?? []), '--help'];
+      return pendingOption.argChoices ?? (await this.#listOptionValues(pendingOption, typed));
+    if (typed.startsWith('-')) return [...options.flatMap(({ long }) => long ?? []), '--help'];
     const names = this.#commands.map((each) => each.name);
     if (name === undefined) return [...names, 'help', 'exit'];
-    if (others.length > 0) return [];
+    if (commandArguments.length > 0) return [];
     if (name === 'help') return names;
     if (command?.completes === 'node') return command.nodes?.() ?? (await this.#listNodes());
-    return command?.completes === 'key' ? this.#listKeys(part) : [];
+    return command?.completes === 'key' ? this.#listKeys(typed) : [];
   }
 
-  /** Separates the command and its arguments from the options. `pendingOption` is the option whose value is being typed. */
+  /** Drops the options from `words`. `pendingOption` is the option whose value is being typed. */
   #parseWords(words: readonly string[]): {
     positionals: readonly string[];
     pendingOption: Option | null;
@@ -69,6 +74,7 @@ export class Completer {
       } else if (word.startsWith('-')) {
         const options = listOptions(findCommand(this.#commands, positionals[0]));
         const option = options.find(({ long, short }) => long === word || short === word);
+        // In commander, `required` means that the option takes a value.
         pendingOption = option?.required === true ? option : null;
       } else {
         positionals.push(word);
@@ -77,9 +83,9 @@ export class Completer {
     return { positionals, pendingOption };
   }
 
-  async #listOptionValues({ long }: Option, part: string): Promise<readonly string[]> {
+  async #listOptionValues({ long }: Option, typed: string): Promise<readonly string[]> {
     if (long === '--consistency') return ['linearizable', 'stale'];
-    return long === '--prefix' ? this.#listKeys(part) : [];
+    return long === '--prefix' ? this.#listKeys(typed) : [];
   }
 
   async #listNodes(): Promise<string[]> {
@@ -88,12 +94,12 @@ export class Completer {
     return findLeader(response) === null ? names : ['leader', ...names];
   }
 
-  /** If the user began the key with a quote, it stays quoted. */
-  async #listKeys(part: string): Promise<string[]> {
+  /** Lists the keys with this prefix. They are quoted if they need it, or if the user has typed an opening quote. */
+  async #listKeys(typed: string): Promise<string[]> {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     const client = await this.#connections.client(this.#settings, signal);
-    const isQuoted = part.startsWith("'");
-    const prefix = isQuoted ? part.slice(1) : part;
+    const isQuoted = typed.startsWith("'");
+    const prefix = isQuoted ? typed.slice(1) : typed;
     const options = { limit: KEYS_MAX, keysOnly: true, consistency: 'stale', signal } as const;
     const { pairs } = await client.range({ prefix }, options);
     // Binary keys and keys with control characters cannot be typed, so they are not offered.

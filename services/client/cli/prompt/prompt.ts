@@ -1,7 +1,4 @@
-/**
- * The interactive prompt, which `relevo` opens without a command, and `npm start` after it has started the cluster. It
- * runs one command per line over a connection that stays open, and shows the current leader.
- */
+/** The interactive prompt of `relevo` and `npm start`. It runs one command per line, and shows the current leader. */
 import { createInterface, type Interface } from 'node:readline';
 import { findLeader } from '../cluster/status-client.js';
 import { Completer, type Completion } from './complete.js';
@@ -34,9 +31,9 @@ export class Prompt {
   readonly #pendingLines: string[] = [];
   #readline: Interface | null = null;
   /** Aborts the line that is running. It is null between lines. */
-  #running: AbortController | null = null;
+  #commandAbort: AbortController | null = null;
   #isClosed = false;
-  #wake: (() => void) | null = null;
+  #wakeLineReader: (() => void) | null = null;
 
   constructor(options: PromptOptions) {
     const { cli, commands, settings } = options;
@@ -48,7 +45,7 @@ export class Prompt {
 
   /** Resolves after `exit`, Ctrl+D, Ctrl+C on an empty line, or `close`. */
   async run(): Promise<ExitCode> {
-    const readline = this.#open();
+    const readline = this.#createReadline();
     this.#readline = readline;
     while (!this.#isClosed) {
       await this.#showPrompt(readline);
@@ -63,17 +60,18 @@ export class Prompt {
 
   close(): void {
     this.#isClosed = true;
-    this.#running?.abort();
-    this.#wake?.();
+    this.#commandAbort?.abort();
+    this.#wakeLineReader?.();
   }
 
-  /** Shows a message above the line that the user is typing. */
+  /** Shows a message above the line that the user is typing: it erases that line, prints, and redraws the line. */
   note(text: string): void {
     this.#options.cli.stdout.write(`\r\x1b[K${render(text)}\n`);
-    if (this.#running === null && !this.#isClosed) this.#readline?.prompt(true);
+    if (this.#commandAbort === null && !this.#isClosed)
+      this.#readline?.prompt(/* preserveCursor */ true);
   }
 
-  #open(): Interface {
+  #createReadline(): Interface {
     const { input, output, historyFile } = this.#options;
     const readline = createInterface({
       input,
@@ -82,13 +80,13 @@ export class Prompt {
       history: readHistory(historyFile),
       historySize: HISTORY_LINES,
       removeHistoryDuplicates: true,
-      completer: (line: string, answer: (error: null, found: Completion) => void) => {
-        void this.#completer.complete(line).then((found) => answer(null, found));
+      completer: (line: string, callback: (error: null, found: Completion) => void) => {
+        void this.#completer.complete(line).then((found) => callback(null, found));
       },
     });
     readline.on('line', (line) => {
       this.#pendingLines.push(line);
-      this.#wake?.();
+      this.#wakeLineReader?.();
     });
     readline.on('history', (lines) => {
       const problem = saveHistory(historyFile, lines);
@@ -101,9 +99,9 @@ export class Prompt {
 
   /** Ctrl+C ends the running command. Otherwise it clears the typed text. If there is none, it ends the prompt. */
   #onInterrupt(readline: Interface): void {
-    if (this.#running !== null) {
+    if (this.#commandAbort !== null) {
       this.#options.output.write('^C\n');
-      this.#running.abort();
+      this.#commandAbort.abort();
     } else if (readline.line !== '') {
       this.#options.output.write('^C\n');
       // Ctrl+E moves to the end of the line, and Ctrl+U deletes everything before the cursor.
@@ -142,7 +140,7 @@ export class Prompt {
   async #nextLine(): Promise<string | null> {
     while (this.#pendingLines.length === 0 && !this.#isClosed) {
       await new Promise<void>((resolve) => {
-        this.#wake = resolve;
+        this.#wakeLineReader = resolve;
       });
     }
     return this.#pendingLines.shift() ?? null;
@@ -155,10 +153,10 @@ export class Prompt {
       this.close();
       return;
     }
-    this.#running = new AbortController();
+    this.#commandAbort = new AbortController();
     const { cli, settings, commands } = this.#options;
-    const { signal } = this.#running;
+    const { signal } = this.#commandAbort;
     await runLine(text, { cli, settings, commands, connections: this.#connections, signal });
-    this.#running = null;
+    this.#commandAbort = null;
   }
 }

@@ -41,7 +41,7 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
       cli.stderr.write(`${error.message}\n`);
       return ExitCode.usage;
     }
-    // A bug must not end the prompt, because this could also end the cluster that the program runs.
+    // A bug must not end the prompt: under `npm start`, that would also stop the local cluster.
     cli.stderr.write(
       `relevo: ${printable(error instanceof Error ? (error.stack ?? error.message) : String(error))}\n`,
     );
@@ -57,10 +57,7 @@ function formatShortHelp(commands: readonly Command[]): string {
   );
 }
 
-/**
- * The settings of the prompt become the environment of its lines. If the prompt uses the cluster of this directory, each
- * line looks for this cluster again, because it may have moved.
- */
+/** Passes the settings of the prompt to a line as environment variables, so that the line's flags override them. */
 function createLineEnvironment(cli: CliEnvironment, settings: Settings): CliEnvironment {
   const { endpoints, timeoutMs, consistency, tlsDirectory, plaintext, user } = settings;
   // If the TLS files follow from TLS_DIR, their variables stay empty, so that a line can name another directory.
@@ -68,6 +65,8 @@ function createLineEnvironment(cli: CliEnvironment, settings: Settings): CliEnvi
     tlsDirectory === null ||
     !isDeepStrictEqual(settings.tls, toTlsProfile({ directory: tlsDirectory }));
   const files = hasExplicitFiles ? settings.tls?.files : undefined;
+  // These fields are set only for a cluster that `npm start` has started in this directory. Each line looks up its
+  // endpoints again, because they may have changed.
   const usesLocalCluster = settings.clusterId !== null || settings.unreachableReason !== null;
   return {
     ...cli,

@@ -5,9 +5,9 @@
 import { UsageError } from '../exit-code.js';
 
 /**
- * Splits a line at blanks. Most words are kept exactly as they were typed. A word that begins with a quote is read as a
- * shell reads it. A word that begins with a bracket ends only after the closing bracket. Throws a UsageError if a quote
- * is not closed.
+ * Splits a line at whitespace. Most words are kept exactly as they were typed. A word that begins with a quote is read
+ * as a shell reads it. A word that begins with a bracket ends only after the closing bracket. Throws a UsageError if a
+ * quote is not closed.
  */
 export function splitWords(line: string): readonly string[] {
   const words: string[] = [];
@@ -31,12 +31,14 @@ function readWord(line: string, start: number): ParsedWord {
   // The value of an option begins after its `=`.
   const [option = ''] = /^--?[\w-]+=/.exec(line.slice(start)) ?? [];
   const from = start + option.length;
-  const { word, end } = isQuote(line.charAt(from)) ? shellWord(line, from) : bareWord(line, from);
+  const { word, end } = isQuote(line.charAt(from))
+    ? readQuotedWord(line, from)
+    : readBareWord(line, from);
   return { word: option + word, end };
 }
 
-/** A backslash keeps a blank in the word, or a quote at its beginning. Everywhere else it is a normal character. */
-function bareWord(line: string, start: number): ParsedWord {
+/** A backslash escapes whitespace, or a quote at the start of the word. Everywhere else it is literal. */
+function readBareWord(line: string, start: number): ParsedWord {
   let word = '';
   let at = start;
   while (at < line.length && !isBlank(line.charAt(at))) {
@@ -57,9 +59,10 @@ function bareWord(line: string, start: number): ParsedWord {
   return { word, end: at };
 }
 
-/** `'...'` is literal. In `"..."` and outside of quotes, a backslash keeps the next character. */
-function shellWord(line: string, start: number): ParsedWord {
+/** `'...'` is literal. In `"..."` and outside of quotes, a backslash escapes the next character. */
+function readQuotedWord(line: string, start: number): ParsedWord {
   let word = '';
+  // The quote character that is currently open, or '' outside of quotes.
   let quote = '';
   let at = start;
   for (; at < line.length && (quote !== '' || !isBlank(line.charAt(at))); at += 1) {
@@ -112,6 +115,7 @@ export function shellQuote(word: string): string {
 
 /** Whether a command may contain a password. Such a command is never printed or saved. */
 export function mayHavePassword(line: string): boolean {
+  // Matches --user, --password, `user add`, `user password`, `auth enable`, and a URL with credentials.
   return /(?:^|\s)(?:--user|--password|user\s.*\b(?:add|password)\s|auth\s.*\benable\s)|:\/\/\S*@/s.test(
     line,
   );

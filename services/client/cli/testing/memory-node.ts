@@ -1,6 +1,6 @@
 /**
- * The server for tests of the library and the command: a real node that is the only voter, on a disk in memory. Its clock runs
- * only a moment for each request, so no lease and no session expires.
+ * The server for tests of the library and the command: a real node that is the only voter, on a disk in memory. Its
+ * clock advances only a few milliseconds per request, so leases and sessions do not expire.
  */
 import {
   emptyReply,
@@ -19,14 +19,14 @@ import { Replica, type ReplicaConfig, type ReplicaEvent } from '../../../node/co
 import type { Link, LinkEvents, Transport } from '../../index.js';
 
 /** Long enough for the answers that a node delays, such as the messages of watches. */
-const MOMENT_MS = 10;
+const TIME_PER_EVENT_MS = 10;
 const HOUR_MS = 3_600_000;
-/** Its replies go nowhere. */
+/** A connection id that no client has, so replies to it are dropped. */
 const NO_CONNECTION = 0;
-const OWNER = { clusterId: 'memory', nodeId: nodeId(1), name: 'memory' };
+const NODE_IDENTITY = { clusterId: 'memory', nodeId: nodeId(1), name: 'memory' };
 
 const WELCOME = {
-  ...OWNER,
+  ...NODE_IDENTITY,
   protocol: 1,
   requestsMax: 1_000,
   bytesMax: 4_000_000,
@@ -35,8 +35,8 @@ const WELCOME = {
 };
 
 const CONFIG: ReplicaConfig = {
-  nodeId: OWNER.nodeId,
-  name: OWNER.name,
+  nodeId: NODE_IDENTITY.nodeId,
+  name: NODE_IDENTITY.name,
   address: 'memory:1',
   dataDirectory: 'memory',
   processId: 1,
@@ -93,10 +93,10 @@ export class MemoryNode implements Transport {
       { now: () => this.#now, complete: (completion) => this.#completions.push(completion) },
       { latencyMs: { min: 0, max: 0 } },
     );
-    const voters = [OWNER.nodeId];
-    const identity = { ...OWNER, format: 1, storeId: 'first', voters, askedToLead: false };
+    const voters = [NODE_IDENTITY.nodeId];
+    const identity = { ...NODE_IDENTITY, format: 1, storeId: 'first', voters, askedToLead: false };
     disk.runStart(Storage.initialise(identity, { term: term(0), votedFor: null }));
-    const recovered = disk.runStart(Replica.recover(OWNER));
+    const recovered = disk.runStart(Replica.recover(NODE_IDENTITY));
     if ('code' in recovered) throw new Error(recovered.message);
     this.#replica = new Replica(CONFIG, recovered, {
       disk,
@@ -157,6 +157,7 @@ export class MemoryNode implements Transport {
     }
     const times = isWrite ? this.timesApplied(sequence) : 1;
     for (let extra = 1; extra < times; extra += 1) {
+      // Without a session, the node cannot deduplicate the copy.
       const requests = [{ ...request, session: 0, sequence: 0, lowestAwaited: 0 }];
       this.#handle({ type: 'requests', connection: NO_CONNECTION, requests });
     }
@@ -168,14 +169,14 @@ export class MemoryNode implements Transport {
   }
 
   #reply(connection: number, replies: readonly Reply[]): void {
-    const to = this.#connections.get(connection);
-    to?.events.replies(replies.filter(({ id }) => !to.unanswered.delete(id)));
+    const recipient = this.#connections.get(connection);
+    recipient?.events.replies(replies.filter(({ id }) => !recipient.unanswered.delete(id)));
   }
 
-  /** Handles the event, and all that follows from it within a moment. */
+  /** Handles the event, and then the disk completions and timers of the next `TIME_PER_EVENT_MS`. */
   #handle(event: ReplicaEvent): void {
     const replica = this.#replica;
-    const end = this.#now + MOMENT_MS;
+    const end = this.#now + TIME_PER_EVENT_MS;
     replica.handle(event, this.#now);
     while (this.#completions.length > 0 || replica.deadline() <= end) {
       const completions = this.#completions.splice(0);

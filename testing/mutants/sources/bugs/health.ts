@@ -78,13 +78,13 @@ export const HEALTH: readonly SourceBug[] = [
     file: 'services/client/cli/commands/doctor.ts',
     edits: [
       {
-        text: 'answerFindings({ targets, expected }',
-        replacement: 'answerFindings({ targets, expected, profiles }',
+        text: 'checkAnswers({ targets, expected }',
+        replacement: 'checkAnswers({ targets, expected, profiles }',
       },
       {
-        text: 'const clocks = answers.map(',
+        text: 'const findings = answers.map(',
         replacement:
-          'const clocks = (profiles instanceof TlsProblem || profiles.client !== null ? [] : answers).map(',
+          'const findings = (profiles instanceof TlsProblem || profiles.client !== null ? [] : answers).map(',
       },
     ],
     test: {

@@ -66,7 +66,7 @@ export const WRITES: readonly SourceBug[] = [
     name: 'json-loses-quotes',
     what: 'The prompt removes the quotes inside a word.',
     file: 'services/client/cli/prompt/shell-words.ts',
-    edits: [{ text: ': bareWord(line, from)', replacement: ': shellWord(line, from)' }],
+    edits: [{ text: ': readBareWord(line, from)', replacement: ': readQuotedWord(line, from)' }],
     test: { file: 'services/client/cli/prompt/shell-words.test.ts', name: 'set json {"a":1}' },
   },
   {

@@ -16,20 +16,19 @@ export interface NodeStatus extends NodeName {
 
 export class ClusterChanges {
   /** The previous status by node id, or null before the first one. */
-  #nodes: ReadonlyMap<number, NodeStatus> | null = null;
+  #lastNodes: ReadonlyMap<number, NodeStatus> | null = null;
   /** The newest known leader. Both numbers are 0 before the first one. */
   #leader = { id: 0, term: 0 };
-  /** The id of the previous leader. A silent leader may be replaced before it counts as down. */
-  #formerLeader = 0;
+  #formerLeaderId = 0;
   #hasMajority = true;
-  #hasStatus = true;
+  #lastPollSucceeded = true;
 
   /** Takes a new status, and returns what has changed. */
   update(nodes: readonly NodeStatus[]): ClusterEvent[] {
-    const before = this.#nodes;
-    this.#nodes = new Map(nodes.map((node) => [node.id, node]));
-    this.#hasStatus = true;
-    const removed = [...(before?.values() ?? [])].filter(({ id }) => !this.#nodes?.has(id));
+    const before = this.#lastNodes;
+    this.#lastNodes = new Map(nodes.map((node) => [node.id, node]));
+    this.#lastPollSucceeded = true;
+    const removed = [...(before?.values() ?? [])].filter(({ id }) => !this.#lastNodes?.has(id));
     return [
       ...removed.map(({ name, address }) => ({ event: 'node-removed' as const, name, address })),
       ...nodes.flatMap((node) => this.#compareNode(node, before)),
@@ -40,9 +39,9 @@ export class ClusterChanges {
 
   /** Records that the status could not be read. Only the first failure in a row gives an event. */
   recordFailure(reason: string): ClusterEvent[] {
-    const hadStatus = this.#hasStatus;
-    this.#hasStatus = false;
-    return hadStatus ? [{ event: 'no-status', reason }] : [];
+    const isFirstFailure = this.#lastPollSucceeded;
+    this.#lastPollSucceeded = false;
+    return isFirstFailure ? [{ event: 'no-status', reason }] : [];
   }
 
   #compareNode(node: NodeStatus, previous: ReadonlyMap<number, NodeStatus> | null): ClusterEvent[] {
@@ -51,13 +50,14 @@ export class ClusterChanges {
     if (previous !== null && before === undefined) return [{ event: 'node-added', name, address }];
     if (!isReachable) {
       if (before?.isReachable === false) return [];
+      // A failed leader may be replaced before it is reported as unreachable. Its last known state still says leader.
       const wasLeader =
-        id === this.#leader.id || (id === this.#formerLeader && node.leaderTerm > 0);
+        id === this.#leader.id || (id === this.#formerLeaderId && node.leaderTerm > 0);
       return [{ event: 'node-down', name, address, wasLeader }];
     }
     if (problem !== null) {
-      const isKnown = before?.isReachable === true && before.problem?.code === problem.code;
-      return isKnown ? [] : [{ event: 'node-problem', name, address, problem: problem.text }];
+      const wasReported = before?.isReachable === true && before.problem?.code === problem.code;
+      return wasReported ? [] : [{ event: 'node-problem', name, address, problem: problem.text }];
     }
     const wasHealthy = before === undefined || (before.isReachable && before.problem === null);
     return wasHealthy ? [] : [{ event: 'node-back', name, address }];
@@ -79,7 +79,7 @@ export class ClusterChanges {
       .sort((a, b) => b.leaderTerm - a.leaderTerm);
     if (leader === undefined) return [];
     const { id, name, address, leaderTerm: term } = leader;
-    this.#formerLeader = this.#leader.id;
+    this.#formerLeaderId = this.#leader.id;
     this.#leader = { id, term };
     return [{ event: 'leader', name, address, term }];
   }

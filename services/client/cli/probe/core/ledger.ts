@@ -11,7 +11,7 @@ const KEYS_IN_USE = 4;
 /** The keys beyond `KEYS_IN_USE` are spares, which replace keys that have a write with an unknown outcome. */
 export const KEYS_MAX = 32;
 
-const MISSING: KeyState = { version: 0, value: null };
+const ABSENT_KEY: KeyState = { version: 0, value: null };
 
 export interface Write {
   /** Writes are numbered from 1. */
@@ -37,9 +37,9 @@ interface KeyRecord {
   readonly key: string;
   /** The state at the last read, plus the writes that were acknowledged since. */
   expected: KeyState;
-  /** Writes with an unknown outcome that may still be applied. */
+  /** The number of writes with an unknown outcome that may still be applied. */
   unknown: number;
-  /** The value of the last write that must not have been applied. */
+  /** The value of the last write whose error said that nothing was changed, or null if there is none. */
   refusedValue: string | null;
 }
 
@@ -54,13 +54,13 @@ export class Ledger {
     appliedTwice: 0,
     appliedAfterRefusal: 0,
   };
-  #writes = 0;
+  #writeCount = 0;
 
   /** No key may begin with `prefix` yet, and nobody else may write one. */
   constructor(prefix: string) {
     this.#records = Array.from({ length: KEYS_MAX }, (_, at) => ({
       key: `${prefix}${at + 1}`,
-      expected: MISSING,
+      expected: ABSENT_KEY,
       unknown: 0,
       refusedValue: null,
     }));
@@ -70,17 +70,15 @@ export class Ledger {
     return { ...this.#counts };
   }
 
-  /**
-   * Returns the next write. It avoids keys with a write of unknown outcome, because a duplicate could be mistaken for
-   * that write.
-   */
+  /** Returns the next write. It avoids keys with writes of unknown outcome, which could hide a duplicate. */
   next(): Write {
+    // Rotate over the `KEYS_IN_USE` keys that have the fewest such writes.
     const record = this.#records.toSorted((a, b) => a.unknown - b.unknown)[
-      this.#writes % KEYS_IN_USE
+      this.#writeCount % KEYS_IN_USE
     ];
     if (record === undefined) throw new RangeError('there are too few keys');
-    this.#writes += 1;
-    return { number: this.#writes, key: record.key, value: String(this.#writes) };
+    this.#writeCount += 1;
+    return { number: this.#writeCount, key: record.key, value: String(this.#writeCount) };
   }
 
   recordSuccess({ key, value }: Write): void {
@@ -101,7 +99,7 @@ export class Ledger {
   /** Compares a read with the expected state, and then expects what was read. So each difference is reported once. */
   check(stored: ReadonlyMap<string, KeyState>): ProbeEvent[] {
     return this.#records.flatMap((record) =>
-      this.#reconcileKey(record, stored.get(record.key) ?? MISSING),
+      this.#reconcileKey(record, stored.get(record.key) ?? ABSENT_KEY),
     );
   }
 

@@ -15,9 +15,9 @@ export class Pauses {
   #longestMs = 0;
   #waitingSince: number | null = null;
   /** The waits that ended within `STATUS_DELAY_MS_MAX`. */
-  #recent: { readonly at: number; readonly ms: number }[] = [];
+  #recentWaits: { readonly endedAt: number; readonly ms: number }[] = [];
   #hasNewLeader = false;
-  #isFirst = true;
+  #isFirstWrite = true;
 
   /** Returns the longest wait so far, including one that has not ended yet. */
   longestMs(now: number): number {
@@ -40,20 +40,20 @@ export class Pauses {
   /** Ends the wait. Returns an event if it was long, or if the leader has changed. */
   onSuccess(now: number): ProbeEvent[] {
     const waitedMs = this.waitingMs(now);
-    const ms = this.#isFirst && waitedMs <= FIRST_WRITE_MS_MAX ? 0 : waitedMs;
-    this.#isFirst = false;
+    const ms = this.#isFirstWrite && waitedMs <= FIRST_WRITE_MS_MAX ? 0 : waitedMs;
+    this.#isFirstWrite = false;
     this.#longestMs = Math.max(this.#longestMs, ms);
     this.#waitingSince = null;
-    this.#recent = [
-      ...this.#recent.filter(({ at }) => now - at <= STATUS_DELAY_MS_MAX),
-      { at: now, ms },
+    this.#recentWaits = [
+      ...this.#recentWaits.filter(({ endedAt }) => now - endedAt <= STATUS_DELAY_MS_MAX),
+      { endedAt: now, ms },
     ];
     const hadNewLeader = this.#hasNewLeader;
     this.#hasNewLeader = false;
     if (ms >= PAUSE_MS_MIN) return [{ event: 'pause', ms }];
     if (!hadNewLeader) return [];
     // The status reports a new leader late, so the longest recent wait is taken as the pause of that election.
-    const longest = Math.max(...this.#recent.map((wait) => wait.ms));
+    const longest = Math.max(...this.#recentWaits.map((wait) => wait.ms));
     // A long wait was already reported when it ended.
     return longest < PAUSE_MS_MIN ? [{ event: 'pause', ms: longest }] : [];
   }

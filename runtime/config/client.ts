@@ -30,7 +30,7 @@ export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certific
   readonly isTimeoutGiven: boolean;
 }
 
-/** With an https:// endpoint and no files, the client trusts the authorities that Node.js knows. */
+/** With an https:// endpoint and no files, the client trusts the CAs that Node.js knows. */
 const NO_FILES = { authority: null, certificate: null, key: null };
 
 /**
@@ -48,13 +48,16 @@ export function loadClientConfig(
   const sources = openSources(CLIENT_SETTINGS, argv, environment, directory, 'any');
   const reader = new SettingsReader(sources);
   const hasEndpoints = sources.given(CLIENT_SETTINGS.endpoints.name) !== undefined;
-  const local: DirectoryCluster = hasEndpoints
+  const localCluster: DirectoryCluster = hasEndpoints
     ? { type: 'none' }
     : findDirectoryCluster(join(workingDirectory, DATA_ROOT));
-  const given = reader.read(CLIENT_SETTINGS);
-  const addresses = given.endpoints.map((each) => each.replace(SCHEME_AND_SLASH, ''));
-  const isHttps = given.endpoints.some((each) => each.startsWith('https:'));
-  const values = { ...given, endpoints: local.type === 'running' ? local.endpoints : addresses };
+  const parsed = reader.read(CLIENT_SETTINGS);
+  const addresses = parsed.endpoints.map((each) => each.replace(SCHEME_AND_SLASH, ''));
+  const isHttps = parsed.endpoints.some((each) => each.startsWith('https:'));
+  const values = {
+    ...parsed,
+    endpoints: localCluster.type === 'running' ? localCluster.endpoints : addresses,
+  };
   const { authority, certificate, key, ...others } = values;
   const { endpoints, tlsDirectory: tlsSetting, plaintext } = CLIENT_SETTINGS;
   const hosts = values.endpoints.map((endpoint) => parseEndpoint(endpoint)?.host ?? endpoint);
@@ -67,13 +70,13 @@ export function loadClientConfig(
     key !== null && certificate === null ? 'it has no effect without RELEVO_CERT (--cert)' : null,
   );
   reader.finish();
-  const localTlsDirectory = local.type === 'running' ? local.tlsDirectory : null;
+  const localTlsDirectory = localCluster.type === 'running' ? localCluster.tlsDirectory : null;
   const tlsDirectory = resolvePath(values.tlsDirectory, directory) ?? localTlsDirectory;
   return deepFreeze({
     ...others,
-    clusterId: local.type === 'running' ? local.clusterId : null,
+    clusterId: localCluster.type === 'running' ? localCluster.clusterId : null,
     isTimeoutGiven: sources.given(CLIENT_SETTINGS.timeoutMs.name) !== undefined,
-    unreachableReason: local.type === 'unreachable' ? local.problem : null,
+    unreachableReason: localCluster.type === 'unreachable' ? localCluster.problem : null,
     tlsDirectory,
     tls:
       buildTlsProfile(values, tlsDirectory, directory) ??

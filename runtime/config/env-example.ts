@@ -15,8 +15,9 @@ import {
 
 type Settings = readonly Setting<unknown>[];
 
-const WIDTH = 98;
+const FILE_WIDTH = 98;
 const TERMINAL_WIDTH = 80;
+const DESCRIPTION_COLUMN = 27;
 
 const INTRODUCTION = `# Settings of Relevo. On one machine you need none. On several hosts, each needs a short file .env:
 #
@@ -63,24 +64,23 @@ const PRECEDENCE = `# --- All other settings have defaults that usually fit ---
 # Write times with a unit (500ms, 2s, 1m), and sizes in bytes or with a unit (4096, 64KiB, 1.5MiB).
 `;
 
-/** Returns the exact content of .env.example. */
 export function envExample(): string {
-  const first = Object.values(MULTI_HOST_SETTINGS);
+  const multiHost = Object.values(MULTI_HOST_SETTINGS);
   const shared = Object.values({ ...CLUSTER_SETTINGS, ...SERVICE_SETTINGS });
   const tls = Object.values(TLS_SETTINGS);
   return [
     INTRODUCTION,
-    formatSection('For several hosts', first),
+    formatSection('For several hosts', multiHost),
     PRECEDENCE,
     formatSection(
       'Cluster: the same values on all nodes and proxies',
-      without(CLUSTER_SETTINGS, first),
+      without(CLUSTER_SETTINGS, multiHost),
     ),
     formatSection('Node', without(NODE_SETTINGS, shared)),
-    formatSection('Proxy', without(PROXY_SETTINGS, [...first, ...shared])),
-    formatSection('Nodes and proxies', without(SERVICE_SETTINGS, [...first, ...tls])),
+    formatSection('Proxy', without(PROXY_SETTINGS, [...multiHost, ...shared])),
+    formatSection('Nodes and proxies', without(SERVICE_SETTINGS, [...multiHost, ...tls])),
     formatSection('Nodes and proxies: your own certificates', tls),
-    formatSection('Client', without(CLIENT_SETTINGS, first)),
+    formatSection('Client', without(CLIENT_SETTINGS, multiHost)),
   ].join('\n');
 }
 
@@ -128,19 +128,19 @@ function formatUsage(program: string, about: string, ownRows: readonly UsageRow[
     [SERVICE_SETTINGS.plaintext, 'all', 'allow connections from other hosts without TLS'],
     [SERVICE_SETTINGS.logLevel, 'LEVEL', 'error, warn, info (default) or debug'],
   ];
-  const indent = ' '.repeat(27);
+  const indent = ' '.repeat(DESCRIPTION_COLUMN);
   const lines = rows.map(
     ([{ flag }, value, text]) =>
       `  ${flag} ${value}`.padEnd(indent.length) + wrap(text, indent, TERMINAL_WIDTH).trimStart(),
   );
-  const rest =
+  const footer =
     'The file .env.example explains all settings. Each can be a flag (--log-level), an environment ' +
     'variable (LOG_LEVEL), or a line in the file .env.';
   return [
     `Usage: ${program} [flags]`,
     wrap(about, '', TERMINAL_WIDTH),
     lines.join('\n'),
-    wrap(rest, '', TERMINAL_WIDTH),
+    wrap(footer, '', TERMINAL_WIDTH),
   ].join('\n\n');
 }
 
@@ -149,15 +149,15 @@ function formatSection(title: string, settings: Settings): string {
 }
 
 function formatSetting(setting: Setting<unknown>): string {
-  const fallback = setting.default === null ? ` Default: ${setting.defaultText}.` : '';
-  const reason = wrap(`${setting.description}${fallback} Value: ${setting.unit}.`, '# ');
-  return `${reason}\n#${setting.name}=${setting.default ?? ''}\n`;
+  const defaultNote = setting.default === null ? ` Default: ${setting.defaultText}.` : '';
+  const comment = wrap(`${setting.description}${defaultNote} Value: ${setting.unit}.`, '# ');
+  return `${comment}\n#${setting.name}=${setting.default ?? ''}\n`;
 }
 
-function without(table: SettingTable, others: Settings): Settings {
-  return Object.values(table).filter((setting) => !others.includes(setting));
+function without(table: SettingTable, excluded: Settings): Settings {
+  return Object.values(table).filter((setting) => !excluded.includes(setting));
 }
 
-function wrap(text: string, indent: string, width = WIDTH): string {
+function wrap(text: string, indent: string, width = FILE_WIDTH): string {
   return wrapAnsi(text, width - indent.length).replace(/^/gm, indent);
 }

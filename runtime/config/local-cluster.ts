@@ -59,13 +59,14 @@ export interface LocalCluster {
   readonly proxyHttpPort: number | null;
   /** Given settings that are ignored, because `npm start` chooses them for each process: `PORT (environment)`. */
   readonly ignored: readonly string[];
-  /** Problems with the settings above. The processes report those with other settings. */
+  /** Problems with the settings above. Each started process validates its other settings itself. */
   readonly problems: readonly Problem[];
 }
 
 /** Reads `environment`, and `.env` in `directory`. It does not throw: invalid values are listed in `problems`. */
 export function readLocalCluster(environment: Environment, directory: string): LocalCluster {
   const sources = openSources({}, [], environment, directory);
+  // Drop the problems of .env itself, such as unknown names. The started processes report them.
   const reader = new SettingsReader({ ...sources, problems: [] });
   const values = reader.read(CLUSTER_WIDE_SETTINGS);
   const ifGiven = <Value>({ name }: { readonly name: string }, value: Value): Value | null =>

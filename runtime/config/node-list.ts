@@ -22,7 +22,6 @@ export interface NodeAddress {
   readonly host: string;
   /** The port for clients and proxies. */
   readonly port: number;
-  /** The port for the other nodes. */
   readonly peerPort: number;
 }
 
@@ -37,16 +36,16 @@ export const nodes: Parser<readonly NodeAddress[]> = {
   parse(text) {
     const entries = text.split(',').map((each) => each.trim());
     const hasIds = text.includes('=');
-    const all = entries.map((each, at) => parseEntry(hasIds ? each : `${at + 1}=${each}`));
-    const found = all.filter((each) => each !== null);
-    if (found.length !== all.length || found.length > NODES_MAX) return null;
-    const addresses = found.flatMap(({ host, port, peerPort }) => [
+    const parsed = entries.map((each, index) => parseEntry(hasIds ? each : `${index + 1}=${each}`));
+    const validNodes = parsed.filter((each) => each !== null);
+    if (validNodes.length !== parsed.length || validNodes.length > NODES_MAX) return null;
+    const addresses = validNodes.flatMap(({ host, port, peerPort }) => [
       endpointText(host, port),
       endpointText(host, peerPort),
     ]);
     if (new Set(addresses).size !== addresses.length) return null;
-    if (new Set(found.map(({ id }) => id)).size !== found.length) return null;
-    return found.sort((first, second) => first.id - second.id);
+    if (new Set(validNodes.map(({ id }) => id)).size !== validNodes.length) return null;
+    return validNodes.sort((first, second) => first.id - second.id);
   },
 };
 
@@ -56,7 +55,7 @@ export function formatNodeList(list: readonly NodeAddress[]): string {
 }
 
 /**
- * The id of a cluster that forms with these nodes, such as `relevo-1f2e3d4c`: its name, and 8 digits from the ids of
+ * The id of a cluster that forms with these nodes, such as `relevo-1f2e3d4c`: its name, and a hash of that name and the ids of
  * the nodes. Data directories keep it, so later changes of the nodes or their addresses do not change it.
  */
 export function computeClusterId(clusterName: string, list: readonly NodeAddress[]): string {
@@ -67,8 +66,8 @@ export function computeClusterId(clusterName: string, list: readonly NodeAddress
 
 /** Shortens a result of `formatNodeList` for messages: it keeps only the hosts if ids and ports are the defaults. */
 export function shortenNodeList(list: string): string {
-  const hosts = list.split(',').map((entry, at) => {
-    return new RegExp(`^${at + 1}=(.+):${DEFAULT_PORT}$`).exec(entry)?.[1];
+  const hosts = list.split(',').map((entry, index) => {
+    return new RegExp(`^${index + 1}=(.+):${DEFAULT_PORT}$`).exec(entry)?.[1];
   });
   return hosts.includes(undefined) ? list : hosts.join(',');
 }
@@ -88,7 +87,6 @@ export function listsConflict(
   );
 }
 
-/** Returns the size of a majority. */
 export function quorumSize(nodeCount: number): number {
   return Math.floor(nodeCount / 2) + 1;
 }
@@ -98,8 +96,8 @@ export const parseNodeList = (text: string): readonly NodeAddress[] | null => no
 
 /** Formats `host:port`, followed by `/peerPort` if the peer port is not the default. */
 export function formatNodeAddress({ host, port, peerPort }: Omit<NodeAddress, 'id'>): string {
-  const peers = peerPort === port + PEER_PORT_OFFSET ? '' : `/${peerPort}`;
-  return endpointText(host, port) + peers;
+  const peerPortSuffix = peerPort === port + PEER_PORT_OFFSET ? '' : `/${peerPort}`;
+  return endpointText(host, port) + peerPortSuffix;
 }
 
 /** Parses `host:port` or `host:port/peerPort`. Returns null if the text is invalid. */
@@ -120,6 +118,6 @@ function parseEntry(text: string): NodeAddress | null {
 
 function addDefaultPort(address: string): string {
   if (isIP(address) === 6) return endpointText(address, DEFAULT_PORT);
-  // A number alone is a port without its host, although it would be a valid host name.
+  // Leave a bare number unchanged, so that it is rejected. It is probably a port whose host is missing.
   return /^\d+$|:\d+(?:\/\d+)?$/.test(address) ? address : `${address}:${DEFAULT_PORT}`;
 }

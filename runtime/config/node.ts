@@ -37,7 +37,7 @@ const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
 const NODE_SELECTORS = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'PEER_PORT', 'HTTP_PORT'];
 /** With ELECTION_TIMEOUT=auto, a node uses this range while it knows no leader. */
 const TIMEOUT_WITHOUT_LEADER: MsRange = { min: 1_000, max: 2_000 };
-const HEARTBEAT_MS = 100;
+const DEFAULT_HEARTBEAT_MS = 100;
 /** The shortest election timeout must be at least this many heartbeats. */
 const HEARTBEATS_MIN = 3;
 /** The default names by node id. In the default NODES, the ids equal the ports. */
@@ -114,7 +114,7 @@ export function loadNodeConfig(
     clusterId: computeClusterId(values.clusterName, values.nodes),
     clusterIsNew: values.clusterState === 'new',
     dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
-    heartbeatMs: values.heartbeatMs ?? Math.min(HEARTBEAT_MS, heartbeatMsMax),
+    heartbeatMs: values.heartbeatMs ?? Math.min(DEFAULT_HEARTBEAT_MS, heartbeatMsMax),
     adaptive: values.electionTimeout === 'auto',
     electionTimeoutMsMin: timeout.min,
     electionTimeoutMsMax: timeout.max,
@@ -196,25 +196,25 @@ function checkEntry(
 
 function checkPorts(
   reader: SettingsReader,
-  { port: client, peerPort: peers, httpPort: http }: NodeConfig,
+  { port: clientPortNumber, peerPort: peerPortNumber, httpPort: httpPortNumber }: NodeConfig,
   ownEntry: NodeAddress | undefined,
 ): void {
   const { nodeId, nodes, port, peerPort, httpPort } = NODE_SETTINGS;
   reader.check([peerPort, nodes, nodeId], () =>
-    ownEntry === undefined || peers === ownEntry.peerPort
+    ownEntry === undefined || peerPortNumber === ownEntry.peerPort
       ? null
       : `expected ${ownEntry.peerPort}, which is this node's peer port in NODES; or write ` +
-        `${ownEntry.id}=${ownEntry.host}:${ownEntry.port}/${peers} in NODES on every node and proxy`,
+        `${ownEntry.id}=${ownEntry.host}:${ownEntry.port}/${peerPortNumber} in NODES on every node and proxy`,
   );
   reader.check([httpPort, port, nodes, nodeId], () =>
-    http > PORT_MAX
-      ? `PORT + ${HTTP_PORT_OFFSET} is ${http}, but the highest port is ${PORT_MAX}; set HTTP_PORT`
+    httpPortNumber > PORT_MAX
+      ? `PORT + ${HTTP_PORT_OFFSET} is ${httpPortNumber}, but the highest port is ${PORT_MAX}; set HTTP_PORT`
       : null,
   );
   reader.check([httpPort, port, peerPort, nodes, nodeId], () =>
-    new Set([client, peers, http]).size === 3
+    new Set([clientPortNumber, peerPortNumber, httpPortNumber]).size === 3
       ? null
-      : `expected three different ports, but PORT is ${client}, PEER_PORT is ${peers} and HTTP_PORT is ${http}`,
+      : `expected three different ports, but PORT is ${clientPortNumber}, PEER_PORT is ${peerPortNumber} and HTTP_PORT is ${httpPortNumber}`,
   );
 }
 
@@ -224,13 +224,16 @@ function choosePort(
   { port }: NodeValues,
   ownEntry: NodeAddress | undefined,
 ): { readonly port: number; readonly warnings: readonly string[] } {
-  const listed = ownEntry?.port ?? DEFAULT_PORT;
-  if (port === null || port === listed) return { port: listed, warnings: [] };
+  const listedPort = ownEntry?.port ?? DEFAULT_PORT;
+  if (port === null || port === listedPort) return { port: listedPort, warnings: [] };
   const from = sources.given(NODE_SETTINGS.port.name)?.from;
-  const differs = `PORT is ${port}, but proxies look for this node at port ${listed}, as NODES says`;
+  const mismatch = `PORT is ${port}, but proxies look for this node at port ${listedPort}, as NODES says`;
   if (from === 'environment') {
     const remedy = `it is ignored, because it comes from the environment, where it is usually meant for another program. To use it, set RELEVO_PORT=${port}`;
-    return { port: listed, warnings: [`${differs}; ${remedy}`] };
+    return { port: listedPort, warnings: [`${mismatch}; ${remedy}`] };
   }
-  return { port, warnings: [`${differs}; remove PORT, unless port ${listed} is forwarded to it`] };
+  return {
+    port,
+    warnings: [`${mismatch}; remove PORT, unless port ${listedPort} is forwarded to it`],
+  };
 }

@@ -15,7 +15,7 @@ export interface MsRange {
 
 export const PORT_MAX = 65_535;
 const DURATION_MS_MAX = 10 * MINUTE_MS;
-const TIMEOUT_MS_MIN = 30;
+const ELECTION_TIMEOUT_MS_MIN = 30;
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: MINUTE_MS, h: HOUR_MS };
 const UNIT_BYTES: Readonly<Record<string, number>> = { '': 1, b: 1, kib: KIB, mib: MIB, gib: GIB };
 
@@ -24,7 +24,7 @@ export function integer(min: number, max: number): Parser<number> {
     expected: `expected a whole number from ${min} to ${max}`,
     parse(text) {
       if (!/^\d{1,16}$/.test(text)) return null;
-      return within(Number(text), min, max);
+      return inRangeOrNull(Number(text), min, max);
     },
   };
 }
@@ -42,7 +42,7 @@ export function duration(minMs = 1, maxMs = DURATION_MS_MAX): Parser<number> {
     expected: `expected a time with a unit, such as 100ms or 10s, from ${minMs}ms to ${maxMs}ms`,
     parse(text) {
       const ms = parseMs(text, null);
-      return ms === null ? null : within(ms, minMs, maxMs);
+      return ms === null ? null : inRangeOrNull(ms, minMs, maxMs);
     },
   };
 }
@@ -61,11 +61,10 @@ export const timeoutRange: Parser<MsRange> = {
     const unit = /[a-z]+\s*$/.exec(second ?? first)?.[0].trim() ?? null;
     const min = second === undefined ? max : parseMs(first, unit);
     if (min === null || min > max) return null;
-    return min < TIMEOUT_MS_MIN || max > DURATION_MS_MAX ? null : { min, max };
+    return min < ELECTION_TIMEOUT_MS_MIN || max > DURATION_MS_MAX ? null : { min, max };
   },
 };
 
-/** Accepts the word `auto` in addition to what `parser` accepts. */
 export function autoOr<Value>(parser: Parser<Value>): Parser<Value | 'auto'> {
   return {
     ...(parser.unit !== undefined && { unit: `auto, or ${parser.unit}` }),
@@ -84,7 +83,7 @@ export function byteCount(min: number, max: number): Parser<number> {
       const unit = UNIT_BYTES[(match?.[2] ?? '').toLowerCase()];
       if (match?.[1] === undefined || unit === undefined) return null;
       const bytes = Number(match[1]) * unit;
-      return Number.isInteger(bytes) ? within(bytes, min, max) : null;
+      return Number.isInteger(bytes) ? inRangeOrNull(bytes, min, max) : null;
     },
   };
 }
@@ -172,9 +171,9 @@ export const etcdAddresses: Parser<{
     'expected etcd://host:port, or several as etcd://host:port,host:port; with TLS etcds://; a login belongs in BACKEND_USER',
   parse(text) {
     if (text === 'relevo') return { isSecure: false, addresses: [] };
-    const [, secure, list = ''] = ETCD_URL.exec(text) ?? [];
+    const [, tlsSuffix, list = ''] = ETCD_URL.exec(text) ?? [];
     const addresses = endpoints.parse(list);
-    return addresses === null ? null : { isSecure: secure === 's', addresses };
+    return addresses === null ? null : { isSecure: tlsSuffix === 's', addresses };
   },
 };
 
@@ -223,7 +222,7 @@ export function parseList(
   return all.every(isValid) ? all : null;
 }
 
-function within(value: number, min: number, max: number): number | null {
+function inRangeOrNull(value: number, min: number, max: number): number | null {
   return value >= min && value <= max ? value : null;
 }
 

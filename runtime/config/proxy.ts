@@ -48,10 +48,8 @@ export interface EtcdBackend {
   readonly user: { readonly name: string; readonly password: string } | null;
 }
 
-/** What the dashboard may show, and who may see it. */
 export interface DashboardConfig {
   readonly isEnabled: boolean;
-  /** The secret that gives access to the dashboard, if one is set. */
   readonly token: string | null;
   /** Host names under which browsers may open the dashboard, besides the addresses of this host. */
   readonly hosts: readonly string[];
@@ -79,6 +77,7 @@ export function loadProxyConfig(
   reader.check([PROXY_SETTINGS.httpPort, PROXY_SETTINGS.port], () =>
     values.port === values.httpPort ? 'expected a port other than PROXY_PORT' : null,
   );
+  // `backend.addresses` lists the members of etcd. It is empty if the proxy uses Relevo's nodes.
   const nodes = values.backend.addresses.length === 0 ? values.nodes : [];
   const tlsWarnings = checkProxyTls(reader, values, [PROXY_SETTINGS.host, values.host], nodes);
   reader.check([PROXY_SETTINGS.host], () => checkListenAddress(values.host, machine));
@@ -90,13 +89,13 @@ export function loadProxyConfig(
       : null,
   );
   reader.finish();
-  const isGeneral = ([key]: [string, unknown]): boolean => !(key in BACKEND_SETTINGS);
-  const general = Object.fromEntries(Object.entries(values).filter(isGeneral));
+  const isProxyValue = ([key]: [string, unknown]): boolean => !(key in BACKEND_SETTINGS);
+  const proxyValues = Object.fromEntries(Object.entries(values).filter(isProxyValue));
   const leavesLimitToEtcd =
     values.backend.addresses.length > 0 &&
     sources.given(PROXY_SETTINGS.requestBytesMax.name) === undefined;
   return deepFreeze({
-    ...(general as Omit<ProxyValues, keyof BackendValues>),
+    ...(proxyValues as Omit<ProxyValues, keyof BackendValues>),
     ...deriveConnectionLimits(values.sessionsMax),
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,

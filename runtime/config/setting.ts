@@ -46,7 +46,6 @@ interface Definition<Value> {
   readonly parser: Parser<Value>;
 }
 
-/** Defines a setting with a fixed default. */
 export function setting<Value>(name: string, definition: Definition<Value>): Setting<Value> {
   return {
     name,

@@ -1,6 +1,6 @@
 /**
  * Checks the settings for TLS of a node or proxy. Connections to other machines need TLS, unless PLAINTEXT allows them. A
- * setting that would have no effect is an error, because the operator relies on it.
+ * setting that would have no effect is an error, because the operator would wrongly believe that it protects the cluster.
  */
 import { hasClusterTls, checkPlaintextHosts } from '../tls/index.js';
 import type { NodeAddress } from './node-list.js';
@@ -32,12 +32,12 @@ export function resolveTlsPaths(
 export function checkNodeTls(
   reader: SettingsReader,
   values: Values,
-  listening: ListenAddress,
+  listenAddress: ListenAddress,
   nodes: readonly NodeAddress[],
 ): string[] {
   const hasTls = hasClusterTls(values);
-  checkPlaintext(reader, values, hasTls ? null : listening, nodes, 'PEER_CERT_FILE');
-  // With TLS among the nodes, TRUSTED_CA_FILE needs no CERT_FILE: it shows that clients and peers have separate authorities.
+  checkPlaintext(reader, values, hasTls ? null : listenAddress, nodes, 'PEER_CERT_FILE');
+  // With TLS among the nodes, TRUSTED_CA_FILE needs no CERT_FILE: it shows that clients and peers have separate CAs.
   checkDependencies(reader, values, hasTls ? [] : ['trustedCaFile']);
   if (hasTls || values.certFile === null) return [];
   reader.check([SETTINGS.certFile, SETTINGS.plaintext], () =>
@@ -53,11 +53,11 @@ export function checkNodeTls(
 export function checkProxyTls(
   reader: SettingsReader,
   values: Values,
-  listening: ListenAddress,
+  listenAddress: ListenAddress,
   nodes: readonly NodeAddress[],
 ): string[] {
   const hasTls = values.tlsDirectory !== null || values.certFile !== null;
-  checkPlaintext(reader, values, hasTls ? null : listening, nodes, 'CERT_FILE');
+  checkPlaintext(reader, values, hasTls ? null : listenAddress, nodes, 'CERT_FILE');
   checkDependencies(reader, values, ['trustedCaFile']);
   const logsInByCertificate =
     values.clientCertAuth === true || values.clientCertAuth === 'optional';
@@ -73,13 +73,13 @@ export function checkProxyTls(
 
 /**
  * Reports unencrypted connections to or from other machines. It reports only one problem, because one remedy solves all. The
- * outgoing connections come first, because a variable such as HOST may belong to another program. `listening` is null if that
+ * outgoing connections come first, because a variable such as HOST may belong to another program. `listenAddress` is null if that
  * port has TLS.
  */
 function checkPlaintext(
   reader: SettingsReader,
   values: Values,
-  listening: ListenAddress | null,
+  listenAddress: ListenAddress | null,
   nodes: readonly NodeAddress[],
   certificateSetting: string,
 ): void {
@@ -87,8 +87,8 @@ function checkPlaintext(
   const hosts = hasClusterTls(values) ? [] : nodes.map((node) => node.host);
   const outgoingProblem = checkPlaintextHosts(hosts, values.plaintext, 'PEER_CERT_FILE');
   if (outgoingProblem !== null) reader.check([plaintext, tlsDirectory], () => outgoingProblem);
-  else if (listening !== null) {
-    const [setting, host] = listening;
+  else if (listenAddress !== null) {
+    const [setting, host] = listenAddress;
     reader.check([setting, plaintext, tlsDirectory], () =>
       host === null ? null : checkPlaintextHosts([host], values.plaintext, certificateSetting),
     );
@@ -102,9 +102,9 @@ function checkDependencies(
   alsoNeedCertificate: readonly Key[],
 ): void {
   const isSet = (key: Key): boolean => values[key] !== null && values[key] !== false;
-  const requireOneOf = (keys: readonly Key[], oneOf: readonly Key[]): void => {
-    if (oneOf.some(isSet)) return;
-    const others = oneOf.map((other) => SETTINGS[other]);
+  const requireOneOf = (keys: readonly Key[], prerequisites: readonly Key[]): void => {
+    if (prerequisites.some(isSet)) return;
+    const others = prerequisites.map((other) => SETTINGS[other]);
     const names = others.map(({ name }) => name).join(' or ');
     for (const key of keys.filter(isSet)) {
       reader.check(
@@ -115,7 +115,7 @@ function checkDependencies(
   };
   const clientChecks: Key[] = ['clientCertAuth', 'clientHostnames', 'clientCrlFile'];
   requireOneOf(['keyFile', ...clientChecks, ...alsoNeedCertificate], ['certFile', 'tlsDirectory']);
-  // Checking clients requires an explicit authority. Unlike etcd, Relevo does not fall back to the public authorities.
+  // Checking clients requires an explicit CA. Unlike etcd, Relevo does not fall back to the public CAs.
   requireOneOf(
     clientChecks,
     values.clientCertAuth === false ? ['trustedCaFile'] : ['trustedCaFile', 'tlsDirectory'],

@@ -21,7 +21,6 @@ import process from 'node:process';
 import { FILE_MODE } from '../config/host/file-modes.js';
 import { isAlive } from '../config/host/machine.js';
 
-/** A file or a stream could not be written. The message names it, and the cause. */
 export class WriteFailed extends Error {
   override readonly name = 'WriteFailed';
 
@@ -57,7 +56,7 @@ export class AtomicFile {
     this.#temporaryPath = `${path}.${process.pid}-${randomBytes(4).toString('hex')}.tmp`;
     this.#replaces = replaces;
     try {
-      // A rename would replace a device, a pipe or a link itself, and its reader would get nothing.
+      // The rename would replace a device, a pipe or a symbolic link with a regular file, instead of writing to it.
       if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false)
         throw new Error('it is not a regular file');
       removeStaleTemporaries(path);
@@ -67,28 +66,28 @@ export class AtomicFile {
     }
   }
 
-  write(part: Uint8Array): void {
-    this.#runOrAbandon((file) => {
-      for (let offset = 0; offset < part.length;) {
-        offset += writeSync(file, part, offset, part.length - offset, this.#size + offset);
+  write(chunk: Uint8Array): void {
+    this.#runOrAbandon((descriptor) => {
+      for (let offset = 0; offset < chunk.length;) {
+        offset += writeSync(descriptor, chunk, offset, chunk.length - offset, this.#size + offset);
       }
     });
-    this.#size += part.length;
+    this.#size += chunk.length;
   }
 
   /** Discards everything that was written. */
   restart(): void {
-    this.#runOrAbandon((file) => ftruncateSync(file, 0));
+    this.#runOrAbandon((descriptor) => ftruncateSync(descriptor, 0));
     this.#size = 0;
   }
 
   /** Syncs the file, and gives it its final name. */
   commit(): void {
-    this.#runOrAbandon((file) => {
-      fsyncSync(file);
+    this.#runOrAbandon((descriptor) => {
+      fsyncSync(descriptor);
       this.#close();
       if (this.#replaces) renameSync(this.#temporaryPath, this.#path);
-      else renameToNewName(this.#temporaryPath, this.#path);
+      else renameWithoutOverwrite(this.#temporaryPath, this.#path);
       syncDirectory(dirname(this.#path));
     });
   }
@@ -103,12 +102,12 @@ export class AtomicFile {
   }
 
   #close(): void {
-    const file = this.#descriptor;
+    const descriptor = this.#descriptor;
     this.#descriptor = null;
-    if (file !== null) closeSync(file);
+    if (descriptor !== null) closeSync(descriptor);
   }
 
-  #runOrAbandon(step: (file: number) => void): void {
+  #runOrAbandon(step: (descriptor: number) => void): void {
     try {
       if (this.#descriptor === null) throw new Error('it is closed');
       step(this.#descriptor);
@@ -124,7 +123,7 @@ export interface TextFile extends Pick<AtomicFileOptions, 'mode'> {
   readonly text: string;
 }
 
-/** Writes all files before it replaces the first, so a full disk does not separate files that belong together. Throws `WriteFailed`. */
+/** Renames the files only after all are written, so a full disk leaves all old files in place. Throws `WriteFailed`. */
 export function writeAtomically(...files: readonly TextFile[]): void {
   const pending: AtomicFile[] = [];
   try {
@@ -150,8 +149,8 @@ export function syncDirectory(path: string): void {
   }
 }
 
-/** Renames a file, but fails if `to` exists. It uses a hard link for this, because `rename` would overwrite the target. */
-function renameToNewName(from: string, to: string): void {
+/** Uses a hard link, which fails if `to` exists. `rename` would overwrite `to`. */
+function renameWithoutOverwrite(from: string, to: string): void {
   try {
     linkSync(from, to);
   } catch (cause) {
@@ -162,10 +161,7 @@ function renameToNewName(from: string, to: string): void {
   rmSync(from, { force: true });
 }
 
-/**
- * Removes the temporary files that killed processes left for `path`. A writer on another host looks dead too. Its `commit` then
- * fails, which is safe.
- */
+/** Cleans up after killed writers. A live writer on another host also loses its file, and its `commit` fails safely. */
 function removeStaleTemporaries(path: string): void {
   for (const name of readdirSync(dirname(path))) {
     const [, target, processId] = TEMPORARY_NAME.exec(name) ?? [];

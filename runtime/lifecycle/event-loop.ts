@@ -25,8 +25,7 @@ export class EventLoop<Event extends { readonly type: string }> {
   /** Called for a broken invariant or another bug. The process must stop. */
   readonly #onError: (error: unknown) => void;
   readonly #lease: DirectoryLease;
-  /** Events that wait, in order, until the lease is valid again. */
-  #waiting: EventOrTick<Event>[] = [];
+  #deferredEvents: EventOrTick<Event>[] = [];
   #isAwaitingLease = false;
   #timer: NodeJS.Timeout | null = null;
   /** When the timer fires, or Infinity if none is set. */
@@ -34,7 +33,7 @@ export class EventLoop<Event extends { readonly type: string }> {
   #isTickScheduled = false;
 
   /**
-   * `lease` guards the machine's data directory, if it has one. After a pause, or while the disk hangs, another process may
+   * `lease` is the time-limited lock on the data directory. After a pause, or while the disk hangs, another process may
    * have taken over the directory and act as this node. Until the lease is renewed, the machine must not answer, vote or count
    * replies, so events wait. If the directory is lost, they are never handled, and the process exits.
    */
@@ -58,8 +57,8 @@ export class EventLoop<Event extends { readonly type: string }> {
     }
     const startedAt = performance.now();
     try {
-      if (this.#waiting.length > 0) {
-        for (const earlier of this.#waiting.splice(0)) machine.handle(earlier, startedAt);
+      if (this.#deferredEvents.length > 0) {
+        for (const earlier of this.#deferredEvents.splice(0)) machine.handle(earlier, startedAt);
       }
       machine.handle(event, startedAt);
     } catch (error) {
@@ -69,7 +68,7 @@ export class EventLoop<Event extends { readonly type: string }> {
     }
     const now = performance.now();
     this.durations.record(event.type, now - startedAt);
-    this.#schedule(machine, now);
+    this.#scheduleTick(machine, now);
   }
 
   close(): void {
@@ -78,12 +77,13 @@ export class EventLoop<Event extends { readonly type: string }> {
   }
 
   #deferUntilLeaseIsValid(event: EventOrTick<Event>): void {
-    this.#waiting.push(event);
+    this.#deferredEvents.push(event);
     if (this.#isAwaitingLease) return;
     this.#isAwaitingLease = true;
     this.#lease.waitUntilValid().then(
       () => {
         this.#isAwaitingLease = false;
+        // Any event makes `handle` deliver the deferred events first.
         this.handle({ type: 'tick' });
       },
       // The lock itself reports that the directory is lost.
@@ -91,8 +91,8 @@ export class EventLoop<Event extends { readonly type: string }> {
     );
   }
 
-  /** Moves the timer only if it would fire too late. If it fires too early, this method runs again. */
-  #schedule(machine: StateMachine<Event>, now: number): void {
+  /** Moves the timer only if it would fire too late. A timer that fires before the deadline sets a new timer. */
+  #scheduleTick(machine: StateMachine<Event>, now: number): void {
     const deadline = machine.deadline();
     if (deadline <= now) {
       this.#tickSoon();
@@ -107,7 +107,7 @@ export class EventLoop<Event extends { readonly type: string }> {
         this.#timerAt = Infinity;
         const firedAt = performance.now();
         if (machine.deadline() <= firedAt) this.handle({ type: 'tick' });
-        else this.#schedule(machine, firedAt);
+        else this.#scheduleTick(machine, firedAt);
       },
       Math.min(Math.ceil(deadline - now), TIMER_MS_MAX),
     );

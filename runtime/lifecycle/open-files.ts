@@ -25,7 +25,7 @@ export interface DescriptorBudget extends PortLimits {
   readonly warning: string | null;
 }
 
-/** How long to wait before an operation is repeated that found no free file descriptor, ms. */
+/** The delay before the retry of an operation that found no free file descriptor. */
 export const NO_DESCRIPTOR_PAUSE_MS = 50;
 
 /** True if the process or the whole host has no free file descriptor. This is not a disk error. */
@@ -37,19 +37,16 @@ export function isOutOfDescriptors(error: unknown): boolean {
 /** The limit for a port that the process does not have, such as the peer port of a proxy. */
 export const NO_CONNECTIONS: ConnectionLimits = { connectionsMax: 0 };
 
-/**
- * Descriptors that are reserved: for the program itself (20), its data files (a dozen while it writes a snapshot), its
- * own connections to up to 8 peers, and forwarded requests of operators.
- */
+/** For Node.js itself (20), data files (12 during a snapshot), connections to up to 8 peers, and forwarded admin calls. */
 const RESERVED_DESCRIPTORS = 64;
 /** The minimum that leaves room for peers, monitoring and a few clients. */
 const OPEN_FILES_MIN = 128;
-/** A side port (the peer port or the HTTP port) may use the fraction below of the descriptors, but at least this many. */
-const SIDE_PORT_FILES_MIN = 16;
+/** The peer port and the HTTP port (side ports) may each use an eighth of the available descriptors, but at least 16. */
+const SIDE_PORT_MIN = 16;
 const SIDE_PORT_FRACTION = 1 / 8;
-/** By default, each connection is allowed this much of the heap limit. A connection with TLS needs about half of it. */
-const CONNECTION_BYTES = 128 * 1024;
-/** Without MAX_CONNECTIONS, there is a warning if the files allow fewer connections than this. */
+/** The default connection limit is the heap limit divided by this size. A TLS connection really uses about 64 KiB. */
+const HEAP_BYTES_PER_CONNECTION = 128 * 1024;
+/** Without MAX_CONNECTIONS, there is a warning if the descriptors allow fewer connections than this. */
 const ENOUGH_CONNECTIONS = 4_096;
 
 const REMEDY =
@@ -70,21 +67,22 @@ export function budgetDescriptors(
     );
   }
   const available = openFilesMax - RESERVED_DESCRIPTORS;
-  const sidePortFiles = Math.max(SIDE_PORT_FILES_MIN, Math.floor(available * SIDE_PORT_FRACTION));
-  const peers = fitToDescriptors(requested.peers, sidePortFiles);
-  const http = fitToDescriptors(requested.http, sidePortFiles);
+  const perSidePort = Math.max(SIDE_PORT_MIN, Math.floor(available * SIDE_PORT_FRACTION));
+  const peers = fitToDescriptors(requested.peers, perSidePort);
+  const http = fitToDescriptors(requested.http, perSidePort);
   const configured = requested.clients.connectionsMax;
   const connectionsMax =
-    configured ?? Math.floor(getHeapStatistics().heap_size_limit / CONNECTION_BYTES);
+    configured ?? Math.floor(getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_CONNECTION);
   const clients = fitToDescriptors(
     { connectionsMax },
     available - countDescriptors(peers) - countDescriptors(http),
   );
-  const isShort = clients.isCapped && clients.connectionsMax < (configured ?? ENOUGH_CONNECTIONS);
+  const hasTooFewConnections =
+    clients.isCapped && clients.connectionsMax < (configured ?? ENOUGH_CONNECTIONS);
   const warning =
     `${configured === null ? '' : `MAX_CONNECTIONS is ${configured}, but `}this process can open only ` +
     `${openFilesMax} files. So it accepts only ${clients.connectionsMax} client connections; ${REMEDY}`;
-  return { clients, peers, http, warning: isShort === true ? warning : null };
+  return { clients, peers, http, warning: hasTooFewConnections === true ? warning : null };
 }
 
 /** Returns the limit of this process, or Infinity if none is known. Node has already raised the soft limit to the hard limit. */
@@ -104,8 +102,7 @@ function readOpenFilesLimit(): number {
 const countDescriptors = ({ connectionsMax }: ConnectionLimits): number =>
   connectionsMax === 0 ? 0 : connectionsMax + rejectedMaxFor(connectionsMax);
 
-/** Returns the configured limits if `files` suffice; else lower ones. */
-function fitToDescriptors(requested: ConnectionLimits, files: number): ConnectionLimits {
-  if (countDescriptors(requested) <= files) return requested;
-  return { connectionsMax: files - rejectedMaxFor(files), isCapped: true };
+function fitToDescriptors(requested: ConnectionLimits, descriptors: number): ConnectionLimits {
+  if (countDescriptors(requested) <= descriptors) return requested;
+  return { connectionsMax: descriptors - rejectedMaxFor(descriptors), isCapped: true };
 }

@@ -32,13 +32,9 @@ export interface RunningService {
   stop(): Promise<void>;
 }
 
-/** What `start` gets besides the settings. */
 export interface ServiceTools {
   readonly logger: Logger;
-  /**
-   * Logs the error and ends the process, because its state is no longer reliable. The next start recovers it. With a
-   * `StartRefused`, a restart would not help.
-   */
+  /** Logs the error and exits. For a `StartRefused`, the exit status says that a restart would not help. */
   readonly fatal: (error: unknown) => void;
 }
 
@@ -48,31 +44,31 @@ export interface ServiceTools {
  *
  * @param argv The arguments, without the name of the program.
  * @param usage Returns the --help text.
- * @param load Returns at least one configuration. The first whose data directory is free is started.
+ * @param loadConfigs Returns several configurations if this host has several nodes. The first with a free directory is started.
  */
 export async function runService<Config extends ServiceConfig>(
   argv: readonly string[],
   usage: (program: string) => string,
-  load: () => readonly Config[],
+  loadConfigs: () => readonly Config[],
   start: Start<Config>,
 ): Promise<void> {
   if (asksForHelp(argv)) {
     console.log(usage(programName()));
     return;
   }
-  let choices: readonly Config[];
+  let configs: readonly Config[];
   try {
-    choices = load();
+    configs = loadConfigs();
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     console.error(error.message);
     process.exitCode = EXIT.wrongSettings;
     return;
   }
-  for (const config of choices) {
-    if (await tryStart(config, start, choices.length > 1)) return;
+  for (const config of configs) {
+    if (await tryStart(config, start, configs.length > 1)) return;
   }
-  const names = choices.map(({ name }) => name).sort();
+  const names = configs.map(({ name }) => name).sort();
   console.error(
     `All nodes of this machine are running already: ${names.join(', ')}. Stop one of them, or npm start, with Ctrl+C in its terminal.`,
   );
@@ -91,11 +87,11 @@ async function tryStart<Config extends ServiceConfig>(
   const logger = new Logger({ name, level, format });
   for (const why of config.warnings) logger.warn('check a setting', { why });
   const fatal = (error: unknown): void => {
-    const isRefused = error instanceof StartRefused;
-    if (isRefused) logger.error('stopped', { message: error.message });
+    const isSetupError = error instanceof StartRefused;
+    if (isSetupError) logger.error('stopped', { message: error.message });
     else logger.error('unexpected error', { error });
     // Lets the log write its last line before the process exits.
-    setImmediate(() => process.exit(isRefused ? EXIT.wrongSettings : EXIT.broken));
+    setImmediate(() => process.exit(isSetupError ? EXIT.wrongSettings : EXIT.broken));
   };
   process.on('uncaughtException', fatal);
   requestErrors.logTo((report) => logger.error('request failed', { ...report }));
@@ -119,11 +115,11 @@ async function tryStart<Config extends ServiceConfig>(
       process.off('uncaughtException', fatal);
       return false;
     }
-    const isRefused = error instanceof StartRefused || error instanceof TlsProblem;
-    // A refusal is not a bug, so a stack trace would only hide its message.
-    logger.error('cannot start', isRefused ? { message: error.message } : { error });
+    const isSetupError = error instanceof StartRefused || error instanceof TlsProblem;
+    // A wrong setup is not a bug, so a stack trace would only hide its message.
+    logger.error('cannot start', isSetupError ? { message: error.message } : { error });
     console.error(escapeLines(error instanceof Error ? error.message : String(error)));
-    process.exit(isRefused ? EXIT.wrongSettings : EXIT.failed);
+    process.exit(isSetupError ? EXIT.wrongSettings : EXIT.failed);
   }
 }
 
@@ -133,7 +129,7 @@ function programName(): string {
   return basename(path) === 'main.js' ? `npm run ${basename(dirname(path))} --` : basename(path);
 }
 
-/** The first signal, or the end of the parent's pipe, stops the process cleanly. A second one ends it at once. */
+/** The first signal, or the exit of the launcher, stops the process cleanly. A second signal ends it at once. */
 function stopOnSignal(logger: Logger, stop: () => Promise<void>): void {
   let isStopping = false;
   const requestStop = (why: string): void => {

@@ -6,7 +6,6 @@ import { execFile } from 'node:child_process';
 import type { Environment } from '../config/sources/names.js';
 
 const MICROSECONDS_PER_MS = 1_000;
-/** Time limit for one run of `systemd-notify`. */
 const NOTIFY_MS_MAX = 5_000;
 
 export class SystemdNotifier {

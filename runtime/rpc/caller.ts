@@ -13,9 +13,9 @@ const TOKEN_KEY = 'token';
 const AUTHORIZATION_KEY = 'authorization';
 const BEARER = 'Bearer ';
 /** A forwarded call has the address of the original client under this key. */
-const ORIGIN_KEY = 'relevo-origin';
-/** This key has the user in the client's certificate. gRPC allows any bytes as the value of a key that ends with `-bin`. */
-const CERTIFICATE_KEY = 'relevo-certificate-bin';
+const CLIENT_ADDRESS_KEY = 'relevo-origin';
+/** The key for the user name from the client's certificate. The suffix `-bin` lets gRPC carry any bytes. */
+const CERTIFICATE_USER_KEY = 'relevo-certificate-bin';
 
 /** The tokens of etcd's JWT provider are the longest, with about 1 KiB. */
 const TOKEN_LENGTH_MAX = 8 * 1024;
@@ -45,7 +45,6 @@ export function tokenIn(value: string): string | undefined {
 
 type IncomingCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
-/** Removes the port from `host:port`. */
 export function hostOf(peer: string): string {
   return peer.slice(0, peer.lastIndexOf(':'));
 }
@@ -61,7 +60,7 @@ export function callerOf(call: IncomingCall): KnownCaller {
   const token = metadata.get(TOKEN_KEY)[0] ?? metadata.get(AUTHORIZATION_KEY)[0];
   const caller: KnownCaller = {
     token: typeof token === 'string' ? tokenIn(token) : undefined,
-    address: String(metadata.get(ORIGIN_KEY)[0] ?? hostOf(peer)),
+    address: String(metadata.get(CLIENT_ADDRESS_KEY)[0] ?? hostOf(peer)),
     certificate: certificateUser(metadata),
     connection: peer,
   };
@@ -74,15 +73,15 @@ export function callerOf(call: IncomingCall): KnownCaller {
  * itself a node or proxy.
  */
 export function certificateUser(metadata: Metadata): string | undefined {
-  return metadata.get(CERTIFICATE_KEY)[0]?.toString();
+  return metadata.get(CERTIFICATE_USER_KEY)[0]?.toString();
 }
 
 /** Builds the metadata for a call in the name of this caller. */
 export function metadataOf({ token, certificate, address }: Caller): Metadata {
   const metadata = new Metadata();
   if (token !== undefined) metadata.set(TOKEN_KEY, token);
-  if (address !== undefined) metadata.set(ORIGIN_KEY, address);
-  if (certificate !== undefined) metadata.set(CERTIFICATE_KEY, Buffer.from(certificate));
+  if (address !== undefined) metadata.set(CLIENT_ADDRESS_KEY, address);
+  if (certificate !== undefined) metadata.set(CERTIFICATE_USER_KEY, Buffer.from(certificate));
   return metadata;
 }
 
@@ -90,8 +89,8 @@ export function metadataOf({ token, certificate, address }: Caller): Metadata {
  * Removes the claims that a caller may not make from `metadata`, and adds the user from its verified certificate. `names`
  * are the names in that certificate, or undefined without TLS.
  *
- * With `acceptsForwarded`, nodes and proxies may name the original client. Without TLS, the port cannot distinguish them
- * from clients. It then accepts the claimed address, but never a claimed certificate.
+ * With `acceptsForwarded`, services (nodes and proxies) may name the original client. Without TLS, the server cannot tell
+ * them from clients. It then accepts the claimed address, but never a claimed certificate.
  */
 export function sanitizeMetadata(
   metadata: Metadata,
@@ -99,7 +98,7 @@ export function sanitizeMetadata(
   acceptsForwarded: boolean,
 ): void {
   if (acceptsForwarded && names?.isService === true) return;
-  metadata.remove(CERTIFICATE_KEY);
-  if (!acceptsForwarded || names !== undefined) metadata.remove(ORIGIN_KEY);
-  if (names?.isService === false) metadata.set(CERTIFICATE_KEY, Buffer.from(names.name));
+  metadata.remove(CERTIFICATE_USER_KEY);
+  if (!acceptsForwarded || names !== undefined) metadata.remove(CLIENT_ADDRESS_KEY);
+  if (names?.isService === false) metadata.set(CERTIFICATE_USER_KEY, Buffer.from(names.name));
 }

@@ -71,7 +71,6 @@ export interface UnaryError {
   readonly metadata: Metadata;
 }
 
-/** Builds the gRPC error for a failure, with both trailers. */
 export function unaryError({ code, outcome, message }: Failure): UnaryError {
   const metadata = new Metadata();
   metadata.set(OUTCOME_TRAILER, outcome);

@@ -56,10 +56,10 @@ export const requestErrors = new RequestErrors();
 export function guardListeners(emitter: EventEmitter, fail: (error: unknown) => void): void {
   const emit = emitter.emit.bind(emitter);
   let hasFailed = false;
-  emitter.emit = (event: string | symbol, ...values: unknown[]): boolean => {
+  emitter.emit = (event: string | symbol, ...args: unknown[]): boolean => {
     if (hasFailed && event === 'data') return false;
     try {
-      return emit(event, ...values);
+      return emit(event, ...args);
     } catch (error) {
       if (hasFailed) return true;
       hasFailed = true;
@@ -72,6 +72,6 @@ export function guardListeners(emitter: EventEmitter, fail: (error: unknown) => 
 function describe(error: unknown): string {
   if (typeof error === 'string') return error.slice(0, TEXT_LENGTH_MAX);
   const { name = 'Error', message = '', stack = '' } = Object(error) as Partial<Error>;
-  const frames = stack.slice(stack.indexOf(message) + message.length);
-  return `${name}: ${message.slice(0, TEXT_LENGTH_MAX)}${frames}`;
+  const stackFrames = stack.slice(stack.indexOf(message) + message.length);
+  return `${name}: ${message.slice(0, TEXT_LENGTH_MAX)}${stackFrames}`;
 }

@@ -17,7 +17,6 @@ export interface DataSize {
 /** The values are read whenever metrics are requested. */
 export interface ServerReadings {
   readonly hasLeader: boolean;
-  /** How many leaders this process has seen since its start. */
   readonly leadersSeen: number;
   /** While it is null, the size is unknown, and its metrics are omitted. */
   readonly size: DataSize | null;
@@ -38,7 +37,7 @@ export function addEtcdServerMetrics(
   readings: ServerReadings,
   senderLabels: Readonly<Record<string, string>> = {},
 ): void {
-  const bytes = (field: keyof DataSize) => (): MetricValue => {
+  const sizeReader = (field: keyof DataSize) => (): MetricValue => {
     const value = readings.size?.[field];
     // An empty list omits the metric.
     return value === undefined || (field === 'quota' && value === 0) ? [] : value;
@@ -54,17 +53,17 @@ export function addEtcdServerMetrics(
   metrics.gauge(
     'etcd_mvcc_db_total_size_in_bytes',
     'Size of the data, as the quota counts it.',
-    bytes('total'),
+    sizeReader('total'),
   );
   metrics.gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
     'The part of that size that is in use.',
-    bytes('inUse'),
+    sizeReader('inUse'),
   );
   metrics.gauge(
     'etcd_server_quota_backend_bytes',
     'At this size, writes that add data are refused.',
-    bytes('quota'),
+    sizeReader('quota'),
   );
   metrics.counter(
     'etcd_network_peer_sent_failures_total',

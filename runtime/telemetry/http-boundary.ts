@@ -1,7 +1,7 @@
 /**
- * Protects a process from single HTTP/1.1 requests, at the metrics port and at the JSON gateway. An error in a handler or in
- * one of its listeners ends only that request. Pipelined requests, which wait behind earlier ones on their connection, are
- * limited in number and in memory.
+ * Protects a process from faulty or abusive HTTP/1.1 requests, at the metrics port and at the JSON gateway. An error in a handler
+ * or in one of its listeners ends only that request. Pipelined requests, which wait behind earlier ones on their connection,
+ * are limited in number and in memory.
  */
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -14,9 +14,9 @@ const PIPELINED_MAX = 1_024;
 /** How much memory the waiting requests of one port may hold together. */
 const PIPELINED_BYTES_MAX = 32 * 1024 * 1024;
 /** The estimated overhead of a request with its response, of a body chunk, and of a header name or value. */
-const REQUEST_BYTES = 4_096;
-const CHUNK_BYTES = 256;
-const TEXT_BYTES = 48;
+const REQUEST_OVERHEAD_BYTES = 4_096;
+const CHUNK_OVERHEAD_BYTES = 256;
+const HEADER_TEXT_OVERHEAD_BYTES = 48;
 
 /**
  * The options of every HTTP/1.1 server. As in etcd, no timer closes an idle or slow connection. `ConnectionLimit` closes one
@@ -30,19 +30,19 @@ export const HTTP_OPTIONS: ServerOptions = {
 };
 
 /**
- * Wraps `handle`, which may return a promise, in these protections. `context` names the port in the log. A connection with more
+ * Wraps `handle`, which may return a promise, in these protections. `logLabel` names the port in the log. A connection with more
  * than `pipelinedMax` waiting requests is closed.
  */
 export function guardedHttp(
-  context: string,
+  logLabel: string,
   handle: (request: IncomingMessage, response: ServerResponse) => unknown,
   pipelinedMax = PIPELINED_MAX,
 ): RequestListener {
-  const waiting = new WeakMap<Socket, number>();
+  const waitingCounts = new WeakMap<Socket, number>();
   const memory = new RequestMemory(PIPELINED_BYTES_MAX);
   return (request, response) => {
-    const fail = failResponse(response, context);
-    const begin = (): void => {
+    const fail = failResponse(response, logLabel);
+    const runHandler = (): void => {
       const slot = findSlot(request.socket);
       slot?.setIdle(false);
       response.once('close', () => slot?.setIdle(true));
@@ -56,22 +56,22 @@ export function guardedHttp(
       }
     };
     if (response.socket !== null) {
-      begin();
+      runHandler();
       return;
     }
     // This request is pipelined, and its handler starts only when its response gets the socket. Node never emits `close`
     // for a response that still waits, so a handler that started now might never release its resources.
     const { socket } = request;
-    const count = (waiting.get(socket) ?? 0) + 1;
-    waiting.set(socket, count);
+    const count = (waitingCounts.get(socket) ?? 0) + 1;
+    waitingCounts.set(socket, count);
     if (count > pipelinedMax) socket.destroy();
     const release = trackWaitingMemory(request, memory);
     response.once('socket', () => {
       release();
-      waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
+      waitingCounts.set(socket, (waitingCounts.get(socket) ?? 1) - 1);
       // Starting in the next turn of the event loop lets other connections be served in between.
       setImmediate(() => {
-        if (!socket.destroyed) begin();
+        if (!socket.destroyed) runHandler();
       });
     });
   };
@@ -84,31 +84,32 @@ function trackWaitingMemory(request: IncomingMessage, memory: RequestMemory): ()
   const holder = { address: socket.remoteAddress ?? '', isUnfinished: true, evict };
   let bytes = 0;
   let isWaiting = true;
-  const add = (more: number): void => {
-    if (isWaiting && !socket.destroyed) memory.set(holder, (bytes += more));
+  const add = (addedBytes: number): void => {
+    if (isWaiting && !socket.destroyed) memory.set(holder, (bytes += addedBytes));
   };
   const release = (): void => {
     isWaiting = false;
     memory.set(holder, 0);
   };
+  // Node passes each body chunk to `push`, and null at the end. Wrapping it counts the body without consuming it.
   const push = request.push.bind(request);
   request.push = (chunk: Buffer | null): boolean => {
-    add(chunk === null ? estimateBytes(request.rawTrailers) : CHUNK_BYTES + chunk.length);
+    add(chunk === null ? estimateBytes(request.rawTrailers) : CHUNK_OVERHEAD_BYTES + chunk.length);
     return push(chunk);
   };
   request.once('close', release);
-  add(REQUEST_BYTES + estimateBytes([request.url ?? '', ...request.rawHeaders]));
+  add(REQUEST_OVERHEAD_BYTES + estimateBytes([request.url ?? '', ...request.rawHeaders]));
   return release;
 }
 
 function estimateBytes(texts: readonly string[]): number {
-  return texts.reduce((bytes, { length }) => bytes + TEXT_BYTES + length, 0);
+  return texts.reduce((bytes, { length }) => bytes + HEADER_TEXT_OVERHEAD_BYTES + length, 0);
 }
 
 /** Returns an error handler that logs the error and ends the response. Use it for a promise that the handler does not return. */
-export function failResponse(response: ServerResponse, context: string): (error: unknown) => void {
+export function failResponse(response: ServerResponse, logLabel: string): (error: unknown) => void {
   return (error) => {
-    requestErrors.add('http', context, error);
+    requestErrors.add('http', logLabel, error);
     if (response.writableEnded) return;
     if (response.headersSent) response.destroy();
     else {

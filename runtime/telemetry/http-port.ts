@@ -1,6 +1,6 @@
 /**
  * Serves the HTTP port of a node or a proxy: /livez (also as /healthz), /readyz and /metrics. With TLS, health checks need no
- * client certificate, because load balancers have none. All other paths follow the rules of the port for clients.
+ * client certificate, because load balancers have none. All other paths need one if the port for clients does.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -41,7 +41,7 @@ export interface HttpPort {
 /** The connection limit of this port. It is enough for monitoring, load balancers and browsers. */
 export const HTTP_CONNECTIONS = { connectionsMax: 1_024 } as const;
 /** A request without any progress for this time is ended, because its response holds memory. */
-const STALLED_MS = 10_000;
+const IDLE_TIMEOUT_MS = 10_000;
 /** The limit is low, because monitoring and browsers do not pipeline, and each request may cost milliseconds. */
 const PIPELINED_MAX = 16;
 /** An error message repeats at most this many characters of the path. */
@@ -54,7 +54,7 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
     'the HTTP port',
     (request, response) => {
       const { socket } = request;
-      socket.setTimeout(STALLED_MS);
+      socket.setTimeout(IDLE_TIMEOUT_MS);
       response.once('close', () => socket.setTimeout(0));
       route(options, request, response, (ms) => socket.setTimeout(ms === Infinity ? 0 : ms));
     },
@@ -63,8 +63,8 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
   const server = create(HTTP_OPTIONS, listener);
   if (options.limit !== undefined) limitConnections(server, options.limit);
   const { host, port } = options;
-  const bound = await listen(server, { host, port, exclusive: true });
-  return { port: bound, close: () => closeServer(server) };
+  const boundPort = await listen(server, { host, port, exclusive: true });
+  return { port: boundPort, close: () => closeServer(server) };
 }
 
 function limitConnections(server: Server, limit: ConnectionLimit): void {
@@ -107,7 +107,6 @@ function route(
   }
 }
 
-/** The health checks, which need no client certificate. */
 const HEALTH_PATHS: ReadonlySet<string> = new Set(['/livez', '/healthz', '/readyz']);
 
 /** `admit` verifies the certificate. It returns an object for an accepted caller, and an error text for a refused one. */
@@ -115,18 +114,17 @@ function isRefused(socket: Socket, { secure }: HttpPortOptions): boolean {
   return socket instanceof TLSSocket && typeof secure?.admit(socket) !== 'object';
 }
 
-/** Sends a complete response. `caching` is the value of the header cache-control. */
 export function send(
   response: ServerResponse,
   status: number,
   body: string | Buffer,
-  type = 'text/plain; charset=utf-8',
-  caching = 'no-store',
+  contentType = 'text/plain; charset=utf-8',
+  cacheControl = 'no-store',
 ): void {
   response.writeHead(status, {
-    'content-type': type,
+    'content-type': contentType,
     'content-length': Buffer.byteLength(body),
-    'cache-control': caching,
+    'cache-control': cacheControl,
     'x-content-type-options': 'nosniff',
   });
   response.end(response.req.method === 'HEAD' ? undefined : body);

@@ -13,7 +13,7 @@ export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 /** The data of an event. Common fields are `term`, `request` (the id `session:sequence`) and `error`. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** Writes one line to the log: the name of an event, and its data. The data never contains keys or values. */
+/** Writes one line to the log: the name of an event, and its data. The data never contains stored keys or values. */
 export type Log = (level: LogLevel, event: string, fields: LogFields) => void;
 
 export interface LoggerOptions {
@@ -90,14 +90,14 @@ interface LogRecord {
 
 function formatJson(info: winston.Logform.TransformableInfo): string {
   const { time, name, fields } = info['line'] as LogRecord;
-  const head = { time, level: info.level, node: name, event: String(info.message) };
+  const standardFields = { time, level: info.level, node: name, event: String(info.message) };
   const { term, request, ...others } = convertFields(fields);
-  // A field whose name is already in `head` gets the suffix `_`, so that it does not overwrite the standard field.
+  // A field whose name is already in `standardFields` gets the suffix `_`, so that it does not overwrite the standard field.
   const renamed = Object.entries(others).map(
-    ([key, value]) => [key in head ? `${key}_` : key, value] as const,
+    ([key, value]) => [key in standardFields ? `${key}_` : key, value] as const,
   );
-  const ordered = { ...head, term, request, ...Object.fromEntries(renamed) };
-  // JSON escapes only the characters below a space. Terminals also interpret others.
+  const ordered = { ...standardFields, term, request, ...Object.fromEntries(renamed) };
+  // JSON escapes only the control characters below U+0020, but terminals interpret further ones.
   return escapeControl(JSON.stringify(ordered));
 }
 
@@ -105,7 +105,7 @@ function createPrettyFormat(
   isTerminal: boolean,
 ): (info: winston.Logform.TransformableInfo) => string {
   const colors = picocolors.createColors(isTerminal && picocolors.isColorSupported);
-  const paint: Readonly<Record<string, (text: string) => string>> = {
+  const colorByLevel: Readonly<Record<string, (text: string) => string>> = {
     error: colors.red,
     warn: colors.yellow,
     info: colors.green,
@@ -114,22 +114,22 @@ function createPrettyFormat(
   return (info) => {
     const { time, name, fields } = info['line'] as LogRecord;
     const { error, ...others } = convertFields(fields);
-    const level = (paint[info.level] ?? String)(info.level.toUpperCase().padEnd(5));
-    const members = Object.entries(others).map(
+    const level = (colorByLevel[info.level] ?? String)(info.level.toUpperCase().padEnd(5));
+    const fieldTexts = Object.entries(others).map(
       ([key, value]) => `${colors.dim(`${escapeControl(key)}=`)}${formatValue(value)}`,
     );
     const failure = error === undefined ? [] : [colors.red(formatError(error))];
     const event = escapeControl(String(info.message));
     const timeOfDay = time.slice(time.indexOf('T') + 1, -'Z'.length);
-    return [colors.dim(timeOfDay), level, colors.bold(name), event, ...members, ...failure].join(
+    return [colors.dim(timeOfDay), level, colors.bold(name), event, ...fieldTexts, ...failure].join(
       ' ',
     );
   };
 }
 
 function convertFields(fields: LogFields): Record<string, JsonValue> {
-  const given = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(given.map(([key, value]) => [key, toJson(value)]));
+  const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(defined.map(([key, value]) => [key, toJson(value)]));
 }
 
 function formatValue(value: JsonValue): string {

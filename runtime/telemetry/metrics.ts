@@ -22,9 +22,9 @@ export interface BucketReading {
 function toSamples(name: string, bounds: readonly number[], reading: BucketReading) {
   const { labels, buckets, sum } = reading;
   let count = 0;
-  const cumulative = buckets.map((bucket, at) => {
+  const cumulative = buckets.map((bucket, index) => {
     count += bucket;
-    const le = bounds[at] ?? '+Inf';
+    const le = bounds[index] ?? '+Inf';
     return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count };
   });
   return [
@@ -36,7 +36,7 @@ function toSamples(name: string, bounds: readonly number[], reading: BucketReadi
 
 /**
  * How often the event loop's lag is measured. The default of 10 ms causes most of the work of an idle process. The
- * metrics `nodejs_eventloop_lag_*` include this interval: 0.1 means no lag.
+ * metrics `nodejs_eventloop_lag_*` include this interval: 0.1 s means no lag.
  */
 const EVENT_LOOP_SAMPLE_MS = 100;
 
@@ -48,18 +48,18 @@ const PAUSE_FACTOR = 4;
 const PAUSE_MS_MAX = 500;
 
 export class Metrics {
-  readonly #own = new Registry();
+  readonly #ownRegistry = new Registry();
   /** Metrics that other programs have too. They get no labels of ours, because tools such as etcdctl expect none. */
-  readonly #standard = new Registry();
-  readonly contentType: string = this.#own.contentType;
+  readonly #standardRegistry = new Registry();
+  readonly contentType: string = this.#ownRegistry.contentType;
   #gathering: Promise<string> | null = null;
   #pauseEndsAt = 0;
 
   /** `labels` are added to every metric whose name begins with `relevo_`, for example `{ node: 'ada' }`. */
   constructor(labels: Readonly<Record<string, string>>) {
-    this.#own.setDefaultLabels({ ...labels });
+    this.#ownRegistry.setDefaultLabels({ ...labels });
     collectDefaultMetrics({
-      register: this.#standard,
+      register: this.#standardRegistry,
       eventLoopMonitoringPrecision: EVENT_LOOP_SAMPLE_MS,
     });
     this.info(
@@ -79,7 +79,6 @@ export class Metrics {
     this.#add(Counter, name, help, read, labelNames);
   }
 
-  /** Registers a value that can rise and fall. `read` returns the current value. */
   gauge(
     name: string,
     help: string,
@@ -95,25 +94,26 @@ export class Metrics {
   }
 
   #add(
-    Kind: typeof Counter | typeof Gauge,
+    MetricClass: typeof Counter | typeof Gauge,
     name: string,
     help: string,
     read: () => MetricValue,
     labelNames: readonly string[],
   ): void {
     const registers = [this.#chooseRegistry(name)];
-    const metric: Counter | Gauge = new Kind({
+    const metric: Counter | Gauge = new MetricClass({
       name,
       help,
       labelNames: [...labelNames],
       registers,
       collect() {
+        // A counter has no `set`, so reset the metric and add the current total.
         metric.reset();
         // `reset` leaves a sample of 0 in a metric without labels. Remove that sample, so that an empty list omits the metric.
         if (labelNames.length === 0) metric.remove({});
-        const found = read();
-        if (typeof found === 'number') metric.inc(found);
-        else for (const { labels, value } of found) metric.inc({ ...labels }, value);
+        const reading = read();
+        if (typeof reading === 'number') metric.inc(reading);
+        else for (const { labels, value } of reading) metric.inc({ ...labels }, value);
       },
     });
   }
@@ -150,13 +150,16 @@ export class Metrics {
   async #gather(): Promise<string> {
     await sleep(Math.max(0, this.#pauseEndsAt - performance.now()));
     const startedAt = performance.now();
-    const texts = await Promise.all([this.#own.metrics(), this.#standard.metrics()]);
+    const texts = await Promise.all([
+      this.#ownRegistry.metrics(),
+      this.#standardRegistry.metrics(),
+    ]);
     const now = performance.now();
     this.#pauseEndsAt = now + Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (now - startedAt));
     return texts.join('\n');
   }
 
   #chooseRegistry(name: string): Registry {
-    return name.startsWith('relevo_') ? this.#own : this.#standard;
+    return name.startsWith('relevo_') ? this.#ownRegistry : this.#standardRegistry;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Examines certificate chains when the files of a process are loaded. Above all, it proves that the authorities of the peers
+ * Examines certificate chains when the files of a process are loaded. Above all, it proves that the CAs of the peers
  * are separate from those of the clients. Without that proof, a client could use its certificate to act as a node.
  */
 import type { X509Certificate } from 'node:crypto';
@@ -28,7 +28,7 @@ export function hasSigned(authority: X509Certificate, certificate: X509Certifica
 const isRoot = (certificate: X509Certificate): boolean => hasSigned(certificate, certificate);
 
 /**
- * Formats an authority as PEM for OpenSSL. etcd trusts each certificate in the file of authorities. OpenSSL trusts an intermediate
+ * Formats a CA as PEM for OpenSSL. etcd trusts each certificate in the file of CAs. OpenSSL trusts an intermediate
  * without its root only if trust settings follow it, as `openssl x509 -addtrust` writes them.
  */
 export function formatTrustAnchor(authority: X509Certificate): string {
@@ -44,16 +44,16 @@ export function formatTrustAnchor(authority: X509Certificate): string {
 
 /** Returns the certificate, and all its direct and indirect issuers among `known`. */
 function collectChain(certificate: X509Certificate, known: Certificates): X509Certificate[] {
-  const found = new Set([certificate]);
+  const chain = new Set([certificate]);
   // The loop also visits the issuers that it adds.
-  for (const below of found) {
-    for (const each of known) if (hasSigned(each, below)) found.add(each);
+  for (const issued of chain) {
+    for (const each of known) if (hasSigned(each, issued)) chain.add(each);
   }
-  return [...found];
+  return [...chain];
 }
 
 /**
- * Returns whether the chain of `certificate` contains one of `authorities`. It compares keys, because an authority may have
+ * Returns whether the chain of `certificate` contains one of `authorities`. It compares keys, because a CA may have
  * several certificates. `known` has further intermediates.
  */
 export function chainsTo(
@@ -67,38 +67,38 @@ export function chainsTo(
 }
 
 /**
- * Returns why a client's certificate might also be valid for the authorities of the peers, or null if the files prove that it
+ * Returns why a client's certificate might also be valid for the CAs of the peers, or null if the files prove that it
  * cannot. `known` has further intermediates.
  */
 export function findOverlap(
-  peers: Certificates,
-  clients: Certificates,
+  peerCas: Certificates,
+  clientCas: Certificates,
   known: Certificates,
 ): string | null {
-  const all = [...peers, ...clients, ...known];
+  const all = [...peerCas, ...clientCas, ...known];
   const shared =
-    clients.find((client) => chainsTo(client, peers, all)) ??
-    peers.find((peer) => chainsTo(peer, clients, all));
+    clientCas.find((clientCa) => chainsTo(clientCa, peerCas, all)) ??
+    peerCas.find((peerCa) => chainsTo(peerCa, clientCas, all));
   if (shared !== undefined) return `both trust the certificates of ${formatSubject(shared)}`;
-  const unproven = clients.find(
-    (client) => !peers.every((peer) => isProvablySeparate(client, peer, all)),
+  const unproven = clientCas.find(
+    (clientCa) => !peerCas.every((peerCa) => isProvablySeparate(clientCa, peerCa, all)),
   );
   if (unproven === undefined) return null;
   return `the files do not show the root of ${formatSubject(unproven)}, so an authority of the peers may be above it`;
 }
 
 /**
- * Takes two authorities of which neither is known to have issued the other. A missing intermediate could hide such a link.
- * Returns true if that is impossible, because the client's chain is complete or joins the peer's chain above the peer.
+ * The peer CA could have issued the client CA through an intermediate that the files lack. Returns true if that is impossible:
+ * the client CA's chain reaches a root, or an issuer of the peer CA. The caller has already ruled out a known link.
  */
 function isProvablySeparate(
-  client: X509Certificate,
-  peer: X509Certificate,
+  clientCa: X509Certificate,
+  peerCa: X509Certificate,
   known: Certificates,
 ): boolean {
-  const abovePeer = collectChain(peer, known).map(({ issuer }) => issuer);
-  return collectChain(client, known).some(
-    (each) => isRoot(each) || (each.issuer !== peer.subject && abovePeer.includes(each.issuer)),
+  const abovePeer = collectChain(peerCa, known).map(({ issuer }) => issuer);
+  return collectChain(clientCa, known).some(
+    (each) => isRoot(each) || (each.issuer !== peerCa.subject && abovePeer.includes(each.issuer)),
   );
 }
 

@@ -13,9 +13,8 @@ import { protocolOptions, type Protocol } from './protocol.js';
 import { parseRevokedSerials } from './revocation.js';
 import type { Trust } from './trust.js';
 
-/** The paths of the files. */
 export interface IdentityFiles {
-  /** The trusted authorities. If it is null, a client trusts those of Node.js, and a server requests no certificate. */
+  /** The trusted CAs. If it is null, a client trusts those of Node.js, and a server requests no certificate. */
   readonly authority: string | null;
   /** The certificate of this process, followed by its intermediates. It is null for a client without a certificate. */
   readonly certificate: string | null;
@@ -23,7 +22,7 @@ export interface IdentityFiles {
   readonly key: string | null;
   /** A certificate revocation list. */
   readonly revoked?: string | null;
-  /** Authorities that must not overlap with `authority`: those of the clients in a peer's profile, and the reverse. */
+  /** CAs that must not overlap with `authority`: those of the clients in a peer's profile, and the reverse. */
   readonly separateAuthority?: string | null;
 }
 
@@ -60,8 +59,8 @@ export class TlsProblem extends Error {
 export const LIST_NAMES_ADVICE =
   'list the names of the nodes and proxies in PEER_CERT_ALLOWED_CN or PEER_CERT_ALLOWED_HOSTNAME';
 const REMEDY = 'check the path, or create the files with `relevo certs`';
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
-const PRIVATE_KEY = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?-----END \1-----/;
+const CERTIFICATE_PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+const PRIVATE_KEY_PEM = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?-----END \1-----/;
 
 /** Reads the files of a profile. Throws TlsProblem if one is missing, invalid or unsafe. `now` is in ms since 1970. */
 export function readMaterial(profile: Profile, now = Date.now()): Material {
@@ -71,12 +70,12 @@ export function readMaterial(profile: Profile, now = Date.now()): Material {
   const chain = readCertificates(files.certificate, problems);
   const key = readKey(files.key ?? files.certificate, problems);
   const revoked = readRevokedSerials(files.revoked ?? null, problems);
-  const others = readCertificates(files.separateAuthority ?? null, problems);
+  const separateCas = readCertificates(files.separateAuthority ?? null, problems);
   if (problems.length > 0) throw new TlsProblem([...new Set(problems)]);
   const problem =
     checkOwnCertificate(profile, chain, key, now) ??
     checkSigner(files, chain, authorities) ??
-    checkSeparation(profile, authorities, others, chain.slice(1));
+    checkSeparation(profile, authorities, separateCas, chain.slice(1));
   if (problem !== null) throw new TlsProblem([problem]);
   const options: SecureContextOptions = {
     ...protocolOptions(protocol),
@@ -113,8 +112,8 @@ function readBytes(path: string | null, problems: string[]): Buffer | null {
     return readFileSync(path);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? String(error);
-    const owner = code === 'EACCES' ? ownerProblem(path, 'read', dirname(path)) : null;
-    problems.push(`cannot read ${path} (${code}); ${owner ?? REMEDY}`);
+    const ownerRemedy = code === 'EACCES' ? ownerProblem(path, 'read', dirname(path)) : null;
+    problems.push(`cannot read ${path} (${code}); ${ownerRemedy ?? REMEDY}`);
     return null;
   }
 }
@@ -123,7 +122,7 @@ function readCertificates(path: string | null, problems: string[]): X509Certific
   const text = readBytes(path, problems)?.toString('latin1');
   if (text === undefined) return [];
   try {
-    const found = (text.match(CERTIFICATE) ?? []).map((each) => new X509Certificate(each));
+    const found = (text.match(CERTIFICATE_PEM) ?? []).map((each) => new X509Certificate(each));
     if (found.length === 0) problems.push(`${path} contains no PEM certificate; ${REMEDY}`);
     return found;
   } catch {
@@ -135,7 +134,7 @@ function readCertificates(path: string | null, problems: string[]): X509Certific
 function readKey(path: string | null, problems: string[]): KeyObject | null {
   const text = readBytes(path, problems)?.toString('latin1');
   if (text === undefined) return null;
-  const [block = ''] = PRIVATE_KEY.exec(text) ?? [];
+  const [block = ''] = PRIVATE_KEY_PEM.exec(text) ?? [];
   if (/^-----BEGIN ENCRYPTED|^Proc-Type:.*ENCRYPTED/m.test(block)) {
     problems.push(
       `the key in ${path} is encrypted; make a copy without the passphrase: openssl pkey -in ${path} -out NEW.key`,
@@ -192,7 +191,7 @@ function checkOwnCertificate(
   return null;
 }
 
-/** Checks only the files of `relevo certs`. An operator's own certificate may come from another authority, as in etcd. */
+/** Checks only the files of `relevo certs`. An operator's own certificate may come from another CA, as in etcd. */
 function checkSigner(
   files: IdentityFiles,
   chain: readonly X509Certificate[],
@@ -204,14 +203,15 @@ function checkSigner(
   return `${files.certificate} is not signed by the authority in ${files.authority}; use files from the same run of \`relevo certs\``;
 }
 
+/** Checks that no certificate can be valid for both the client CAs and the peer CAs. */
 function checkSeparation(
   { files, trust }: Profile,
   own: readonly X509Certificate[],
-  others: readonly X509Certificate[],
+  separateCas: readonly X509Certificate[],
   intermediates: readonly X509Certificate[],
 ): string | null {
-  const [peers, clients] = trust.kind === 'clients' ? [others, own] : [own, others];
-  const overlap = others.length === 0 ? null : findOverlap(peers, clients, intermediates);
+  const [peers, clients] = trust.kind === 'clients' ? [separateCas, own] : [own, separateCas];
+  const overlap = separateCas.length === 0 ? null : findOverlap(peers, clients, intermediates);
   if (overlap === null) return null;
   return (
     `a client could act as a node or as a proxy, and so as root: ${files.authority} and ${files.separateAuthority} are not separate ` +

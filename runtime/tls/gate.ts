@@ -37,7 +37,6 @@ export interface GateEvents {
 }
 
 export interface TlsGateOptions {
-  /** Time limit from the connection to the end of the handshake. */
   readonly handshakeTimeoutMs: number;
   /** This port also answers HTTP/1.1. Clients that offer both protocols get HTTP/2. */
   readonly takesHttp1: boolean;
@@ -45,15 +44,16 @@ export interface TlsGateOptions {
 
 export class TlsGate {
   readonly #server: Server;
-  /** Nodes and proxies get a separate server, so that no step of a handshake can change which authorities are trusted. */
+  /** Nodes and proxies get a separate server, so that no step of a handshake can change which CAs are trusted. */
   readonly #clusterServer: Server;
   readonly #unsubscribes: (() => void)[] = [];
   readonly #handshakes = new Map<string, GateEvents>();
 
-  /** Callers that request CLUSTER_SERVER_NAME get the identity `cluster`, unless it is null. All others get `identity`. */
-  constructor(identity: TlsIdentity, cluster: TlsIdentity | null, options: TlsGateOptions) {
+  /** Callers that request CLUSTER_SERVER_NAME get `clusterIdentity`, unless it is null. All others get `identity`. */
+  constructor(identity: TlsIdentity, clusterIdentity: TlsIdentity | null, options: TlsGateOptions) {
     this.#server = this.#createServer(identity, options);
-    this.#clusterServer = cluster === null ? this.#server : this.#createServer(cluster, options);
+    this.#clusterServer =
+      clusterIdentity === null ? this.#server : this.#createServer(clusterIdentity, options);
   }
 
   /** Takes over the socket, and starts the handshake. `hello` is the start of the ClientHello, which the socket delivers again. */
@@ -103,7 +103,7 @@ export class TlsGate {
   }
 }
 
-/** Both addresses and ports of a connection, which are unique while it is open. */
+/** Identifies a connection by its addresses, because the TCP socket and its TLS socket are different objects. */
 function connectionKey({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress}:${remotePort} ${localAddress}:${localPort}`;
 }
@@ -115,11 +115,11 @@ function checkCaller(
   takesHttp1: boolean,
 ): void {
   socket.on('error', () => undefined);
-  const names = identity.admit(socket);
-  if (typeof names === 'string') events.refused(socket, names);
+  const namesOrError = identity.admit(socket);
+  if (typeof namesOrError === 'string') events.refused(socket, namesOrError);
   else if (!takesHttp1 && socket.alpnProtocol !== 'h2') events.refused(socket, NO_HTTP_2);
   else {
-    CALLERS.set(socket, names);
+    CALLERS.set(socket, namesOrError);
     events.passed(socket);
   }
 }

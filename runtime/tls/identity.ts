@@ -1,6 +1,6 @@
 /**
- * Holds the current certificates of a process for one role, and verifies callers against them. Servers and clients take their
- * TLS options from here. The files are reloaded when they change, so certificates can be renewed without a restart.
+ * Holds the current certificates of a process for one role (such as the server for clients), and verifies callers against them.
+ * The files are reloaded when they change, so certificates can be renewed without a restart.
  */
 import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
@@ -34,8 +34,8 @@ export class TlsIdentity {
   /** The results of `admit` are cached, because Node returns the intermediates of a connection only once. */
   readonly #verdicts = new WeakMap<TLSSocket, CertificateNames | string>();
   #fingerprint: string;
-  /** The last error. It is reported only if the next check finds it too, because a renewal may be half written. */
-  #lastError = '';
+  /** It is '' if the last load succeeded. An error is reported only if the next check finds it too: a renewal may be half written. */
+  #lastLoadError = '';
   #reportedError = '';
 
   /** Throws TlsProblem if the files are invalid at the start. */
@@ -76,7 +76,7 @@ export class TlsIdentity {
       : `the certificate ${formatSubject(found)} is revoked; use a new one`;
   }
 
-  /** Calls `renewed` whenever `material` changes. Returns a function that stops this. */
+  /** Calls `renewed` whenever new files are loaded into `material`. Returns a function that unsubscribes. */
   subscribe(renewed: () => void): () => void {
     this.#subscribers.add(renewed);
     return () => this.#subscribers.delete(renewed);
@@ -122,22 +122,21 @@ export class TlsIdentity {
       return;
     }
     this.#fingerprint = fingerprint;
-    this.#lastError = '';
+    this.#lastLoadError = '';
     this.#reportedError = '';
     for (const renewed of this.#subscribers) renewed();
     this.#events.renewed(this.#material);
   }
 
   #reportIfRepeated(message: string): void {
-    const isRepeated = message === this.#lastError;
-    this.#lastError = message;
+    const isRepeated = message === this.#lastLoadError;
+    this.#lastLoadError = message;
     if (!isRepeated || message === this.#reportedError) return;
     this.#reportedError = message;
     this.#events.failed(message);
   }
 }
 
-/** Explains OpenSSL's error code. */
 function explainVerifyError(code: string, { validFrom, validTo }: X509Certificate): string {
   switch (code) {
     case 'CERT_HAS_EXPIRED':

@@ -67,16 +67,17 @@ export function hasClusterTls(
 
 /** Returns the paths in a directory of `relevo certs`, or in a Kubernetes secret, which has one certificate for all roles. */
 export function identityFiles(directory: string, role: Role): IdentityFiles {
-  const isSecret = !hasFiles(directory, role) && existsSync(join(directory, 'tls.crt'));
+  const isKubernetesSecret =
+    !hasCertificate(directory, role) && existsSync(join(directory, 'tls.crt'));
   const authority = role === 'peer' ? 'peer-ca.pem' : 'client-ca.pem';
   return {
-    authority: join(directory, isSecret ? 'ca.crt' : authority),
-    certificate: join(directory, isSecret ? 'tls.crt' : `${role}.pem`),
-    key: join(directory, isSecret ? 'tls.key' : `${role}.key`),
+    authority: join(directory, isKubernetesSecret ? 'ca.crt' : authority),
+    certificate: join(directory, isKubernetesSecret ? 'tls.crt' : `${role}.pem`),
+    key: join(directory, isKubernetesSecret ? 'tls.key' : `${role}.key`),
   };
 }
 
-const hasFiles = (directory: string, role: Role): boolean =>
+const hasCertificate = (directory: string, role: Role): boolean =>
   existsSync(join(directory, `${role}.pem`));
 
 /** Returns the profile of an ordinary client of Relevo or of etcd. */
@@ -84,7 +85,7 @@ export function clientProfile(files: IdentityFiles, protocol = DEFAULT_PROTOCOL)
   return { files, trust: { kind: 'servers' }, protocol };
 }
 
-/** Builds the profiles of a proxy. `hasNodes` is false in front of etcd. Throws TlsProblem if an authority is missing. */
+/** Builds the profiles of a proxy. `hasNodes` is false in front of etcd. Throws TlsProblem if a CA is missing. */
 export function proxyProfiles(settings: TlsSettings, hasNodes: boolean): ProxyProfiles {
   const server = serverProfile(settings, null);
   if (!hasNodes || !hasClusterTls(settings)) return { server, client: null };
@@ -101,23 +102,23 @@ export function nodeProfiles(settings: TlsSettings): NodeProfiles {
   const protocol = pickProtocol(settings);
   const own = peerFiles(settings, 'peer');
   const trust = clusterTrust(settings, own);
-  // If every certificate of the peers' authority counts as a node, that authority must not also sign clients.
-  const isByAuthority = trust.kind === 'authority';
-  const files = { ...own, separateAuthority: isByAuthority ? clientAuthority(settings) : null };
-  const server = serverProfile(settings, isByAuthority ? own.authority : null);
-  const peerClient = { files: withClientKey(settings, files), trust, protocol, dials: true };
+  // If every certificate of the peers' CA counts as a node, that CA must not also sign clients.
+  const trustsWholeCa = trust.kind === 'authority';
+  const files = { ...own, separateAuthority: trustsWholeCa ? clientAuthority(settings) : null };
+  const server = serverProfile(settings, trustsWholeCa ? own.authority : null);
+  const peerClient = { files: withClientCert(settings, files), trust, protocol, dials: true };
   const peer = settings.peerClientCertFile === null ? peerClient : { files, trust, protocol };
-  if (isByAuthority || settings.peerCertFile !== null || !usesGeneratedCertificates(settings)) {
+  if (trustsWholeCa || settings.peerCertFile !== null || !usesGeneratedCertificates(settings)) {
     return { peer, server, client: peerClient, cluster: peer, peerClient };
   }
-  // `relevo certs` signs proxies with the authority of the clients, so that they can't use the port for peers.
+  // `relevo certs` signs proxies with the CA of the clients, so that they can't use the port for peers.
   const cluster = { files: peerFiles(settings, 'server'), trust, protocol };
   const client = { files: peerFiles(settings, 'client'), trust, protocol };
   return { peer, server, client, cluster, peerClient };
 }
 
 function usesGeneratedCertificates({ tlsDirectory }: TlsSettings): boolean {
-  if (tlsDirectory === null || !hasFiles(tlsDirectory, 'server')) return false;
+  if (tlsDirectory === null || !hasCertificate(tlsDirectory, 'server')) return false;
   return fileHasServiceUri(identityFiles(tlsDirectory, 'peer').certificate);
 }
 
@@ -151,7 +152,7 @@ function peerFiles(settings: TlsSettings, role: Role): IdentityFiles {
   };
 }
 
-function withClientKey(settings: TlsSettings, files: IdentityFiles): IdentityFiles {
+function withClientCert(settings: TlsSettings, files: IdentityFiles): IdentityFiles {
   const { peerClientCertFile: certificate, peerClientKeyFile: key } = settings;
   return certificate === null ? files : { ...files, certificate, key };
 }
@@ -159,16 +160,17 @@ function withClientKey(settings: TlsSettings, files: IdentityFiles): IdentityFil
 /** Returns the certificate that a proxy presents to the nodes: its client certificate of `relevo certs`, or else a peer's. */
 function proxyClientFiles(settings: TlsSettings): IdentityFiles {
   const { tlsDirectory } = settings;
-  const isPeer =
+  const usesPeerCert =
     tlsDirectory !== null &&
-    hasFiles(tlsDirectory, 'peer') &&
+    hasCertificate(tlsDirectory, 'peer') &&
     !fileHasServiceUri(identityFiles(tlsDirectory, 'client').certificate);
-  return withClientKey(settings, peerFiles(settings, isPeer ? 'peer' : 'client'));
+  return withClientCert(settings, peerFiles(settings, usesPeerCert ? 'peer' : 'client'));
 }
 
 /**
- * Chooses the rule that identifies nodes and proxies. Service URIs count only if this process has one itself, because an
- * authority other than that of `relevo certs` might put one into a client's certificate.
+ * Chooses how nodes and proxies are recognised: by listed names, by the service URIs that `relevo certs` writes (such as
+ * `relevo:node:1`), or by their CA. URIs count only if our own certificate has one, because another CA might give one to a
+ * client.
  */
 function clusterTrust(settings: TlsSettings, own: IdentityFiles): ClusterTrust {
   const nodes = nameList(settings.peerCommonNames, settings.peerHostnames);
@@ -184,7 +186,7 @@ const nameList = (commonNames: Names, hostnames: Names): NameList => ({
   hostnames: hostnames ?? [],
 });
 
-/** Returns the clients' authority, which a node needs to prove that the peers' authority is separate. Throws if none is set. */
+/** Returns the clients' CA, which a node needs to prove that the peers' CA is separate. Throws if none is set. */
 function clientAuthority(settings: TlsSettings): string {
   const authority = settings.trustedCaFile ?? defaultFiles(settings, 'server').authority;
   if (authority !== null) return authority;

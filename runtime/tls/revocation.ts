@@ -21,10 +21,10 @@ const LONG_FORM = 0x80;
 const PEM = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
 /** Returns the normalized serial numbers of one list in DER, or of several in PEM. Throws if the file is not such a list. */
-export function parseRevokedSerials(file: Buffer): Set<string> {
-  const blocks = [...file.toString('latin1').matchAll(PEM)];
+export function parseRevokedSerials(fileBytes: Buffer): Set<string> {
+  const blocks = [...fileBytes.toString('latin1').matchAll(PEM)];
   const lists = blocks.map(([, text = '']) => Buffer.from(text, 'base64'));
-  return new Set((lists.length === 0 ? [file] : lists).flatMap(readSerials));
+  return new Set((lists.length === 0 ? [fileBytes] : lists).flatMap(readSerials));
 }
 
 /** Makes hexadecimal serial numbers comparable: it uses lower case, and removes leading zeros. */
@@ -56,10 +56,10 @@ function splitElements(der: Buffer): Element[] {
   const elements: Element[] = [];
   for (let offset = 0; offset < der.length;) {
     const lengthByte = der.readUInt8(offset + 1);
-    const lengthBytes = lengthByte < LONG_FORM ? 0 : lengthByte - LONG_FORM;
-    const start = offset + 2 + lengthBytes;
+    const extraBytes = lengthByte < LONG_FORM ? 0 : lengthByte - LONG_FORM;
+    const start = offset + 2 + extraBytes;
     const end =
-      start + (lengthByte < LONG_FORM ? lengthByte : der.readUIntBE(offset + 2, lengthBytes));
+      start + (lengthByte < LONG_FORM ? lengthByte : der.readUIntBE(offset + 2, extraBytes));
     if (end > der.length) throw new Error('a DER element is truncated');
     elements.push({ tag: der.readUInt8(offset), content: der.subarray(start, end) });
     offset = end;

@@ -25,11 +25,11 @@ export interface ClientTrust {
 
 /** The rules for connections within the cluster. They accept only nodes and proxies. */
 export type ClusterTrust =
-  /** Accepts certificates with the service URIs of `relevo certs`. */
+  /** Accepts certificates with a service URI, such as `relevo:node:1`, which `relevo certs` gives to nodes and proxies. */
   | { readonly kind: 'uris' }
   /** Accepts certificates with a listed name. */
   | { readonly kind: 'names'; readonly nodes: NameList; readonly proxies: NameList }
-  /** Accepts every certificate of the peers' authority. */
+  /** Accepts every certificate of the peers' CA. */
   | { readonly kind: 'authority' };
 
 /** A client has the rule `servers`: it checks only that the certificate is valid for the host that it dials. */
@@ -77,7 +77,10 @@ function verifyClient(
   { hostnames, commonNameIsUser }: ClientTrust,
   certificate: X509Certificate,
 ): CertificateNames | string {
-  if (hostnames.length > 0 && !hostnames.some((host) => hasHost(certificate, host, true))) {
+  if (
+    hostnames.length > 0 &&
+    !hostnames.some((host) => hasHost(certificate, host, /* allowsWildcards */ true))
+  ) {
     return `the certificate ${formatSubject(certificate)} has no name that is in CLIENT_CERT_ALLOWED_HOSTNAME`;
   }
   return { ...ANONYMOUS_CLIENT, name: commonNameIsUser ? readCommonName(certificate) : '' };
@@ -87,6 +90,6 @@ function verifyClient(
 function isListed({ commonNames, hostnames }: NameList, certificate: X509Certificate): boolean {
   return (
     commonNames.includes(readCommonName(certificate)) ||
-    hostnames.some((host) => hasHost(certificate, host, false))
+    hostnames.some((host) => hasHost(certificate, host, /* allowsWildcards */ false))
   );
 }

@@ -47,15 +47,15 @@ export function portHolder(port: number): string {
 }
 
 function findListeningProcess(port: number): number | null {
-  const inodes = new Set(
+  const socketLinks = new Set(
     ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((table) => findListeningSockets(table, port)),
   );
-  if (inodes.size === 0) return null;
+  if (socketLinks.size === 0) return null;
   const found = listDirectory('/proc').find(
     (entry) =>
       /^\d+$/.test(entry) &&
       listDirectory(`/proc/${entry}/fd`).some((fd) =>
-        inodes.has(readLink(`/proc/${entry}/fd/${fd}`)),
+        socketLinks.has(readLink(`/proc/${entry}/fd/${fd}`)),
       ),
   );
   return found === undefined ? null : Number(found);
@@ -68,7 +68,7 @@ function findListeningSockets(table: string, port: number): readonly string[] {
     .split('\n')
     .slice(1)
     .map((line) => line.trim().split(/\s+/))
-    .filter(([, local = '', , state]) => local.endsWith(portSuffix) && state === LISTENING)
+    .filter(([, address = '', , state]) => address.endsWith(portSuffix) && state === LISTENING)
     .map((columns) => `socket:[${columns[INODE_COLUMN] ?? ''}]`);
 }
 

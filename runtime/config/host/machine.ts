@@ -20,7 +20,7 @@ export function isOwnHost({ name, addresses }: Machine, host: string): boolean {
   if (isIP(host) !== 0)
     return addresses.some((address) => normalizeAddress(address) === normalizeAddress(host));
   const [hostLabels, ownLabels] = [splitLabels(host), splitLabels(name)];
-  return hostLabels.every((label, at) => label === (ownLabels[at] ?? label));
+  return hostLabels.every((label, index) => label === (ownLabels[index] ?? label));
 }
 
 /** Lists the addresses for an error message, without link-local ones: `172.31.0.11, 10.0.0.5`. */
@@ -60,7 +60,6 @@ export function readSystemFile(path: string): string {
   }
 }
 
-/** Returns whether a process with this id exists on this machine. */
 export function isAlive(processId: number): boolean {
   try {
     // Signal 0 is not delivered. It only tests that the process exists.

@@ -18,10 +18,9 @@ const hostnames: Parser<readonly string[]> = {
   parse: (text) => parsers.parseList(text, (name) => parsers.isHost(name.replace(/^\*\./, ''))),
 };
 
-const fileSetting = (name: string, fallback: string, description: string) =>
-  optionalSetting(name, { default: fallback, description, parser: parsers.path });
+const fileSetting = (name: string, defaultText: string, description: string) =>
+  optionalSetting(name, { default: defaultText, description, parser: parsers.path });
 
-/** The files for connections from clients. */
 export const CLIENT_PORT_FILES = {
   certFile: fileSetting(
     'CERT_FILE',
@@ -45,7 +44,6 @@ export const CLIENT_PORT_FILES = {
   ),
 } as const;
 
-/** The files for connections among nodes and proxies. */
 export const PEER_FILES = {
   peerCertFile: fileSetting(
     'PEER_CERT_FILE',

@@ -62,7 +62,6 @@ function removeIfEmpty(directory: string): void {
   }
 }
 
-/** Finds the cluster of `npm start`, or of a proxy that was started by hand. */
 export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
   const running = readRunningProxies(join(dataRoot, RUNNING_DIRECTORY));
   const [first] = running;
@@ -114,9 +113,9 @@ function readSavedCluster(
 ): ReadonlyMap<string, string | undefined> | null {
   const saved = readJson(join(dataRoot, CLUSTER_FILE)) as Partial<SavedCluster> | null;
   if (typeof saved?.clusterName !== 'string' || typeof saved.host !== 'string') return null;
-  const { host, nodes: list = [] } = saved;
-  if (!isNonEmptyArray(list)) return null;
-  const nodes = list.map(({ id, port, peerPort = port + PEER_PORT_OFFSET }) => ({
+  const { host, nodes: savedNodes = [] } = saved;
+  if (!isNonEmptyArray(savedNodes)) return null;
+  const nodes = savedNodes.map(({ id, port, peerPort = port + PEER_PORT_OFFSET }) => ({
     id,
     host,
     port,
@@ -125,7 +124,7 @@ function readSavedCluster(
   return new Map([
     ['NODES', formatNodeList(nodes)],
     ['CLUSTER_NAME', saved.clusterName],
-    ['NODE_NAME', list.find(({ id }) => String(id) === nodeId)?.name],
+    ['NODE_NAME', savedNodes.find(({ id }) => String(id) === nodeId)?.name],
   ]);
 }
 

@@ -18,7 +18,7 @@ export const DOT_ENV = '.env';
  * Says how strictly a file is checked. A node or a proxy uses `ours`: every line must be a Relevo setting. A client uses `any`,
  * because the file in its working directory may belong to another program. Then only the client's names are checked.
  */
-export type DotEnvOwner = 'ours' | 'any';
+export type DotEnvStrictness = 'ours' | 'any';
 
 /** All names are valid in every file, because one file may serve a node, a proxy and a client. */
 const ALL_NAMES = [NODE_SETTINGS, PROXY_SETTINGS, CLIENT_SETTINGS]
@@ -34,10 +34,10 @@ const PROTO_LINE = /^\s*(?:export\s+)?__proto__\s*(?:=|:\s)/m;
 
 /** Returns the directory in which the user typed the command. npm changes to the package's directory, and sets INIT_CWD. */
 export function invocationDirectory(environment: Environment, workingDirectory: string): string {
-  const { INIT_CWD: userDirectory, npm_package_json: script } = environment;
+  const { INIT_CWD: userDirectory, npm_package_json: packageJson } = environment;
   // Programs started by npm may start others in another directory. INIT_CWD does not apply to those.
-  const isScript = script !== undefined && dirname(script) === workingDirectory;
-  return isScript && userDirectory !== undefined && userDirectory !== ''
+  const isNpmScript = packageJson !== undefined && dirname(packageJson) === workingDirectory;
+  return isNpmScript && userDirectory !== undefined && userDirectory !== ''
     ? userDirectory
     : workingDirectory;
 }
@@ -55,7 +55,7 @@ export function settingsDirectory(environment: Environment, workingDirectory: st
 /** Returns the settings in the file; empty if there is no file. Adds the problems of the file to `problems`. */
 export function readDotEnv(
   directory: string,
-  owner: DotEnvOwner,
+  strictness: DotEnvStrictness,
   problems: Problem[],
 ): Environment {
   const file = join(directory, DOT_ENV);
@@ -75,12 +75,12 @@ export function readDotEnv(
   }
   const values = parse(text);
   for (const name of Object.keys(values)) {
-    const expected = owner === 'ours' ? checkName(name) : checkClientName(name);
+    const expected = strictness === 'ours' ? checkName(name) : checkClientName(name);
     if (expected !== null) problems.push({ name, given: `in ${file}`, expected });
   }
-  problems.push(...findInvalidLines(text, file, owner));
+  problems.push(...findInvalidLines(text, file, strictness));
   // The loop above misses the name __proto__, because it never becomes a key of the parsed object.
-  if (owner === 'ours' && PROTO_LINE.test(text)) {
+  if (strictness === 'ours' && PROTO_LINE.test(text)) {
     const expected = 'no setting has this name; remove the line';
     problems.push({ name: '__proto__', given: `in ${file}`, expected });
   }
@@ -91,9 +91,11 @@ function checkName(name: string): string | null {
   if (ALL_NAMES.includes(name)) return null;
   const advice = adviceForVariable(name);
   if (advice !== null) return advice;
-  const near = nearest(name.toUpperCase(), ALL_NAMES);
+  const closest = nearest(name.toUpperCase(), ALL_NAMES);
   const remedy =
-    near === null ? 'remove the line; .env.example lists all settings' : `did you mean ${near}?`;
+    closest === null
+      ? 'remove the line; .env.example lists all settings'
+      : `did you mean ${closest}?`;
   return `no setting has this name; ${remedy}`;
 }
 
@@ -103,13 +105,17 @@ function checkClientName(name: string): string | null {
 }
 
 /**
- * Finds what the parser would drop: a line without `=`, such as `ELECTION_TIMEOUT 10s`, and the rest of a value after `#`. No value has
- * several lines. A line may contain a secret, so a problem shows only the name of its setting.
+ * Finds what the parser would drop: a line without `=`, such as `ELECTION_TIMEOUT 10s`, and the rest of a value after `#`. Multi-line
+ * values are not allowed. A line may contain a secret, so a problem shows only the name of its setting.
  */
-function findInvalidLines(text: string, file: string, owner: DotEnvOwner): readonly Problem[] {
-  return text.split(/\r?\n/).flatMap((line, at) => {
+function findInvalidLines(
+  text: string,
+  file: string,
+  strictness: DotEnvStrictness,
+): readonly Problem[] {
+  return text.split(/\r?\n/).flatMap((line, index) => {
     const [, name = '', value] = ASSIGNMENT.exec(line) ?? [];
-    const isForRelevo = owner === 'ours' || CLIENT_NAMES.flatMap(variableNames).includes(name);
+    const isForRelevo = strictness === 'ours' || CLIENT_NAMES.flatMap(variableNames).includes(name);
     if (!isForRelevo || BLANK_OR_COMMENT.test(line)) return [];
     if (value !== undefined && !CUT_BY_HASH.test(value)) return [];
     const given = ALL_NAMES.includes(name) ? `"${name} ..." (${file})` : `in ${file}`;
@@ -117,7 +123,7 @@ function findInvalidLines(text: string, file: string, owner: DotEnvOwner): reado
       value === undefined
         ? 'expected NAME=value'
         : '# begins a comment; put quotes around the value, or a space before the comment';
-    return [{ name: `line ${at + 1}`, given, expected }];
+    return [{ name: `line ${index + 1}`, given, expected }];
   });
 }
 
@@ -126,10 +132,10 @@ export function misspeltVariables(environment: Environment): readonly string[] {
   const known = ALL_NAMES.map((name) => name.replace(PREFIX, ''));
   return Object.keys(environment).flatMap((name) => {
     if (!name.startsWith(PREFIX) || /\W/.test(name) || ALL_NAMES.includes(name)) return [];
-    const near = nearest(name.slice(PREFIX.length), known);
-    return near === null
+    const closest = nearest(name.slice(PREFIX.length), known);
+    return closest === null
       ? []
-      : [`${name} in the environment is ignored; did you mean ${PREFIX}${near}?`];
+      : [`${name} in the environment is ignored; did you mean ${PREFIX}${closest}?`];
   });
 }
 

@@ -9,7 +9,6 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 export const PREFIX = 'RELEVO_';
 
-/** Adds the prefix, unless the name already has it. */
 export function prefixedName(name: string): string {
   return name.startsWith(PREFIX) ? name : `${PREFIX}${name}`;
 }

@@ -3,7 +3,7 @@
  * each text came from, so that an error can name the place to correct. `SettingsReader` parses the texts.
  */
 import { withoutSecrets } from '../../../core/text/safe-text.js';
-import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvOwner } from './dot-env.js';
+import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvStrictness } from './dot-env.js';
 import { adviceForFlag, ignoredEtcdVariables } from '../etcd-flags.js';
 import { isServiceLink, variableNames, prefixedName, type Environment } from './names.js';
 import { nearest } from '../../text/nearest.js';
@@ -37,34 +37,34 @@ export function openSources(
   argv: readonly string[],
   environment: Environment,
   directory: string,
-  dotEnv: DotEnvOwner = 'ours',
+  strictness: DotEnvStrictness = 'ours',
 ): Sources {
   const problems: Problem[] = [];
   const flags = readFlags(table, argv, problems);
-  const file = readDotEnv(directory, dotEnv, problems);
+  const dotEnvValues = readDotEnv(directory, strictness, problems);
   const warnings = new Set([
     ...ignoredEtcdVariables(environment),
     ...misspeltVariables(environment),
   ]);
-  const given = (setting: string): GivenValue | undefined => {
-    if (flags.has(setting)) return flags.get(setting);
-    for (const found of findVariables(environment, 'environment', setting)) {
-      if (!isServiceLink(found.name, found.text)) return found;
+  const given = (settingName: string): GivenValue | undefined => {
+    if (flags.has(settingName)) return flags.get(settingName);
+    for (const variable of findVariables(environment, 'environment', settingName)) {
+      if (!isServiceLink(variable.name, variable.text)) return variable;
       warnings.add(
-        `${found.name}=${JSON.stringify(found.text)} in the environment is ignored, because a container platform set it for a ` +
-          `service with that name; to override it, set ${prefixedName(setting)} yourself`,
+        `${variable.name}=${JSON.stringify(variable.text)} in the environment is ignored, because a container platform set it for a ` +
+          `service with that name; to override it, set ${prefixedName(settingName)} yourself`,
       );
     }
-    return findVariables(file, DOT_ENV, setting)[0];
+    return findVariables(dotEnvValues, DOT_ENV, settingName)[0];
   };
   return { given, problems, warnings };
 }
 
 /** Returns the variables of `source` that give the setting a value, in order of precedence. */
-function findVariables(variables: Environment, source: string, setting: string) {
-  return variableNames(setting).flatMap((name) => {
+function findVariables(variables: Environment, source: string, settingName: string) {
+  return variableNames(settingName).flatMap((name) => {
     const text = variables[name]?.trim() ?? '';
-    const from = name === setting ? source : `${name}, ${source}`;
+    const from = name === settingName ? source : `${name}, ${source}`;
     return text === '' ? [] : [{ name, text, from }];
   });
 }
@@ -77,37 +77,37 @@ function readFlags(
 ): ReadonlyMap<string, GivenValue> {
   const settings = new Map(Object.values(table).map((each) => [each.flag, each]));
   const flags = new Map<string, GivenValue>();
-  const rest = argv.filter((argument) => !HELP_FLAGS.has(argument));
+  const args = argv.filter((argument) => !HELP_FLAGS.has(argument));
   let isAfterSecret = false;
-  for (let at = 0; at < rest.length; at += 1) {
-    const argument = rest[at] ?? '';
-    const next = rest[at + 1];
-    const equals = argument.indexOf('=');
-    const flag = equals < 0 ? argument : argument.slice(0, equals);
-    const found = settings.get(flag);
-    if (found === undefined) {
+  for (let index = 0; index < args.length; index += 1) {
+    const argument = args[index] ?? '';
+    const next = args[index + 1];
+    const equalsIndex = argument.indexOf('=');
+    const flag = equalsIndex < 0 ? argument : argument.slice(0, equalsIndex);
+    const setting = settings.get(flag);
+    if (setting === undefined) {
       // A stray argument may be the rest of a secret, as in `--backend-user root secret`, so it is not shown.
       const redacted = isAfterSecret && !flag.startsWith('--') ? '...' : withoutSecrets(argument);
       problems.push(explainUnknownFlag(redacted.replace(/[=\s].*/s, ''), [...settings.keys()]));
       // The value of an unknown flag is skipped, so that it does not cause a second error.
-      if (equals < 0 && flag.startsWith('-') && next?.startsWith('-') === false) at += 1;
+      if (equalsIndex < 0 && flag.startsWith('-') && next?.startsWith('-') === false) index += 1;
       continue;
     }
-    isAfterSecret = found.parser.isSecret === true;
+    isAfterSecret = setting.parser.isSecret === true;
     let text = '';
-    if (equals >= 0) text = argument.slice(equals + 1);
+    if (equalsIndex >= 0) text = argument.slice(equalsIndex + 1);
     else if (next !== undefined && !next.startsWith('--')) {
       text = next;
-      at += 1;
-    } else if (found.parser.parse('true') === true) text = 'true';
+      index += 1;
+    } else if (setting.parser.parse('true') === true) text = 'true';
     if (text === '') {
       problems.push({
         name: flag,
         given: '',
-        expected: `this flag needs a value; ${found.parser.expected}`,
+        expected: `this flag needs a value; ${setting.parser.expected}`,
       });
     } else {
-      flags.set(found.name, { text, from: flag });
+      flags.set(setting.name, { text, from: flag });
     }
   }
   return flags;
@@ -124,7 +124,7 @@ function explainUnknownFlag(flag: string, known: readonly string[]): Problem {
   const advice = adviceForFlag(flag);
   if (advice !== null) return { name: flag, given: '', expected: advice };
   const samePrefix = known.find((each) => each.startsWith(flag) || flag.startsWith(each));
-  const near = samePrefix ?? nearest(flag, known);
-  const hint = near === null ? 'see --help' : `did you mean ${near}? See --help`;
+  const suggestion = samePrefix ?? nearest(flag, known);
+  const hint = suggestion === null ? 'see --help' : `did you mean ${suggestion}? See --help`;
   return { name: flag, given: '', expected: `this program has no such flag; ${hint}` };
 }

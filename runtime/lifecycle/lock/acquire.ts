@@ -1,9 +1,10 @@
 /**
  * Acquires the lock of a data directory, for a node or for a command that changes the directory.
  *
- * A record in the directory names its owner. If this process can prove that the owner is gone (liveness.ts), it takes the
- * directory at once. Otherwise it waits until the record stops changing, replaces the record, and waits again until the owner's
- * lease has expired. It compares only times of its own clock, so the clocks of hosts need not agree.
+ * The record in lock.json names the holder, which rewrites it periodically. Each rewrite renews its lease: the right to use the
+ * directory for a limited time. A Unix socket often proves that the holder is alive or gone (liveness.ts), and this process then
+ * fails or takes the lock at once. Without such proof, it watches the record, and fails if the record changes. If the record
+ * stays the same, this process replaces it, and waits until the old lease has expired.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -21,10 +22,7 @@ import { replaceFile } from '../replace-file.js';
 export interface LockOptions {
   /** Called if another process takes the directory, after which this process must end. Without it, the caller checks the lease. */
   readonly onLost?: (error: DirectoryLost) => void;
-  /**
-   * Called before the directory is used if its previous owner may still live. It must ensure that the unfinished writes
-   * of that owner do not end up in this process's files.
-   */
+  /** Called before first use if the previous holder may be alive. It must keep that holder's late writes out of our files. */
   readonly fencePreviousOwner?: (directory: string) => Promise<void>;
   /** Called once, with the reason, if taking the directory needs a long wait. */
   readonly onWait?: (message: string) => void;
@@ -35,10 +33,9 @@ export interface LockOptions {
   readonly times?: LockTimes;
 }
 
-/** Another process has the directory. */
 export class DirectoryHeld extends StartRefused {
   override readonly name = 'DirectoryHeld';
-  /** The process and its host, in words. */
+  /** For example "process 42 on host-a". */
   readonly holder: string;
 
   constructor(directory: string, { record }: LockFile) {
@@ -50,10 +47,14 @@ export class DirectoryHeld extends StartRefused {
   }
 }
 
+/** Each process measures these durations on its own clock, so the clocks of hosts need not agree. */
 const DEFAULT_TIMES: LockTimes = {
   renewEveryMs: 1_000,
+  // Several times `renewEveryMs`, so that one slow renewal does not interrupt the holder.
   leaseMs: 4_000,
+  // How long an unchanged record is watched. Several times `renewEveryMs`, so that a healthy holder keeps its lock.
   staleAfterMs: 5_000,
+  // Safety requires more than `leaseMs`: the old holder may have renewed just before its record was replaced.
   takeoverWaitMs: 5_000,
 };
 const POLL_MS = 20;
@@ -88,32 +89,32 @@ interface Observation {
 async function acquire(target: LockTarget, options: LockOptions): Promise<DirectoryLock> {
   let observed: Observation | null = null;
   while (true) {
-    const found = await readLock(target.directory);
-    const owner = await probeOwner(found, target);
+    const lockFile = await readLock(target.directory);
+    const holderState = await probeHolder(lockFile, target);
     const now = performance.now();
-    if (owner === 'alive') throw new DirectoryHeld(target.directory, found);
-    if (owner === 'gone') {
-      const lock = await replaceRecord(target, found, 'gone', options);
+    if (holderState === 'alive') throw new DirectoryHeld(target.directory, lockFile);
+    if (holderState === 'gone') {
+      const lock = await replaceRecord(target, lockFile, 'gone', options);
       if (lock !== null) return lock;
     }
     if (observed === null) {
-      observed = { text: found.text, since: now };
-      if (owner === 'unknown') options.onWait?.(explainWait(target, found));
-    } else if (observed.text !== found.text) {
-      // The record has changed during the wait, so a live process is writing it.
-      if (owner === 'unknown') throw new DirectoryHeld(target.directory, found);
-      observed = { text: found.text, since: now };
+      observed = { text: lockFile.text, since: now };
+      if (holderState === 'unknown') options.onWait?.(explainWait(target, lockFile));
+    } else if (observed.text !== lockFile.text) {
+      // A live process is writing the record. If that process is already gone, start to watch again.
+      if (holderState === 'unknown') throw new DirectoryHeld(target.directory, lockFile);
+      observed = { text: lockFile.text, since: now };
     } else if (now - observed.since >= target.times.staleAfterMs) {
-      const lock = await replaceRecord(target, found, 'stale', options);
+      const lock = await replaceRecord(target, lockFile, 'stale', options);
       if (lock !== null) return lock;
     }
     await sleep(POLL_MS);
   }
 }
 
-type OwnerState = 'alive' | 'gone' | 'unknown';
+type HolderState = 'alive' | 'gone' | 'unknown';
 
-async function probeOwner({ text, record }: LockFile, target: LockTarget): Promise<OwnerState> {
+async function probeHolder({ text, record }: LockFile, target: LockTarget): Promise<HolderState> {
   const { directory, handle, kernel, device } = target;
   // Without identity.json, the directory has no data yet that two processes could damage.
   if (text === null) return existsSync(path.join(directory, 'identity.json')) ? 'unknown' : 'gone';
@@ -122,57 +123,56 @@ async function probeOwner({ text, record }: LockFile, target: LockTarget): Promi
   // The device must match too: through another mount of a network file system, the same kernel can't find the socket.
   const isSameMount =
     record.kernel !== null && record.kernel === kernel && record.device === device;
-  // Only one kernel at a time can use a local file system. So the owner ran on this kernel, or on one that has stopped.
+  // Only one kernel at a time can use a local file system. So the holder ran on this kernel, or on one that has stopped.
   const isSameDisk = record.isLocal && target.isLocal;
   if (!(isSameMount || isSameDisk) || record.socket === null) return 'unknown';
   const address = socketAddress(directory, handle?.fd ?? null, record.socket);
   const isListening = address === null ? null : await probeSocket(address);
   if (isListening === null) return 'unknown';
-  // The socket may answer although the kernel id or the device differs, as it may in a container. Then the owner counts as
+  // The socket may answer although the kernel id or the device differs, as it may in a container. Then the holder counts as
   // unknown, and the caller watches the record for renewals.
   if (isListening)
     return isSameMount || kernel === null || record.kernel === null ? 'alive' : 'unknown';
-  // If the process died while it was still taking the directory, the owner before it may still be alive.
+  // If the process died while it was still taking the directory, the holder before it may still be alive.
   return record.state === 'held' ? 'gone' : 'unknown';
 }
 
-/**
- * Writes a record for this process into a temporary file (the draft), and renames it to lock.json. Returns null if another
- * process was faster. If the owner is gone, all competitors derive the same draft name, so only one can create the file.
- */
+/** Writes our record to a temporary file (the draft), and renames it to lock.json. Returns null if another process won. */
 async function replaceRecord(
   target: LockTarget,
-  found: LockFile,
-  owner: 'gone' | 'stale',
+  lockFile: LockFile,
+  holderState: 'gone' | 'stale',
   options: LockOptions,
 ): Promise<DirectoryLock | null> {
   const { directory, times } = target;
   const token = randomBytes(8).toString('hex');
-  const draft = path.join(
+  // If the holder is gone, all competitors derive the same name, so only one can create the draft. A stale record needs a unique
+  // name, because a crashed competitor may have left that shared name behind.
+  const draftPath = path.join(
     directory,
-    owner === 'gone' ? successorDraftName(found) : `lock-${token}.next`,
+    holderState === 'gone' ? successorDraftName(lockFile) : `lock-${token}.next`,
   );
-  const lock = await DirectoryLock.createDraft(target, draft, token);
+  const lock = await DirectoryLock.createDraft(target, draftPath, token);
   if (lock === null) return null;
   try {
     const checkedAt = performance.now();
-    const isUnchanged = (await readLock(directory)).text === found.text;
-    if (isUnchanged && (await publishDraft(draft, directory))) {
-      // If this process was paused between the check and the rename, it may have replaced the record of a newer owner.
-      const isLate = performance.now() - checkedAt >= times.takeoverWaitMs;
-      if (owner === 'stale' || isLate) {
+    const isUnchanged = (await readLock(directory)).text === lockFile.text;
+    if (isUnchanged && (await publishDraft(draftPath, directory))) {
+      // If this process was paused between the check and the rename, it may have replaced the record of a newer holder.
+      const wasPaused = performance.now() - checkedAt >= times.takeoverWaitMs;
+      if (holderState === 'stale' || wasPaused) {
         await waitOutPreviousLease(lock, times);
         await options.fencePreviousOwner?.(directory);
       }
       await lock.hold(options.onLost);
-      await removeLeftovers(directory, found);
+      await removeLeftovers(directory, lockFile);
       return lock;
     }
   } catch (error) {
     if (!(error instanceof DirectoryLost)) throw error;
   }
   await lock.abandon();
-  await rm(draft, { force: true });
+  await rm(draftPath, { force: true });
   return null;
 }
 
@@ -180,9 +180,9 @@ const successorDraftName = ({ record }: LockFile): string =>
   `lock-${record?.token ?? 'first'}.next`;
 
 /** Renames the draft to lock.json. Returns false if another process has taken the directory, and has deleted the draft. */
-async function publishDraft(draft: string, directory: string): Promise<boolean> {
+async function publishDraft(draftPath: string, directory: string): Promise<boolean> {
   try {
-    await replaceFile(draft, path.join(directory, LOCK_FILE));
+    await replaceFile(draftPath, path.join(directory, LOCK_FILE));
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
@@ -190,22 +190,21 @@ async function publishDraft(draft: string, directory: string): Promise<boolean> 
   }
 }
 
-/** Waits until the previous owner must have noticed its loss. Throws DirectoryLost if another process takes over. */
+/** Renews during the wait, so that our record does not look stale. Throws DirectoryLost if another process takes over. */
 async function waitOutPreviousLease(
   lock: DirectoryLock,
   { renewEveryMs, takeoverWaitMs }: LockTimes,
 ): Promise<void> {
   const end = performance.now() + takeoverWaitMs;
-  for (let left = takeoverWaitMs; left > 0; left = end - performance.now()) {
-    await sleep(Math.min(renewEveryMs, left));
+  for (let remainingMs = takeoverWaitMs; remainingMs > 0; remainingMs = end - performance.now()) {
+    await sleep(Math.min(renewEveryMs, remainingMs));
     await lock.renew();
   }
 }
 
-/** Removes the files that the previous owner could not remove. */
-async function removeLeftovers(directory: string, found: LockFile): Promise<void> {
-  const socket = found.record?.socket ?? null;
-  for (const name of [successorDraftName(found), ...(socket === null ? [] : [socket])]) {
+async function removeLeftovers(directory: string, lockFile: LockFile): Promise<void> {
+  const socket = lockFile.record?.socket ?? null;
+  for (const name of [successorDraftName(lockFile), ...(socket === null ? [] : [socket])]) {
     await rm(path.join(directory, name), { force: true });
   }
 }

@@ -28,11 +28,10 @@ import {
 
 /** The times of the lease protocol, in milliseconds. */
 export interface LockTimes {
-  /** How often the holder renews its record. */
   readonly renewEveryMs: number;
   /** How long the holder may act, counted from the start of a renewal. */
   readonly leaseMs: number;
-  /** If a record does not change for this time, and its owner cannot be probed, the owner counts as dead. */
+  /** If a record does not change for this time, and its holder cannot be probed, the holder counts as dead. */
   readonly staleAfterMs: number;
   /** How long the new holder waits after it replaces such a record. Must be longer than leaseMs. */
   readonly takeoverWaitMs: number;
@@ -73,8 +72,8 @@ export const PERMANENT_LEASE: DirectoryLease = {
 
 /** Each renewal is synced, so that other hosts see it on a network file system too. */
 const SYNC_FLAGS = { linux: constants.O_DSYNC, win32: 0 } as Readonly<Record<string, number>>;
-const FLAGS = constants.O_RDWR | (SYNC_FLAGS[process.platform] ?? constants.O_SYNC);
-/** While an editor saves a file, it is missing or empty for less than this time. */
+const OPEN_FLAGS = constants.O_RDWR | (SYNC_FLAGS[process.platform] ?? constants.O_SYNC);
+/** If an operator saves lock.json in a text editor, the file is missing or empty for less than this time. */
 const EDITOR_SAVE_MS = 50;
 
 /** A longer host name is truncated, so that the record fits its fixed length. */
@@ -83,45 +82,45 @@ const HOST_LENGTH_MAX = 64;
 export class DirectoryLock implements DirectoryLease {
   readonly #target: LockTarget;
   #file: FileHandle;
-  readonly #server: Server | null;
+  readonly #livenessServer: Server | null;
   #record: LockRecord;
   /** When the lease expires, on the monotonic clock and on the wall clock. -Infinity means that there is no valid lease. */
   #validUntil = -Infinity;
   #validUntilWallClock = -Infinity;
-  #renewal: Promise<void> | null = null;
+  #pendingRenewal: Promise<void> | null = null;
   #timer: NodeJS.Timeout | null = null;
   #isStopped = false;
-  #lost: DirectoryLost | null = null;
+  #lostError: DirectoryLost | null = null;
   #onLost: (error: DirectoryLost) => void = () => undefined;
 
   private constructor(
     target: LockTarget,
     file: FileHandle,
-    server: Server | null,
+    livenessServer: Server | null,
     record: LockRecord,
   ) {
     this.#target = target;
     this.#file = file;
-    this.#server = server;
+    this.#livenessServer = livenessServer;
     this.#record = record;
   }
 
-  /** Creates a draft: a lock file under a temporary `name`, to be renamed to lock.json. Returns null if the name exists. */
+  /** Creates a draft: a lock file under a temporary `draftPath`, to be renamed to lock.json. Returns null if the file exists. */
   static async createDraft(
     target: LockTarget,
-    name: string,
+    draftPath: string,
     token: string,
   ): Promise<DirectoryLock | null> {
     let file: FileHandle;
     try {
-      file = await open(name, FLAGS | constants.O_CREAT | constants.O_EXCL, FILE_MODE);
+      file = await open(draftPath, OPEN_FLAGS | constants.O_CREAT | constants.O_EXCL, FILE_MODE);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EEXIST') return null;
       throw error;
     }
     const socket = `lock-${token}.sock`;
     const address = socketAddress(target.directory, target.handle?.fd ?? null, socket);
-    const server = address === null ? null : await listenAt(address);
+    const livenessServer = address === null ? null : await listenAt(address);
     const record: LockRecord = {
       token,
       state: 'taking',
@@ -130,11 +129,11 @@ export class DirectoryLock implements DirectoryLease {
       kernel: target.kernel,
       device: target.device,
       isLocal: target.isLocal,
-      socket: server === null ? null : socket,
+      socket: livenessServer === null ? null : socket,
       renewals: 0,
     };
     await writeRecord(file, record);
-    return new DirectoryLock(target, file, server, record);
+    return new DirectoryLock(target, file, livenessServer, record);
   }
 
   isValid(): boolean {
@@ -146,19 +145,20 @@ export class DirectoryLock implements DirectoryLease {
     while (!this.isValid()) await this.renew();
   }
 
-  /** Updates the record, then checks that the lock still belongs to this process. Rejects with DirectoryLost. */
+  /** Concurrent callers share one renewal. After a temporary error, it resolves without extending the lease. */
   renew(): Promise<void> {
-    if (this.#lost !== null) return Promise.reject(this.#lost);
-    this.#renewal ??= this.#renew().finally(() => {
-      this.#renewal = null;
+    if (this.#lostError !== null) return Promise.reject(this.#lostError);
+    this.#pendingRenewal ??= this.#writeAndVerifyRecord().finally(() => {
+      this.#pendingRenewal = null;
     });
-    return this.#renewal;
+    return this.#pendingRenewal;
   }
 
   /** Marks the directory as held, and renews the lock until its release. If `onLost` is called, the process must end. */
   async hold(onLost: (error: DirectoryLost) => void = () => undefined): Promise<void> {
-    await this.#renewal;
+    await this.#pendingRenewal;
     this.#record = { ...this.#record, state: 'held' };
+    // Drop the lease, because a renewal ignores write errors while the lease is valid.
     this.#validUntil = -Infinity;
     await this.renew();
     this.#onLost = onLost;
@@ -177,17 +177,17 @@ export class DirectoryLock implements DirectoryLease {
   /** Stops without changing the record, as if the process was killed. */
   async abandon(): Promise<void> {
     await this.#stopRenewing();
-    if (this.#server !== null) await closeServer(this.#server);
+    if (this.#livenessServer !== null) await closeServer(this.#livenessServer);
     await this.#file.close();
   }
 
   async #stopRenewing(): Promise<void> {
     this.#isStopped = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
-    await this.#renewal?.catch(() => undefined);
+    await this.#pendingRenewal?.catch(() => undefined);
   }
 
-  async #renew(): Promise<void> {
+  async #writeAndVerifyRecord(): Promise<void> {
     const { directory, times } = this.#target;
     const startedAt = performance.now();
     const startedAtWallClock = Date.now();
@@ -210,33 +210,34 @@ export class DirectoryLock implements DirectoryLease {
       }
       // A holder may retry until its lease ends. A process that is still taking the directory may not.
       if (this.#record.state === 'held' && this.isValid()) return;
-      throw this.#lose(`cannot write ${LOCK_FILE} (${(error as Error).message})`);
+      throw this.#markLost(`cannot write ${LOCK_FILE} (${(error as Error).message})`);
     }
-    if (found.record?.token !== this.#record.token) throw this.#lose(explainLoss(found));
+    if (found.record?.token !== this.#record.token) throw this.#markLost(explainLoss(found));
     this.#validUntil = startedAt + times.leaseMs;
     this.#validUntilWallClock = startedAtWallClock + times.leaseMs;
   }
 
   /** Switches to the copy with which a text editor has replaced lock.json, because other processes now read that copy. */
   async #adoptCopy(): Promise<void> {
-    let toClose = await open(join(this.#target.directory, LOCK_FILE), FLAGS);
+    let toClose = await open(join(this.#target.directory, LOCK_FILE), OPEN_FLAGS);
     try {
       // Read through this descriptor, because another process may just have taken the directory.
       if (parseRecord(await toClose.readFile('utf8'))?.token !== this.#record.token) return;
       await writeRecord(toClose, this.#record);
+      // Keep the copy open, and let `finally` close the old file.
       [this.#file, toClose] = [toClose, this.#file];
     } finally {
       await toClose.close();
     }
   }
 
-  #lose(reason: string): DirectoryLost {
+  #markLost(reason: string): DirectoryLost {
     this.#validUntil = -Infinity;
-    this.#lost = new DirectoryLost(
+    this.#lostError = new DirectoryLost(
       `lost the data directory ${this.#target.directory}: ${reason}. This process stops now`,
     );
-    this.#onLost(this.#lost);
-    return this.#lost;
+    this.#onLost(this.#lostError);
+    return this.#lostError;
   }
 
   #renewLater(): void {

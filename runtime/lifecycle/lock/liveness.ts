@@ -1,8 +1,8 @@
 /**
  * Finds out whether the holder of a directory lock is alive, so that a node can restart after a crash without waiting.
  *
- * The holder listens on a Unix socket in the directory. The kernel closes the socket however the process ends, and finds it by
- * its file alone, so containers and networks do not matter. Within one kernel, a refused connection therefore proves that the
+ * The holder listens on a Unix socket in the directory. The kernel closes the socket even if the process is killed. A path
+ * identifies the socket, also across containers. Within one kernel, a refused connection therefore proves that the
  * process is gone. An accepted connection proves that it exists, even if it is paused.
  */
 import { createHash } from 'node:crypto';
@@ -23,10 +23,11 @@ export function readKernelId(): string | null {
   if (process.platform === 'linux') {
     return readSystemFile('/proc/sys/kernel/random/boot_id').trim() || null;
   }
+  // Other systems have no such file, so the host name and the MAC addresses identify the machine.
   const interfaces = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
-  const addresses = new Set(interfaces.filter(({ internal }) => !internal).map(({ mac }) => mac));
-  if (addresses.size === 0) return null;
-  const text = [hostname(), ...[...addresses].sort()].join(' ');
+  const macs = new Set(interfaces.filter(({ internal }) => !internal).map(({ mac }) => mac));
+  if (macs.size === 0) return null;
+  const text = [hostname(), ...[...macs].sort()].join(' ');
   return createHash('sha256').update(text).digest('hex').slice(0, KERNEL_ID_DIGITS);
 }
 
@@ -36,17 +37,14 @@ export function readKernelId(): string | null {
  */
 const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x01021994];
 
-/** Returns true only if the directory is known to be on one of these file systems. */
+/** Returns false if the type of the file system is unknown. */
 export async function isOnLocalDisk(directory: string): Promise<boolean> {
   if (process.platform !== 'linux') return false;
-  const found = await statfs(directory).catch(() => null);
-  return found !== null && LOCAL_FILE_SYSTEMS.includes(found.type >>> 0);
+  const fileSystem = await statfs(directory).catch(() => null);
+  return fileSystem !== null && LOCAL_FILE_SYSTEMS.includes(fileSystem.type >>> 0);
 }
 
-/**
- * Returns the address of a socket in the directory, or null if the path is too long. `descriptor` is the open directory,
- * through which the path is always short on Linux.
- */
+/** Returns null if the path is too long for a socket. On Linux, the `descriptor` of the open directory keeps it short. */
 export function socketAddress(
   directory: string,
   descriptor: number | null,
@@ -64,11 +62,11 @@ export async function listenAt(address: string): Promise<Server | null> {
     socket.on('error', () => socket.destroy());
     socket.end();
   });
-  const listens = await new Promise<boolean>((resolve) => {
+  const isListening = await new Promise<boolean>((resolve) => {
     server.once('error', () => resolve(false));
     server.listen(address, () => resolve(true));
   });
-  if (!listens) return null;
+  if (!isListening) return null;
   server.unref();
   // Pipes on Windows, and sockets on some file systems, have no mode.
   await chmod(address, FILE_MODE).catch(() => undefined);

@@ -60,7 +60,6 @@ export function adminClient(address: string, identity: TlsIdentity | null): Admi
   return openClient(AdminClient, address, clientTlsOptions(identity, address));
 }
 
-/** Calls one method of the service. */
 export type AdminCall<Response> = (
   client: AdminClient,
   metadata: Metadata,
@@ -68,8 +67,8 @@ export type AdminCall<Response> = (
   done: (error: ServiceError | null, response: Response) => void,
 ) => unknown;
 
-/** Forwards a request to the leader, and returns its answer or its error. */
-function forward<Response>(
+/** Makes one call on a new connection, and passes its response or its error to `callback`. */
+function callOnce<Response>(
   call: AdminCall<Response>,
   { address, timeoutMs, identity, lastHop, caller = ANONYMOUS }: ForwardOptions,
   callback: (error: UnaryError | null, response?: Response) => void,
@@ -83,7 +82,7 @@ function forward<Response>(
   if (lastHop) metadata.set(FORWARDED_KEY, 'yes');
   const options = { deadline: Date.now() + timeoutMs };
   call(client, metadata, options, (error, response) => {
-    // Only this state proves that the request was not sent. After a connection that broke, the channel is idle instead.
+    // TRANSIENT_FAILURE proves that connecting failed, so nothing was sent. If an open connection breaks, the state is IDLE.
     const isUnreachable =
       error?.code === status.UNAVAILABLE &&
       client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE;
@@ -101,7 +100,7 @@ export function forwardToLeader<Response>(
   callback: (error: UnaryError | null, response?: Response) => void,
 ): void {
   const forwarding = { ...leader, caller: callerOf(call), timeoutMs: timeLeft(call.getDeadline()) };
-  forward(send, forwarding, callback);
+  callOnce(send, forwarding, callback);
 }
 
 /** Makes one call to a node. Rejects with an `AdminFailed`. */
@@ -110,7 +109,7 @@ export function askNode<Response>(
   forwarding: ForwardOptions,
 ): Promise<Response> {
   return new Promise((resolve, reject) => {
-    forward(call, forwarding, (error, response) => {
+    callOnce(call, forwarding, (error, response) => {
       if (error === null) resolve(response as Response);
       else reject(new AdminFailed(error));
     });
@@ -155,7 +154,7 @@ function noLeaderError(message: string): UnaryError {
   return unaryError({ code: 'no-leader', outcome: 'not-done', message });
 }
 
-/** Keeps an error that the leader itself sent, which has the outcome trailer. Adds the leader's address to a transport error. */
+/** Keeps an error that the leader itself sent, recognised by its trailer. Adds the leader's address to a transport error. */
 function explainError(error: ServiceError, address: string, isUnreachable: boolean): UnaryError {
   const { code, details, metadata } = error;
   const message = `the request to the leader at ${address} failed: ${details}`;

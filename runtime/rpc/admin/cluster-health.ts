@@ -7,7 +7,7 @@ import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/ses
 import type { ClusterHealth } from '../../../proto/generated/relevo/v1/status.js';
 
 /** Nodes report every 100 ms. After this time without a report, the last one may be out of date. */
-const SILENT_MS = 1_000;
+const REPORT_TIMEOUT_MS = 1_000;
 const NO_LEADER = 0;
 
 /** What a node reported, before its health is evaluated. */
@@ -28,7 +28,7 @@ interface Problem {
   readonly message: string;
 }
 
-/** The leader in the newest term in which a healthy node knows one. */
+/** The newest leader that any healthy node knows. `leader` is its node id, and `voters` is the number of voting members. */
 interface Leadership {
   readonly leader: number;
   readonly term: number;
@@ -40,11 +40,11 @@ export function evaluateHealth(reports: readonly ReportedNode[]): EvaluatedClust
   const leadership = findLeadership(reports);
   const nodes = reports.map((node): NodeView => {
     const problem = checkConnection(node) ?? reportedProblem(node) ?? checkLeader(node, leadership);
-    const displayed = problem ?? checkStateDifference(node);
+    const displayedProblem = problem ?? checkStateDifference(node);
     return {
       ...node,
-      problem: displayed?.code ?? '',
-      problemText: displayed?.message ?? '',
+      problem: displayedProblem?.code ?? '',
+      problemText: displayedProblem?.message ?? '',
       // Only a healthy voter counts towards the majority.
       counts: problem === null && node.state?.role !== NodeRole.NODE_ROLE_LEARNER,
     };
@@ -66,7 +66,6 @@ function computeHealth(nodes: readonly NodeView[], leadership: Leadership | null
   };
 }
 
-/** Describes the health in one sentence for people. */
 export function healthText({
   serves,
   voters,
@@ -86,15 +85,15 @@ export function isHalted({ problem }: Pick<NodeState, 'problem'>): boolean {
 }
 
 function findLeadership(reports: readonly ReportedNode[]): Leadership | null {
-  const following = reports
+  const statesWithLeader = reports
     .filter((node) => (checkConnection(node) ?? reportedProblem(node)) === null)
     .flatMap(({ state }) => (state !== undefined && state.leader !== NO_LEADER ? [state] : []));
-  const term = Math.max(0, ...following.map((state) => state.term));
-  const newest = following.filter((state) => state.term === term);
-  const [first] = newest;
+  const term = Math.max(0, ...statesWithLeader.map((state) => state.term));
+  const newestStates = statesWithLeader.filter((state) => state.term === term);
+  const [first] = newestStates;
   if (first === undefined) return null;
   // `voters` is 0 in a state that one node reports for another. If no state has the number, assume that all nodes vote.
-  const voters = Math.max(...newest.map((state) => state.voters)) || reports.length;
+  const voters = Math.max(...newestStates.map((state) => state.voters)) || reports.length;
   return { leader: first.leader, term, voters };
 }
 
@@ -105,7 +104,7 @@ function checkConnection({ connected, silentMs, address }: ReportedNode): Proble
     const message = `no connection to ${address}${since}; check that the node runs, and read its log`;
     return { code: 'unreachable', message };
   }
-  if (silentMs <= SILENT_MS) return null;
+  if (silentMs <= REPORT_TIMEOUT_MS) return null;
   return {
     code: 'silent',
     message: `no answer from ${address} for ${seconds} s; check that its host runs and can be reached`,
@@ -123,7 +122,7 @@ function checkStateDifference(node: ReportedNode): Problem | null {
   return message === undefined ? null : { code: 'state-differs', message };
 }
 
-/** Reports a node that knows no leader, or follows another one than the rest. */
+/** Reports a node that knows no leader, or is not in the term of the newest leader. */
 function checkLeader({ state }: ReportedNode, leadership: Leadership | null): Problem | null {
   if (state === undefined || state.leader === NO_LEADER || leadership === null) {
     return {

@@ -12,13 +12,13 @@ import type { DataFile, ReadFileResponse } from '../../../proto/generated/relevo
 export const PIECE_BYTES_MAX = 256 * 1024;
 const FILES_MAX = 1_000;
 const SUBDIRECTORIES = ['', 'log', 'data', 'quarantine'] as const;
-/** Allows one subdirectory and no leading dot. So paths outside, locks and hidden files never match. */
+/** Allows one subdirectory and no leading dot. So hidden files and paths outside the directory never match. */
 const ALLOWED_PATH =
   /^(?:(?:log|data|quarantine)\/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,80}\.(?:jsonl|json|txt)$/;
 const SNAPSHOT_PATH = /^data\/(\d{20})\.jsonl$/;
 
-/** Windows does not have this flag. */
-const NO_LINKS = (constants as { readonly O_NOFOLLOW?: number }).O_NOFOLLOW ?? 0;
+/** Makes `open` fail for a symbolic link. Windows does not have this flag. */
+const O_NOFOLLOW_IF_SUPPORTED = (constants as { readonly O_NOFOLLOW?: number }).O_NOFOLLOW ?? 0;
 
 /** Returns the path, or null if a file of this name is never shown. */
 export function allowedPath(path: string): string | null {
@@ -27,23 +27,23 @@ export function allowedPath(path: string): string | null {
 
 /** Lists the files by name, at most FILES_MAX. Skips files that are deleted meanwhile. */
 export async function listDataFiles(directory: string): Promise<DataFile[]> {
-  const found: DataFile[] = [];
+  const files: DataFile[] = [];
   for (const subdirectory of SUBDIRECTORIES) {
     const names = await readdir(join(directory, subdirectory)).catch(() => []);
     for (const name of names.sort()) {
       const path = subdirectory === '' ? name : `${subdirectory}/${name}`;
-      if (allowedPath(path) === null || found.length >= FILES_MAX) continue;
-      const status = await stat(join(directory, path)).catch(() => null);
-      if (status === null || !status.isFile()) continue;
-      found.push({
+      if (allowedPath(path) === null || files.length >= FILES_MAX) continue;
+      const stats = await stat(join(directory, path)).catch(() => null);
+      if (stats === null || !stats.isFile()) continue;
+      files.push({
         path,
-        bytes: status.size,
+        bytes: stats.size,
         // The log index in the name of a snapshot, or 0 for other files.
         stateIndex: Number(SNAPSHOT_PATH.exec(path)?.[1] ?? 0),
       });
     }
   }
-  return found;
+  return files;
 }
 
 /** How much of a file the dashboard shows. */
@@ -61,6 +61,7 @@ export async function readBeginning(
 ): Promise<FileBeginning> {
   const pieces: Uint8Array[] = [];
   let offset = 0;
+  // The size of the file is unknown until the first response.
   let bytes = Infinity;
   while (offset < Math.min(bytes, BEGINNING_BYTES_MAX)) {
     const piece = await read(offset);
@@ -83,20 +84,20 @@ export async function readDataFile(
   length: number,
 ): Promise<ReadFileResponse | null> {
   if (allowedPath(path) === null) return null;
-  const flags = constants.O_RDONLY | NO_LINKS;
+  const flags = constants.O_RDONLY | O_NOFOLLOW_IF_SUPPORTED;
   const file = await open(join(directory, path), flags).catch(() => null);
   if (file === null) return null;
   try {
-    const status = await file.stat();
-    if (!status.isFile()) return null;
+    const stats = await file.stat();
+    if (!stats.isFile()) return null;
     const lengthMax = length === 0 ? PIECE_BYTES_MAX : Math.min(length, PIECE_BYTES_MAX);
-    const wanted = Math.max(0, Math.min(lengthMax, status.size - offset));
+    const pieceBytes = Math.max(0, Math.min(lengthMax, stats.size - offset));
     // The piece may begin inside a password hash. So also read some bytes before it, to recognise and redact that hash.
-    const before = Math.min(offset, VERIFIER_CONTEXT_LENGTH);
-    const buffer = Buffer.alloc(before + wanted);
-    const { bytesRead } = await file.read(buffer, 0, buffer.length, offset - before);
+    const contextBytes = Math.min(offset, VERIFIER_CONTEXT_LENGTH);
+    const buffer = Buffer.alloc(contextBytes + pieceBytes);
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, offset - contextBytes);
     const redacted = withoutVerifiers(buffer.toString('latin1', 0, bytesRead));
-    return { data: Buffer.from(redacted.slice(before), 'latin1'), bytes: status.size };
+    return { data: Buffer.from(redacted.slice(contextBytes), 'latin1'), bytes: stats.size };
   } finally {
     await file.close();
   }

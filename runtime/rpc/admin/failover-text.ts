@@ -1,4 +1,4 @@
-/** Describes the timeouts of the nodes and the last failover, for `relevo cluster`. */
+/** Describes the election timeouts of the nodes and the last failover, for `relevo cluster`. */
 import type { Failover, LeaderTimeout } from '../../../proto/generated/relevo/v1/status.js';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../config/settings/units.js';
 
@@ -22,29 +22,29 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
 
 /** Returns one explanation for the nodes that adapt their timeout, and one for each fixed timeout. */
 export function explainTimeouts(nodes: readonly NodeTimeout[]): Explanation[] {
-  const fixed = new Map<string, string[]>();
+  const namesByFixedTimeout = new Map<string, string[]>();
   for (const { name, timeout } of nodes) {
     if (isAdaptive(timeout)) continue;
     const text = timeoutText(timeout);
-    fixed.set(text, [...(fixed.get(text) ?? []), name]);
+    namesByFixedTimeout.set(text, [...(namesByFixedTimeout.get(text) ?? []), name]);
   }
-  const explained = [...fixed].map(([text, names]) => {
+  const fixed = [...namesByFixedTimeout].map(([text, names]) => {
     const where = names.length === nodes.length ? '' : ` at ${names.join(', ')}`;
     return { summary: `timeout: ${text}${where}, fixed by ELECTION_TIMEOUT`, details: '' };
   });
-  return [...explainAdaptive(nodes.filter(({ timeout }) => isAdaptive(timeout))), ...explained];
+  return [...explainAdaptive(nodes.filter(({ timeout }) => isAdaptive(timeout))), ...fixed];
 }
 
-/** An election needs a majority that suspects the leader. So the slowest follower is shown. */
+/** Shows the longest timeout among the followers, because an election must wait until a majority has timed out. */
 function explainAdaptive(nodes: readonly NodeTimeout[]): Explanation[] {
   const [slowest] = nodes
     .filter(({ isLeader }) => !isLeader)
     .sort((left, right) => right.timeout.ms - left.timeout.ms);
   if (slowest === undefined) return [];
   const { name, timeout } = slowest;
-  // A wrong suspicion is a timeout although the leader was alive. All followers count the same one, so do not add them up.
-  const wrong = Math.max(...nodes.map((node) => node.timeout.wrongSuspicions));
-  const suspicions = `${wrong} wrong ${wrong === 1 ? 'suspicion' : 'suspicions'}`;
+  // A wrong suspicion is a timeout although the leader was alive. Followers count the same events, so take the maximum.
+  const wrongSuspicionCount = Math.max(...nodes.map((node) => node.timeout.wrongSuspicions));
+  const suspicions = `${wrongSuspicionCount} wrong ${wrongSuspicionCount === 1 ? 'suspicion' : 'suspicions'}`;
   const summary = `timeout: ${timeoutText(timeout)} at ${name}, adapts to the network; ${suspicions}`;
   return [{ summary, details: timeoutReasons(timeout) }];
 }
@@ -64,7 +64,7 @@ function timeoutReasons({ heartbeatMs, roundTripUs, longestDelayMs }: LeaderTime
   return `a heartbeat every ${msText(heartbeatMs)}, round trip ${roundTrip}, longest recent delay ${msText(longestDelayMs)}`;
 }
 
-/** Says why the leader changed, and how long each phase of the failover took. */
+/** Says why the leader changed, and how long it took to detect the loss, to elect a leader, and to resume writes. */
 export function explainFailover(
   failover: Failover,
   nodeName: (node: number) => string,

@@ -59,7 +59,7 @@ class CallError extends Error implements CallStatus {
 }
 
 const TICK_MS = 1_000;
-/** A client trusts its server. So a message of up to 1 MiB gets its whole buffer with its first full frame. */
+/** A message buffer may be this many times larger than the bytes received so far. It is high because a client trusts its server. */
 const RESPONSE_BUFFER_FACTOR = 64;
 const NO_FIELDS: readonly Field[] = [];
 const NO_STATUS: CallStatus = {
@@ -78,10 +78,9 @@ export class ClientConnection extends Connection {
   readonly #address: string;
   readonly #isSecure: boolean;
   readonly #decoder = new HeaderDecoder(CLIENT_LIMITS.headerListBytesMax, readStatus);
-  /** The last header block of each method, by path. */
-  readonly #blocks = new Map<string, HeaderBlock>();
+  readonly #headerBlocksByPath = new Map<string, HeaderBlock>();
   /** Calls that wait until the server accepts more streams, with their header blocks. */
-  readonly #waiting = new Map<Stream, Buffer>();
+  readonly #queuedCalls = new Map<Stream, Buffer>();
 
   /** Connects to `address` (`host:port`). Calls may begin at once. If the connection fails, they end as UNAVAILABLE. */
   constructor(address: string, options: ClientOptions = {}) {
@@ -103,7 +102,6 @@ export class ClientConnection extends Connection {
     this.#isSecure = tls !== null;
   }
 
-  /** The IP address that has answered. */
   get remoteAddress(): string {
     return this.socket.remoteAddress ?? '';
   }
@@ -115,8 +113,8 @@ export class ClientConnection extends Connection {
     stream.listener = new ClientCall(this, stream, events);
     const block = this.#encodeHeaders(path, metadata);
     if (this.refusal !== null) setImmediate(() => stream.close(this.refusal));
-    else if (this.#waiting.size === 0 && this.#hasRoom) this.#begin(stream, block);
-    else this.#waiting.set(stream, block);
+    else if (this.#queuedCalls.size === 0 && this.#canOpenStream) this.#openStream(stream, block);
+    else this.#queuedCalls.set(stream, block);
     return stream;
   }
 
@@ -156,7 +154,7 @@ export class ClientConnection extends Connection {
   /** Ends a call with this status. If the server has not ended it, it is cancelled there. */
   end(stream: Stream, end: CallStatus): void {
     // A stream has the id 0 until it is opened.
-    if (stream.id === 0) this.#waiting.delete(stream);
+    if (stream.id === 0) this.#queuedCalls.delete(stream);
     const isOver = stream.hasSentEnd && stream.hasReceivedEnd;
     if (isOver || !this.streams.has(stream.id)) this.remove(stream, end);
     else this.reset(stream.id, ErrorCode.cancel, end);
@@ -196,7 +194,7 @@ export class ClientConnection extends Connection {
     const reason = goAwayReason(code, content.subarray(GOAWAY_FIXED_BYTES));
     // After a graceful GOAWAY, the server still answers the streams up to the given id. After an error, all calls end.
     const lastStreamId = code === ErrorCode.none ? content.readInt32BE(0) & INT31_MAX : 0;
-    this.#refuse(reason);
+    this.#stopAcceptingCalls(reason);
     for (const stream of this.streams.values())
       if (stream.id > lastStreamId) this.remove(stream, reason);
     this.#advanceQueue();
@@ -209,61 +207,60 @@ export class ClientConnection extends Connection {
   /** Begins the waiting calls that now have room, or closes a connection that has finished its last call. */
   #advanceQueue(): void {
     if (this.refusal !== null && this.streams.size === 0) this.destroy(this.refusal.details);
-    if (this.#waiting.size === 0) return;
-    for (const [stream, block] of this.#waiting) {
-      if (!this.#hasRoom) return;
-      this.#waiting.delete(stream);
-      this.#begin(stream, block);
+    if (this.#queuedCalls.size === 0) return;
+    for (const [stream, block] of this.#queuedCalls) {
+      if (!this.#canOpenStream) return;
+      this.#queuedCalls.delete(stream);
+      this.#openStream(stream, block);
     }
   }
 
   /** Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs. */
   protected override tick(ms: number): void {
-    super.tick(this.streams.size + this.#waiting.size === 0 ? 0 : ms);
+    super.tick(this.streams.size + this.#queuedCalls.size === 0 ? 0 : ms);
   }
 
   protected override close(reason: CallStatus): void {
-    this.#refuse(reason);
+    this.#stopAcceptingCalls(reason);
     super.close(reason);
   }
 
-  #refuse(reason: CallStatus): void {
+  #stopAcceptingCalls(reason: CallStatus): void {
     this.refusal ??= reason;
-    const waiting = [...this.#waiting.keys()];
-    this.#waiting.clear();
+    const waiting = [...this.#queuedCalls.keys()];
+    this.#queuedCalls.clear();
     for (const stream of waiting) stream.close(reason);
   }
 
   /** SETTINGS arrive only after the certificate of the server was checked, so no call is sent to an impostor. */
-  get #hasRoom(): boolean {
+  get #canOpenStream(): boolean {
     return this.hasSettings && this.streams.size < Math.min(this.theirStreamsMax, STREAMS_MAX);
   }
 
-  #begin(stream: Stream, block: Buffer): void {
+  #openStream(stream: Stream, block: Buffer): void {
     // The streams of a client have odd ids (RFC 9113, 5.1.1).
     this.add(stream, this.lastStreamId === 0 ? 1 : this.lastStreamId + 2);
     this.sendHeaders(stream, block, false);
     this.schedule(stream);
     if (stream.id === INT31_MAX)
-      this.#refuse({
+      this.#stopAcceptingCalls({
         code: status.UNAVAILABLE,
         details: 'the connection has used all its stream ids',
       });
   }
 
   #encodeHeaders(path: string, metadata: readonly Field[]): Buffer {
-    const last = this.#blocks.get(path);
-    if (last?.metadata === metadata) return last.block;
-    const head = last?.head ?? encodeRequest(path, this.#address, this.#isSecure);
-    const block = Buffer.concat([head, encodeFields(metadata)]);
-    this.#blocks.set(path, { head, metadata, block });
+    const cached = this.#headerBlocksByPath.get(path);
+    if (cached?.metadata === metadata) return cached.block;
+    const fixedHeaders = cached?.fixedHeaders ?? encodeRequest(path, this.#address, this.#isSecure);
+    const block = Buffer.concat([fixedHeaders, encodeFields(metadata)]);
+    this.#headerBlocksByPath.set(path, { fixedHeaders, metadata, block });
     return block;
   }
 }
 
 interface HeaderBlock {
-  /** The part before the metadata. */
-  readonly head: Buffer;
+  readonly fixedHeaders: Buffer;
   readonly metadata: readonly Field[];
   readonly block: Buffer;
 }
@@ -305,7 +302,7 @@ class ClientCall implements StreamListener {
   }
 }
 
-/** Plaintext connections share this buffer. With a new one for each read, V8 would collect the whole heap for each large response. */
+/** Plaintext connections share this buffer. A new buffer for each read would cause frequent full garbage collections. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024);
 
 /** Emits bytes of the reused read buffer, or queues a copy while the socket is paused. `true` tells Node to keep reading. */

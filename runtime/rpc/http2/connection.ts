@@ -42,21 +42,21 @@ export interface Http2Limits {
 /** A socket emits this event in place of `data` if it reuses its read buffer. The bytes are valid only during the event. */
 export const BORROWED_DATA = 'lentData';
 
-/** If the kernel has not taken this many bytes, messages wait in their streams. */
+/** While the output buffer holds this many bytes, messages wait in their streams. */
 const CONGESTED_BYTES = 256 * 1024;
 /** Only DATA has flow control. So if this much output waits for the other side, the connection stops reading its frames. */
-const UNREAD_BYTES_MAX = 8 * CONGESTED_BYTES;
-/** After this many frames, other connections get their turn. A header block counts once for each 64 bytes. */
+const UNSENT_BYTES_MAX = 8 * CONGESTED_BYTES;
+/** A turn ends after the socket read that reaches this many frames. A header block counts once for each 64 bytes. */
 const FRAMES_PER_TURN = 4_096;
-/** Frames that arrived together are handled together, up to this number. */
+/** The hard limit, which ends a turn even in the middle of one socket read. Charging this amount ends the turn at once. */
 const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
 /** A turn also ends after TURN_MS. To save clock reads, the time is not checked after DATA frames below this size. */
 const LONG_FRAME_BYTES = 1_024;
 const TURN_MS = 10;
 /** When a connection closes, at most this many of its calls end in one turn. */
-const CLOSED_PER_TURN = 1_024;
+const STREAMS_CLOSED_PER_TURN = 1_024;
 /** How long the other side may take to read a GOAWAY. */
-const CLOSING_MS = 1_000;
+const GOAWAY_LINGER_MS = 1_000;
 
 export abstract class Connection implements StreamConnection {
   readonly limits: Http2Limits;
@@ -69,29 +69,27 @@ export abstract class Connection implements StreamConnection {
   /** Frames of streams up to this one may have been sent before the other side knew that we reset them. */
   protected lastResetId = 0;
   protected hasSettings = false;
-  /** How many streams the other side accepts at a time. */
   protected theirStreamsMax = Infinity;
   readonly #reader = new FrameReader();
   readonly #output = new FrameBuffer();
-  /** Streams that wait for room, in the order of their turns. */
+  /** Streams with data to send, in round-robin order. */
   readonly #scheduled = new Set<Stream>();
   readonly #timer: NodeJS.Timeout;
   /** The last buffer that the kernel did not take at once. It is used again when the socket has nothing left to write. */
   #spareBuffer: Buffer = NO_BYTES;
-  #theirWindowBytes = DEFAULT_WINDOW_BYTES;
+  #theirInitialWindowBytes = DEFAULT_WINDOW_BYTES;
   /** The bytes of DATA that were received since the last WINDOW_UPDATE of the connection. */
   #receivedBytes = 0;
   /** The work of this turn, counted in frames. */
   #turnCost = 0;
-  /** For how long nothing is read after this turn. */
-  #delayMs = 0;
+  #readDelayMs = 0;
   /** Nothing is read until the other side has read our frames. */
-  #awaitsReader = false;
+  #isPausedForBackpressure = false;
   #isFlushDue = false;
   /** True if the next header block must begin with an HPACK table size update (RFC 7541, 4.2). */
   #isTableSizeDue = false;
   #sincePingMs = 0;
-  #awaitsPing = false;
+  #awaitsPingAck = false;
 
   /** Timeouts are checked every `tickMs`. They count ticks, so a pause of this process ends no connection. */
   constructor(
@@ -117,7 +115,6 @@ export abstract class Connection implements StreamConnection {
       socket.on(event, () => this.handleDisconnect('the connection was closed'));
   }
 
-  /** A complete header block has arrived. */
   protected abstract handleHeaders(frame: FrameReader): void;
   /** A frame has arrived that carries no part of a call. `frame.type` says which. It may throw a ConnectionError. */
   protected abstract handleControl(frame: FrameReader): void;
@@ -166,12 +163,10 @@ export abstract class Connection implements StreamConnection {
     this.socket.destroy();
   }
 
-  /** The other side or the network has closed the connection. */
   protected handleDisconnect(details: string): void {
     this.destroy(details);
   }
 
-  /** The handling of a frame has thrown an unexpected error. */
   protected handleInternalError(error: unknown): void {
     throw error;
   }
@@ -183,7 +178,7 @@ export abstract class Connection implements StreamConnection {
 
   /** Ends this turn after the current frame, and reads nothing for this time. */
   protected delay(ms: number): void {
-    this.#delayMs = ms;
+    this.#readDelayMs = ms;
     this.charge(FRAMES_PER_TURN_MAX);
   }
 
@@ -197,7 +192,7 @@ export abstract class Connection implements StreamConnection {
     if (this.isClosed) return;
     this.#output.addGoAway(lastStreamId, code, details);
     this.socket.end(this.#output.bytes.subarray(0, this.#output.length));
-    setTimeout(() => this.socket.destroy(), CLOSING_MS).unref();
+    setTimeout(() => this.socket.destroy(), GOAWAY_LINGER_MS).unref();
     this.close({ code: status.UNAVAILABLE, details });
   }
 
@@ -213,7 +208,7 @@ export abstract class Connection implements StreamConnection {
 
   protected add(stream: Stream, id: number): void {
     stream.id = this.lastStreamId = id;
-    stream.sendWindow = this.#theirWindowBytes;
+    stream.sendWindow = this.#theirInitialWindowBytes;
     this.streams.set(id, stream);
   }
 
@@ -243,7 +238,6 @@ export abstract class Connection implements StreamConnection {
     throw new ConnectionError(ErrorCode.protocol, `stream ${id} was never opened`);
   }
 
-  /** Passes received bytes to their stream. */
   protected deliver(
     stream: Stream,
     bytes: Buffer,
@@ -270,12 +264,12 @@ export abstract class Connection implements StreamConnection {
     if (this.#output.length === 0) this.#output.bytes = this.#spareBuffer = NO_BYTES;
     const { keepaliveMs, keepaliveTimeoutMs } = this.limits;
     this.#sincePingMs += ms;
-    if (this.#sincePingMs < (this.#awaitsPing ? keepaliveTimeoutMs : keepaliveMs)) return;
-    if (this.#awaitsPing) {
+    if (this.#sincePingMs < (this.#awaitsPingAck ? keepaliveTimeoutMs : keepaliveMs)) return;
+    if (this.#awaitsPingAck) {
       this.destroy(`no answer to a PING came within ${keepaliveTimeoutMs} ms`);
       return;
     }
-    this.#awaitsPing = true;
+    this.#awaitsPingAck = true;
     this.#sincePingMs = 0;
     this.output().add(FrameType.ping, 0, 0, Buffer.alloc(PING_BYTES));
   }
@@ -295,8 +289,8 @@ export abstract class Connection implements StreamConnection {
     const spare = socket.writableLength === 0 ? this.#spareBuffer : NO_BYTES;
     output.length = 0;
     socket.write(frames);
-    if (this.#awaitsReader) socket.resume();
-    this.#awaitsReader = false;
+    if (this.#isPausedForBackpressure) socket.resume();
+    this.#isPausedForBackpressure = false;
     // The buffer can be used again only if the kernel has taken all of it.
     if (socket.writableLength > 0) [output.bytes, this.#spareBuffer] = [spare, output.bytes];
     // Continue in the next turn, so that a long message does not keep other connections waiting.
@@ -312,7 +306,7 @@ export abstract class Connection implements StreamConnection {
         this.#handle(frame);
         const isCostly = frame.type !== FrameType.data || frame.length >= LONG_FRAME_BYTES;
         const isLate = isCostly && performance.now() > turnEnd;
-        if (isLate || this.#output.length > UNREAD_BYTES_MAX) this.charge(FRAMES_PER_TURN_MAX);
+        if (isLate || this.#output.length > UNSENT_BYTES_MAX) this.charge(FRAMES_PER_TURN_MAX);
       }
     } catch (error) {
       if (error instanceof ConnectionError) this.goAway(error.code, error.message);
@@ -323,14 +317,14 @@ export abstract class Connection implements StreamConnection {
     this.socket.pause();
     // Return the unhandled bytes to the socket, so that it does not emit `end` before they are handled.
     this.socket.unshift(frame.takeRest());
-    if (this.#delayMs === 0) setImmediate(this.#resumeReading);
-    else setTimeout(this.#resumeReading, this.#delayMs);
-    this.#delayMs = 0;
+    if (this.#readDelayMs === 0) setImmediate(this.#resumeReading);
+    else setTimeout(this.#resumeReading, this.#readDelayMs);
+    this.#readDelayMs = 0;
   }
 
   readonly #resumeReading = (): void => {
-    this.#awaitsReader = !this.isClosed && this.#output.length > UNREAD_BYTES_MAX;
-    if (!this.#awaitsReader) this.socket.resume();
+    this.#isPausedForBackpressure = !this.isClosed && this.#output.length > UNSENT_BYTES_MAX;
+    if (!this.#isPausedForBackpressure) this.socket.resume();
   };
 
   #handle(frame: FrameReader): void {
@@ -347,7 +341,7 @@ export abstract class Connection implements StreamConnection {
       const isAck = (frame.flags & Flag.ack) !== 0;
       if (type === FrameType.settings && !isAck) this.#applySettings(readSettings(frame.content));
       if (type === FrameType.ping && !isAck) this.output().add(type, Flag.ack, 0, frame.content);
-      if (type === FrameType.ping && isAck) this.#awaitsPing = false;
+      if (type === FrameType.ping && isAck) this.#awaitsPingAck = false;
       this.handleControl(frame);
     }
   }
@@ -399,11 +393,11 @@ export abstract class Connection implements StreamConnection {
     this.hasSettings = true;
     this.theirStreamsMax = settings.get(Setting.maxConcurrentStreams) ?? this.theirStreamsMax;
     this.#isTableSizeDue ||= settings.has(Setting.headerTableSize);
-    const windowBytes = settings.get(Setting.initialWindowSize) ?? this.#theirWindowBytes;
+    const windowBytes = settings.get(Setting.initialWindowSize) ?? this.#theirInitialWindowBytes;
     // Updating eight streams counts as the work of one frame.
     this.charge(this.streams.size >> 3);
     for (const stream of this.streams.values()) {
-      stream.sendWindow += windowBytes - this.#theirWindowBytes;
+      stream.sendWindow += windowBytes - this.#theirInitialWindowBytes;
       if (stream.sendWindow > INT31_MAX) {
         throw new ConnectionError(
           ErrorCode.flowControl,
@@ -412,13 +406,13 @@ export abstract class Connection implements StreamConnection {
       }
       this.schedule(stream);
     }
-    this.#theirWindowBytes = windowBytes;
+    this.#theirInitialWindowBytes = windowBytes;
     this.output().add(FrameType.settings, Flag.ack, 0, NO_BYTES);
   }
 }
 
 function closeAll(streams: Stream[], reason: CallStatus): void {
-  for (const stream of streams.splice(0, CLOSED_PER_TURN)) stream.close(reason);
+  for (const stream of streams.splice(0, STREAMS_CLOSED_PER_TURN)) stream.close(reason);
   if (streams.length > 0) setImmediate(closeAll, streams, reason);
 }
 

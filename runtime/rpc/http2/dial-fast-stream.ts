@@ -6,10 +6,10 @@ import { ClientConnection } from './client-connection.js';
 
 /** Has the same contract as `dialStream`, which uses grpc-js. */
 export function dialFastStream<Item>(
-  { address, path, security, names, greetingTimeoutMs }: StreamTarget,
+  { address, path, tls, names, greetingTimeoutMs }: StreamTarget,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
-  const connection = new ClientConnection(address, { tls: security, names });
+  const connection = new ClientConnection(address, { tls, names });
   const call = connection.open(path, {
     received: (message) => {
       if (!stream.isGreeted) rememberPeer(address, connection.remoteAddress, names);

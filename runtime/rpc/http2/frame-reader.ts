@@ -31,13 +31,16 @@ export class FrameReader {
   /** True if `bytes` is a read buffer that the socket reuses. The caller must then copy what it keeps. */
   isBorrowed = false;
   #input: Buffer = NO_BYTES;
-  #at = 0;
+  #inputOffset = 0;
   /** How much of the current DATA frame has not arrived, and the flags for its last part. */
   #missingBytes = 0;
   #lastFlags = 0;
   /** A header block whose last frame has not arrived. */
-  #block: { readonly stream: number; readonly flags: number; readonly parts: Buffer[] } | null =
-    null;
+  #partialBlock: {
+    readonly stream: number;
+    readonly flags: number;
+    readonly parts: Buffer[];
+  } | null = null;
 
   get content(): Buffer {
     return this.bytes.subarray(this.start, this.end);
@@ -55,10 +58,10 @@ export class FrameReader {
 
   /** Removes and returns the bytes after the current frame. */
   takeRest(): Buffer {
-    const [input, at] = [this.#input, this.#at];
-    [this.#input, this.#at] = [NO_BYTES, 0];
-    if (at === input.length) return NO_BYTES;
-    return this.isBorrowed ? Buffer.from(input.subarray(at)) : input.subarray(at);
+    const [input, offset] = [this.#input, this.#inputOffset];
+    [this.#input, this.#inputOffset] = [NO_BYTES, 0];
+    if (offset === input.length) return NO_BYTES;
+    return this.isBorrowed ? Buffer.from(input.subarray(offset)) : input.subarray(offset);
   }
 
   /** Moves to the next frame, or returns false if none is complete. Throws a ConnectionError if the frame is malformed. */
@@ -66,7 +69,7 @@ export class FrameReader {
     while (this.#readFrame()) {
       const isPartialBlock =
         this.type === FrameType.headers && (this.flags & Flag.endHeaders) === 0;
-      if (this.#block === null && !isPartialBlock && this.type !== FrameType.continuation)
+      if (this.#partialBlock === null && !isPartialBlock && this.type !== FrameType.continuation)
         return true;
       if (this.#joinHeaderBlock()) return true;
     }
@@ -76,18 +79,19 @@ export class FrameReader {
   }
 
   #readFrame(): boolean {
-    if (this.#missingBytes > 0) return this.#readPartialData(this.#at);
+    if (this.#missingBytes > 0) return this.#readPartialData(this.#inputOffset);
     const bytes = this.#input;
-    const at = this.#at;
-    if (bytes.length - at < FRAME_HEADER_BYTES) return false;
-    const lengthAndType = bytes.readInt32BE(at);
+    const offset = this.#inputOffset;
+    if (bytes.length - offset < FRAME_HEADER_BYTES) return false;
+    // The header has the length (3 bytes), the type (1), the flags (1) and the stream id (4).
+    const lengthAndType = bytes.readInt32BE(offset);
     this.length = lengthAndType >>> 8;
     this.type = lengthAndType & 0xff;
-    this.flags = bytes[at + 4] ?? 0;
-    this.stream = bytes.readInt32BE(at + 5) & INT31_MAX;
+    this.flags = bytes[offset + 4] ?? 0;
+    this.stream = bytes.readInt32BE(offset + 5) & INT31_MAX;
     checkFrame(this.type, this.flags, this.stream, this.length);
     this.bytes = bytes;
-    this.start = at + FRAME_HEADER_BYTES;
+    this.start = offset + FRAME_HEADER_BYTES;
     this.end = this.start + this.length;
     if (this.end > bytes.length) {
       const isPlainData = this.type === FrameType.data && (this.flags & Flag.padded) === 0;
@@ -95,25 +99,24 @@ export class FrameReader {
       [this.#missingBytes, this.#lastFlags] = [this.length, this.flags];
       return this.#readPartialData(this.start);
     }
-    this.#at = this.end;
+    this.#inputOffset = this.end;
     // This selects DATA (type 0) and HEADERS (type 1), which may have padding.
-    if (this.type <= FrameType.headers) this.#trim();
+    if (this.type <= FrameType.headers) this.#stripPaddingAndPriority();
     return true;
   }
 
-  /** Takes what has arrived of the current DATA frame. */
   #readPartialData(start: number): boolean {
     this.bytes = this.#input;
     this.length = Math.min(this.#missingBytes, this.bytes.length - start);
     this.start = start;
-    this.#at = this.end = start + this.length;
+    this.#inputOffset = this.end = start + this.length;
     this.#missingBytes -= this.length;
     this.flags = this.#missingBytes === 0 ? this.#lastFlags : 0;
     return this.length > 0;
   }
 
-  /** Removes the padding and the priority, which RFC 9113, 5.3.2 has deprecated. */
-  #trim(): void {
+  /** The first byte of a padded frame is the length of its padding. Priorities are deprecated (RFC 9113, 5.3.2). */
+  #stripPaddingAndPriority(): void {
     if ((this.flags & Flag.padded) !== 0) this.end -= this.bytes[this.start++] ?? 0;
     if (this.type === FrameType.headers && (this.flags & Flag.priority) !== 0)
       this.start += PRIORITY_BYTES;
@@ -121,10 +124,10 @@ export class FrameReader {
       throw new ConnectionError(ErrorCode.protocol, 'a frame is shorter than its padding');
   }
 
-  /** Adds this frame to the header block. Returns true if the block is complete, and then looks like one HEADERS frame. */
+  /** Returns true if, with this frame, the header block is complete. The reader then shows it as one HEADERS frame. */
   #joinHeaderBlock(): boolean {
-    const expected = this.#block === null ? FrameType.headers : FrameType.continuation;
-    const { stream, flags, parts } = (this.#block ??= {
+    const expected = this.#partialBlock === null ? FrameType.headers : FrameType.continuation;
+    const { stream, flags, parts } = (this.#partialBlock ??= {
       stream: this.stream,
       flags: this.flags,
       parts: [],
@@ -143,7 +146,7 @@ export class FrameReader {
     }
     parts.push(Buffer.from(this.content));
     if ((this.flags & Flag.endHeaders) === 0) return false;
-    this.#block = null;
+    this.#partialBlock = null;
     this.bytes = Buffer.concat(parts);
     this.type = FrameType.headers;
     this.flags = flags;

@@ -48,7 +48,6 @@ export const FRAME_BYTES_MAX = 16_384;
 export const DEFAULT_WINDOW_BYTES = 65_535;
 /** The largest window, and the largest id of a stream. */
 export const INT31_MAX = 0x7fff_ffff;
-/** The payload of a PING frame. */
 export const PING_BYTES = 8;
 /** A GOAWAY frame has the last stream id and the error code before its text. */
 export const GOAWAY_FIXED_BYTES = 8;
@@ -76,48 +75,49 @@ export class FrameBuffer {
   length = 0;
 
   /** Adds the header of a frame. Returns the position in `bytes` at which the caller must write all of its payload. */
-  begin(type: number, flags: number, stream: number, payloadBytes: number): number {
-    const at = this.length;
+  begin(type: number, flags: number, streamId: number, payloadBytes: number): number {
+    const offset = this.length;
     this.length += FRAME_HEADER_BYTES + payloadBytes;
     if (this.length > this.bytes.length) {
       const larger = Buffer.allocUnsafe(Math.max(BUFFER_BYTES_MIN, 2 * this.length));
-      this.bytes.copy(larger, 0, 0, at);
+      this.bytes.copy(larger, 0, 0, offset);
       this.bytes = larger;
     }
     const { bytes } = this;
-    writeUint32(bytes, at, (payloadBytes << 8) | type);
-    bytes[at + 4] = flags;
-    writeUint32(bytes, at + 5, stream);
-    return at + FRAME_HEADER_BYTES;
+    // The header has the length (3 bytes), the type (1), the flags (1) and the stream id (4).
+    writeUint32(bytes, offset, (payloadBytes << 8) | type);
+    bytes[offset + 4] = flags;
+    writeUint32(bytes, offset + 5, streamId);
+    return offset + FRAME_HEADER_BYTES;
   }
 
-  add(type: number, flags: number, stream: number, payload: Uint8Array): void {
-    const at = this.begin(type, flags, stream, payload.length);
-    this.bytes.set(payload, at);
+  add(type: number, flags: number, streamId: number, payload: Uint8Array): void {
+    const offset = this.begin(type, flags, streamId, payload.length);
+    this.bytes.set(payload, offset);
   }
 
   /** Adds a frame whose payload is one 32-bit number: RST_STREAM or WINDOW_UPDATE. */
-  addNumber(type: number, stream: number, value: number): void {
-    const at = this.begin(type, 0, stream, 4);
-    writeUint32(this.bytes, at, value);
+  addNumber(type: number, streamId: number, value: number): void {
+    const offset = this.begin(type, 0, streamId, 4);
+    writeUint32(this.bytes, offset, value);
   }
 
   /** Adds a HEADERS frame, and CONTINUATION frames if the block is too long for it. */
-  addHeaders(stream: number, block: Buffer, isLast: boolean): void {
+  addHeaders(streamId: number, block: Buffer, isLast: boolean): void {
     let type: number = FrameType.headers;
     let flags = isLast ? Flag.endStream : 0;
     let rest = block;
     while (rest.length > FRAME_BYTES_MAX) {
-      this.add(type, flags, stream, rest.subarray(0, FRAME_BYTES_MAX));
+      this.add(type, flags, streamId, rest.subarray(0, FRAME_BYTES_MAX));
       [type, flags, rest] = [FrameType.continuation, 0, rest.subarray(FRAME_BYTES_MAX)];
     }
-    this.add(type, flags | Flag.endHeaders, stream, rest);
+    this.add(type, flags | Flag.endHeaders, streamId, rest);
   }
 
   addSettings(settings: readonly (readonly [id: number, value: number])[]): void {
-    let at = this.begin(FrameType.settings, 0, 0, SETTING_BYTES * settings.length);
+    let offset = this.begin(FrameType.settings, 0, 0, SETTING_BYTES * settings.length);
     for (const [id, value] of settings) {
-      at = this.bytes.writeUInt32BE(value, this.bytes.writeUInt16BE(id, at));
+      offset = this.bytes.writeUInt32BE(value, this.bytes.writeUInt16BE(id, offset));
     }
   }
 
@@ -130,20 +130,21 @@ export class FrameBuffer {
 }
 
 /** Like `writeUInt32BE`, without its checks of the arguments. */
-export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 24;
-  bytes[at + 1] = value >>> 16;
-  bytes[at + 2] = value >>> 8;
-  bytes[at + 3] = value;
+export function writeUint32(bytes: Uint8Array, offset: number, value: number): void {
+  bytes[offset] = value >>> 24;
+  bytes[offset + 1] = value >>> 16;
+  bytes[offset + 2] = value >>> 8;
+  bytes[offset + 3] = value;
 }
 
 /** Throws a ConnectionError if a frame of this type can't have this stream or length (RFC 9113, section 6). */
-export function checkFrame(type: number, flags: number, stream: number, length: number): void {
-  const needsStreamZero =
+export function checkFrame(type: number, flags: number, streamId: number, length: number): void {
+  // Stream 0 is the connection itself. Unknown types must be tolerated. Server push is never enabled.
+  const needsStream0 =
     type === FrameType.settings || type === FrameType.ping || type === FrameType.goAway;
   const allowsAnyStream = type === FrameType.windowUpdate || type > FrameType.continuation;
-  if (type === FrameType.pushPromise || (!allowsAnyStream && needsStreamZero !== (stream === 0))) {
-    const text = `a frame of type ${type} is not allowed on stream ${stream}`;
+  if (type === FrameType.pushPromise || (!allowsAnyStream && needsStream0 !== (streamId === 0))) {
+    const text = `a frame of type ${type} is not allowed on stream ${streamId}`;
     throw new ConnectionError(ErrorCode.protocol, text);
   }
   if (length > FRAME_BYTES_MAX || !isValidLength(type, flags, length)) {
@@ -173,9 +174,9 @@ function isValidLength(type: number, flags: number, length: number): boolean {
 /** Returns the values in a SETTINGS frame, by their id. Throws a ConnectionError if one is out of range (RFC 9113, 6.5.2). */
 export function readSettings(payload: Buffer): ReadonlyMap<number, number> {
   const settings = new Map<number, number>();
-  for (let at = 0; at < payload.length; at += SETTING_BYTES) {
-    const id = payload.readUInt16BE(at);
-    const value = payload.readUInt32BE(at + 2);
+  for (let offset = 0; offset < payload.length; offset += SETTING_BYTES) {
+    const id = payload.readUInt16BE(offset);
+    const value = payload.readUInt32BE(offset + 2);
     const isWindow = id === Setting.initialWindowSize;
     const isOutOfRange =
       (isWindow && value > INT31_MAX) ||

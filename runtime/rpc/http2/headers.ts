@@ -10,7 +10,7 @@ import type { CallStatus } from './stream.js';
 
 /** A header block that a server has received. */
 export interface RequestHead {
-  /** `malformed` breaks the rules of HTTP/2. `trailers` has no pseudo-headers. */
+  /** `malformed` breaks the rules of HTTP/2. `trailers` has no pseudo-headers, such as `:path`. */
   readonly kind: 'request' | 'trailers' | 'malformed';
   readonly path: string;
   /** All fields of a request that is not gRPC, or null for gRPC. */
@@ -102,7 +102,7 @@ function isValidField(name: string, value: string): boolean {
   return HEADER_NAME.test(name) && !HTTP_1_HEADERS.has(name) && !FORBIDDEN_IN_VALUE.test(value);
 }
 
-/** Ignores fields that HTTP allows and gRPC does not, as grpc-js does. Unlike it, this splits no value at commas. */
+/** Ignores fields that HTTP allows and gRPC does not, as grpc-js does. Unlike grpc-js, it never splits values at commas. */
 function addMetadata(metadata: Metadata, name: string, value: string): void {
   if (!METADATA_NAME.test(name) || !METADATA_VALUE.test(value)) return;
   metadata.add(name, name.endsWith('-bin') ? Buffer.from(value, 'base64') : value);
@@ -119,13 +119,13 @@ export const NOT_GRPC = encodeFields([[':status', '415']]);
 export const OK: CallStatus = { code: status.OK, details: '' };
 const OK_TRAILERS = encodeFields([['grpc-status', '0']]);
 
-export function encodeTrailers(end: CallStatus): Buffer {
-  if (end === OK) return OK_TRAILERS;
+export function encodeTrailers(callStatus: CallStatus): Buffer {
+  if (callStatus === OK) return OK_TRAILERS;
   const fields: Field[] = [
-    ['grpc-status', String(end.code)],
-    ['grpc-message', encodeURI(sendableDetails(end.details))],
+    ['grpc-status', String(callStatus.code)],
+    ['grpc-message', encodeURI(sendableDetails(callStatus.details))],
   ];
-  for (const [name, values] of Object.entries(end.metadata?.toHttp2Headers() ?? {})) {
+  for (const [name, values] of Object.entries(callStatus.metadata?.toHttp2Headers() ?? {})) {
     for (const value of [values].flat()) fields.push([name, String(value)]);
   }
   return encodeFields(fields);
@@ -143,7 +143,6 @@ export function encodeRequest(path: string, authority: string, isSecure: boolean
   ]);
 }
 
-/** Returns the status of a call that ends with these fields. */
 export function readStatus(fields: readonly Field[]): CallStatus {
   const headers = new Map(fields);
   const code = headers.get('grpc-status') ?? '';

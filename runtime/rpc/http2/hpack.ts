@@ -11,7 +11,6 @@ export type { Field };
 const TABLE_BYTES_MAX = 4_096;
 /** Headers of more than this multiple of their limit end the connection, and not only the call. */
 const EXCESS_FACTOR_MAX = 16;
-/** How many decoded blocks are cached, and how long they may be. */
 const CACHED_BLOCKS_MAX = 4;
 const CACHED_BYTES_MAX = 512;
 
@@ -27,60 +26,60 @@ export const EMPTY_TABLE = Buffer.of(TABLE_SIZE_UPDATE);
 
 /** Returns the size of a field in bytes, with the fixed overhead of section 4.1. */
 export const sizeOf = ([name, value]: Field): number => name.length + value.length + 32;
-const malformed = (reason: string): ConnectionError =>
+const malformedError = (reason: string): ConnectionError =>
   new ConnectionError(ErrorCode.compression, `a header block is malformed: ${reason}`);
 
 /** Decodes the header blocks of one connection, which must all pass through it, in order. */
-export class HeaderDecoder<Head> {
+export class HeaderDecoder<Result> {
   readonly #listBytesMax: number;
-  readonly #interpret: (fields: readonly Field[]) => Head;
+  readonly #interpret: (fields: readonly Field[]) => Result;
   /** The dynamic table, with the newest field last. */
   readonly #table: Field[] = [];
   #tableBytes = 0;
   #tableBytesMax = TABLE_BYTES_MAX;
   /** Most calls repeat the bytes of an earlier call. Each change of the table replaces this list by an empty one. */
-  #cache: { readonly block: Uint8Array; readonly head: Head }[] = [];
+  #cache: { readonly block: Uint8Array; readonly result: Result }[] = [];
   #bytes: Buffer = NO_BYTES;
-  #at = 0;
+  #offset = 0;
   #end = 0;
 
   /** `interpret` converts the fields of a block to the result of `decode`. Results are cached, so callers must not modify them. */
-  constructor(listBytesMax: number, interpret: (fields: readonly Field[]) => Head) {
+  constructor(listBytesMax: number, interpret: (fields: readonly Field[]) => Result) {
     this.#listBytesMax = listBytesMax;
     this.#interpret = interpret;
   }
 
   /** Returns null if the fields are larger than `listBytesMax`. Throws a ConnectionError if the block is malformed. */
-  decode(bytes: Buffer, start: number, end: number): Head | null {
+  decode(bytes: Buffer, start: number, end: number): Result | null {
     const cache = this.#cache;
-    for (const { block, head } of cache) if (isSame(block, bytes, start, end)) return head;
-    [this.#bytes, this.#at, this.#end] = [bytes, start, end];
+    for (const { block, result } of cache) if (equalsRange(block, bytes, start, end)) return result;
+    [this.#bytes, this.#offset, this.#end] = [bytes, start, end];
     const fields = this.#readFields();
     this.#bytes = NO_BYTES;
     if (fields === null) return null;
-    const head = this.#interpret(fields);
+    const result = this.#interpret(fields);
     // A block that changed the dynamic table has replaced `#cache`. Such a block must be decoded again each time.
     if (cache === this.#cache && end - start <= CACHED_BYTES_MAX) {
       if (cache.length === CACHED_BLOCKS_MAX) cache.shift();
-      cache.push({ block: new Uint8Array(bytes.subarray(start, end)), head });
+      cache.push({ block: new Uint8Array(bytes.subarray(start, end)), result });
     }
-    return head;
+    return result;
   }
 
   #readFields(): Field[] | null {
     const fields: Field[] = [];
     let listBytes = 0;
-    while (this.#at < this.#end) {
-      const first = this.#bytes[this.#at] ?? 0;
-      if (first >= TABLE_SIZE_UPDATE && first < LITERAL_WITH_INDEXING) {
-        if (listBytes > 0) throw malformed('the size of the table changes after a field');
-        this.#resize(this.#readInteger(5));
+    while (this.#offset < this.#end) {
+      const firstByte = this.#bytes[this.#offset] ?? 0;
+      if (firstByte >= TABLE_SIZE_UPDATE && firstByte < LITERAL_WITH_INDEXING) {
+        if (listBytes > 0) throw malformedError('the size of the table changes after a field');
+        this.#evictToFit(this.#readInteger(5));
         continue;
       }
       const field =
-        first >= INDEXED_FIELD
+        firstByte >= INDEXED_FIELD
           ? this.#lookUp(this.#readInteger(7))
-          : this.#readLiteral(first >= LITERAL_WITH_INDEXING);
+          : this.#readLiteral(firstByte >= LITERAL_WITH_INDEXING);
       listBytes += sizeOf(field);
       // Fields above the limit are dropped, but still decoded, because they may change the dynamic table.
       if (listBytes <= this.#listBytesMax) fields.push(field);
@@ -98,26 +97,28 @@ export class HeaderDecoder<Head> {
     // Indexes begin at 1 in the static table, and continue with the newest field of the dynamic table.
     const age = index - STATIC_TABLE.length;
     const field = age > 0 ? this.#table.at(-age) : STATIC_TABLE[index - 1];
-    if (field === undefined) throw malformed(`no field has the index ${index}`);
+    if (field === undefined) throw malformedError(`no field has the index ${index}`);
     return field;
   }
 
   #readLiteral(addsToTable: boolean): Field {
     const index = this.#readInteger(addsToTable ? 6 : 4);
     const field: Field = [
+      // Index 0 means that the name follows as a string.
       index === 0 ? this.#readString() : this.#lookUp(index)[0],
       this.#readString(),
     ];
     if (addsToTable) {
       this.#table.push(field);
       this.#tableBytes += sizeOf(field);
-      this.#resize(this.#tableBytesMax);
+      this.#evictToFit(this.#tableBytesMax);
     }
     return field;
   }
 
-  #resize(bytesMax: number): void {
-    if (bytesMax > TABLE_BYTES_MAX) throw malformed(`it asks for a table of ${bytesMax} bytes`);
+  #evictToFit(bytesMax: number): void {
+    if (bytesMax > TABLE_BYTES_MAX)
+      throw malformedError(`it asks for a table of ${bytesMax} bytes`);
     this.#tableBytesMax = bytesMax;
     while (this.#tableBytes > bytesMax) this.#tableBytes -= sizeOf(this.#table.shift() as Field);
     this.#cache = [];
@@ -133,40 +134,41 @@ export class HeaderDecoder<Head> {
       value += (byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
-    throw malformed('a number is too large');
+    throw malformedError('a number is too large');
   }
 
   #readByte(): number {
-    if (this.#at >= this.#end) throw malformed('it ends within a field');
-    return this.#bytes[this.#at++] ?? 0;
+    if (this.#offset >= this.#end) throw malformedError('it ends within a field');
+    return this.#bytes[this.#offset++] ?? 0;
   }
 
   #readString(): string {
-    const isHuffman = (this.#bytes[this.#at] ?? 0) >= HUFFMAN_CODED;
+    const isHuffman = (this.#bytes[this.#offset] ?? 0) >= HUFFMAN_CODED;
     const length = this.#readInteger(7);
-    const start = this.#at;
-    this.#at += length;
-    if (this.#at > this.#end) throw malformed('it ends within a text');
-    if (isHuffman) return decodeHuffman(this.#bytes, start, this.#at);
-    return this.#bytes.toString('latin1', start, this.#at);
+    const start = this.#offset;
+    this.#offset += length;
+    if (this.#offset > this.#end) throw malformedError('it ends within a text');
+    if (isHuffman) return decodeHuffman(this.#bytes, start, this.#offset);
+    return this.#bytes.toString('latin1', start, this.#offset);
   }
 }
 
-/** Compares a block with a range of `bytes`. For short blocks this is faster than `Buffer.compare`. */
-function isSame(block: Uint8Array, bytes: Buffer, start: number, end: number): boolean {
+/** For short blocks this is faster than `Buffer.compare`. */
+function equalsRange(block: Uint8Array, bytes: Buffer, start: number, end: number): boolean {
   if (block.length !== end - start) return false;
   for (let at = 0; at < block.length; at += 1) if (block[at] !== bytes[start + at]) return false;
   return true;
 }
 
 const EOS_SYMBOL = 256;
-/** `SYMBOLS[bits]` lists the symbols whose codes have this length, in the order of their codes. */
-const SYMBOLS = Array.from({ length: Math.max(...CODE_BITS) + 1 }, (_, bits) =>
+/** Each list has its symbols in the order of their codes. */
+const SYMBOLS_BY_CODE_LENGTH = Array.from({ length: Math.max(...CODE_BITS) + 1 }, (_, bits) =>
   CODE_BITS.flatMap((length, symbol) => (length === bits ? [symbol] : [])),
 );
 
 /** The code is canonical: the codes of one length are consecutive numbers, and follow the shorter ones. */
 function decodeHuffman(bytes: Buffer, start: number, end: number): string {
+  // The shortest code has 5 bits, so the text is less than twice as long as the input.
   const text = Buffer.allocUnsafe(2 * (end - start));
   let length = 0;
   let bits = 0;
@@ -174,16 +176,18 @@ function decodeHuffman(bytes: Buffer, start: number, end: number): string {
   let rank = 0;
   for (let at = 8 * start; at < 8 * end; at += 1) {
     rank = 2 * rank + (((bytes[at >> 3] ?? 0) >> (7 - (at & 7))) & 1);
-    const symbols = SYMBOLS[++bits] as number[];
+    const symbols = SYMBOLS_BY_CODE_LENGTH[++bits] as number[];
     if (rank >= symbols.length) rank -= symbols.length;
     else {
-      if (symbols[rank] === EOS_SYMBOL) throw malformed('a text contains the end mark');
+      if (symbols[rank] === EOS_SYMBOL) throw malformedError('a text contains the end mark');
       text[length++] = symbols[rank] as number;
       bits = rank = 0;
     }
   }
+  // The unused bits at the end must be fewer than eight, and all 1.
   const padding = (1 << bits) - 1;
-  if (bits > 7 || ((bytes[end - 1] ?? 0) & padding) !== padding) throw malformed('wrong padding');
+  if (bits > 7 || ((bytes[end - 1] ?? 0) & padding) !== padding)
+    throw malformedError('wrong padding');
   return text.toString('latin1', 0, length);
 }
 
@@ -196,10 +200,10 @@ function encodeField([name, value]: Field): string {
   const exactMatch = STATIC_TABLE.findIndex((entry) => entry[0] === name && entry[1] === value);
   if (exactMatch >= 0) return String.fromCharCode(INDEXED_FIELD + exactMatch + 1);
   const index = STATIC_TABLE.findIndex((entry) => entry[0] === name) + 1;
-  return encodeInteger(index, 4) + (index === 0 ? encodeText(name) : '') + encodeText(value);
+  return encodeInteger(index, 4) + (index === 0 ? encodeString(name) : '') + encodeString(value);
 }
 
-const encodeText = (text: string): string => encodeInteger(text.length, 7) + text;
+const encodeString = (text: string): string => encodeInteger(text.length, 7) + text;
 
 function encodeInteger(value: number, bits: number): string {
   const max = (1 << bits) - 1;

@@ -33,7 +33,6 @@ export interface Services {
   readonly requests: RequestLimits;
 }
 
-/** What a call needs from its connection. */
 export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
   /** The `host:port` of the client. */
   readonly peer: string;
@@ -46,7 +45,7 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
 /** A timer with a longer delay would fire at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** How many characters of a header an error repeats. */
+/** How many characters of a header an error quotes. */
 const QUOTED_LENGTH_MAX = 80;
 
 /** The handler of a unary call gets this object. */
@@ -55,25 +54,25 @@ export class ServerCall implements StreamListener {
   cancelled = false;
   /** Calls with equal headers share this object. */
   readonly metadata: Metadata;
-  readonly #origin: CallOrigin;
+  readonly #connection: CallOrigin;
   readonly #stream: Stream;
   readonly #head: RequestHead;
   readonly #method: Method | undefined;
-  #streaming: StreamingCall | null = null;
+  #streamingCall: StreamingCall | null = null;
   /** This is created only when the call holds enough memory to count. */
   #memory: CallMemory | null = null;
   #deadline = Infinity;
-  #timer: NodeJS.Timeout | undefined;
+  #deadlineTimer: NodeJS.Timeout | undefined;
   #hasSentHeaders = false;
   #isEnded = false;
   #onCancelled: (() => void) | null = null;
 
-  constructor(origin: CallOrigin, stream: Stream, head: RequestHead) {
+  constructor(connection: CallOrigin, stream: Stream, head: RequestHead) {
     this.metadata = head.metadata;
-    this.#origin = origin;
+    this.#connection = connection;
     this.#stream = stream;
     this.#head = head;
-    this.#method = origin.services.methods.get(head.path);
+    this.#method = connection.services.methods.get(head.path);
   }
 
   /** Checks the headers, and starts the deadline. If the method takes a stream of requests, its handler starts now. */
@@ -94,7 +93,7 @@ export class ServerCall implements StreamListener {
     else {
       if (timeoutMs <= TIMER_MS_MAX) {
         this.#deadline = Date.now() + timeoutMs;
-        this.#timer = setTimeout(
+        this.#deadlineTimer = setTimeout(
           () => this.#fail(status.DEADLINE_EXCEEDED, 'Deadline exceeded'),
           timeoutMs,
         );
@@ -103,7 +102,7 @@ export class ServerCall implements StreamListener {
     }
   }
 
-  /** As in grpc-js, `cancelled` fires at the end of every call. This class is no EventEmitter, to save memory for each call. */
+  /** As in grpc-js, `cancelled` fires at the end of every call. This class is not an EventEmitter, to save memory. */
   on(_event: 'cancelled', listener: () => void): void {
     const earlier = this.#onCancelled;
     this.#onCancelled = earlier === null ? listener : callBoth(earlier, listener);
@@ -114,7 +113,7 @@ export class ServerCall implements StreamListener {
   }
 
   getPeer(): string {
-    return this.#origin.peer;
+    return this.#connection.peer;
   }
 
   /** Returns the deadline in ms since 1970, or Infinity if the call has none. */
@@ -124,7 +123,7 @@ export class ServerCall implements StreamListener {
 
   /** True if the client sends only one request, and its handler has not begun. */
   get awaitsRequest(): boolean {
-    return this.#streaming === null && !this.#isEnded;
+    return this.#streamingCall === null && !this.#isEnded;
   }
 
   buffered(bytes: number): void {
@@ -146,14 +145,14 @@ export class ServerCall implements StreamListener {
       this.unreadable({ code: status.INTERNAL, details: 'Error deserializing request' });
       return;
     }
-    if (this.#streaming !== null) {
-      if (!this.#streaming.push(request)) this.#stream.pause();
+    if (this.#streamingCall !== null) {
+      if (!this.#streamingCall.push(request)) this.#stream.pause();
     } else if (this.request === undefined) this.request = request;
     else this.#failRequestCount('a second');
   }
 
   halfClosed(): void {
-    if (this.#streaming !== null) this.#streaming.push(null);
+    if (this.#streamingCall !== null) this.#streamingCall.push(null);
     else if (this.request === undefined) this.#failRequestCount('no');
     else if (this.#method !== undefined) this.#runHandler(this.#method);
   }
@@ -161,18 +160,18 @@ export class ServerCall implements StreamListener {
   unreadable(problem: CallStatus): void {
     const isUnary = this.#method?.requestStream === false && !this.#method.responseStream;
     const isFirst = isUnary && this.request === undefined;
-    this.end((isFirst ? this.#origin.services.explain(problem) : null) ?? problem);
+    this.end((isFirst ? this.#connection.services.explain(problem) : null) ?? problem);
   }
 
   closed(): void {
     this.cancelled = this.#isEnded = true;
-    if (this.#timer !== undefined) clearTimeout(this.#timer);
-    const streaming = this.#streaming;
+    if (this.#deadlineTimer !== undefined) clearTimeout(this.#deadlineTimer);
+    const streamingCall = this.#streamingCall;
     this.#memory?.release();
     try {
-      if (streaming === null) this.#onCancelled?.();
+      if (streamingCall === null) this.#onCancelled?.();
       // Cancel later, because the handler may be in the middle of a write.
-      else process.nextTick(() => streaming.cancel());
+      else process.nextTick(() => streamingCall.cancel());
     } catch (error) {
       requestErrors.add('grpc', this.#head.path, error);
     }
@@ -188,7 +187,7 @@ export class ServerCall implements StreamListener {
       this.#fail(status.INTERNAL, 'Error serializing response');
       return;
     }
-    const { responseBytesMax } = this.#origin.services;
+    const { responseBytesMax } = this.#connection.services;
     if (message.length > responseBytesMax) {
       this.#fail(
         status.RESOURCE_EXHAUSTED,
@@ -201,7 +200,7 @@ export class ServerCall implements StreamListener {
   }
 
   sendHeaders(): void {
-    if (!this.#hasSentHeaders) this.#origin.sendHeaders(this.#stream, RESPONSE_HEADERS, false);
+    if (!this.#hasSentHeaders) this.#connection.sendHeaders(this.#stream, RESPONSE_HEADERS, false);
     this.#hasSentHeaders = true;
   }
 
@@ -219,17 +218,18 @@ export class ServerCall implements StreamListener {
 
   /** See `StreamingCall.refuse`. */
   refuse(): boolean {
-    return !this.#isEnded && !this.#hasSentHeaders && this.#origin.refuse(this.#stream);
+    return !this.#isEnded && !this.#hasSentHeaders && this.#connection.refuse(this.#stream);
   }
 
   sendAway(): void {
-    this.#origin.sendAway();
+    this.#connection.sendAway();
   }
 
   #runHandler({ requestStream, responseStream, handle }: Method): void {
-    if (requestStream || responseStream) this.#streaming = new StreamingCall(this, this.#stream);
+    if (requestStream || responseStream)
+      this.#streamingCall = new StreamingCall(this, this.#stream);
     if (!requestStream && this.#memory !== null) this.#memory.isUnfinished = false;
-    handle(this.#streaming ?? this, (error, response, metadata) => {
+    handle(this.#streamingCall ?? this, (error, response, metadata) => {
       if (error === null) this.send(response, null);
       const end = error === null ? OK : toCallStatus(error);
       this.end(metadata === undefined ? end : { ...end, metadata });
@@ -237,17 +237,17 @@ export class ServerCall implements StreamListener {
   }
 
   #ensureMemory(): CallMemory {
-    const { services, peer } = this.#origin;
+    const { services, peer } = this.#connection;
     this.#memory ??= new CallMemory(services.requests, this.#head.path, peer, (reason) =>
       this.end(reason),
     );
     return this.#memory;
   }
 
-  #failRequestCount(count: string): void {
+  #failRequestCount(quantityText: string): void {
     this.#fail(
       status.UNIMPLEMENTED,
-      `Received ${count} request message for server streaming method ${this.#head.path}`,
+      `Received ${quantityText} request message for server streaming method ${this.#head.path}`,
     );
   }
 
@@ -256,7 +256,7 @@ export class ServerCall implements StreamListener {
   }
 }
 
-/** The handler of a call with many messages gets this object. It emits `error` on it to end the call with a status. */
+/** The handler of a call with many messages gets this object. To fail the call, the handler emits `error` on it. */
 export class StreamingCall extends Duplex {
   readonly request: unknown;
   readonly metadata: Metadata;

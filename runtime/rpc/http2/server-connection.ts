@@ -44,7 +44,6 @@ import { Stream, type CallStatus } from './stream.js';
 import { Uploads } from './uploads.js';
 
 export interface ServerLimits extends Http2Limits, SessionLimits {
-  /** How many calls a connection may have open at the same time. */
   readonly streamsMax: number;
 }
 
@@ -58,23 +57,23 @@ export interface ServerEvents extends ServerContext {
 }
 
 /** This many refused streams do not count as abuse, because a client learns the stream limit only from our SETTINGS. */
-const FREE_REFUSALS = 1_000;
+const TOLERATED_REFUSALS = 1_000;
 const TICK_MS_MAX = 1_000;
 /** A stalled reader is checked this many times within its time limit. */
-const TICKS_MIN = 4;
+const CHECKS_PER_TIMEOUT = 4;
 /**
- * The allowed rate of calls that the client resets within a second or two (CVE-2023-44487). Flow control does not hold them
- * back, and they may have caused work. A connection with more of them is read more slowly.
+ * The rate limit for rapid resets (CVE-2023-44487): calls that the client cancels within two ticks. They cause work, but escape
+ * flow control. Above the limit, each one pauses reading for RESET_DELAY_MS.
  */
 const RESET_BURST = 5_000;
 const RESETS_PER_SECOND = 2_000;
 const RESET_DELAY_MS = 10;
-/** The work of starting a handler and ending it, in frames. */
+/** Starting or aborting a call counts as this many frames towards the work limit of one event loop turn. */
 const CALL_COST_FRAMES = 8;
 
 class ServerStream extends Stream {
   /** The memory of its call, without messages. */
-  heldBytes = CALL_BYTES;
+  callBytes = CALL_BYTES;
 }
 
 export class ServerConnection extends Connection implements CallOrigin, HoldingConnection {
@@ -84,27 +83,27 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   readonly #limits: ServerLimits;
   readonly #events: ServerEvents;
   readonly #decoder: HeaderDecoder<RequestHead>;
-  readonly #controlFrames = new ControlFrameLimiter();
-  readonly #resets = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
+  readonly #controlFrameLimiter = new ControlFrameLimiter();
+  readonly #resetLimiter = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
   readonly #uploads = new Uploads();
-  readonly #stalled: StalledStreams;
+  readonly #stalledStreams: StalledStreams;
   readonly #slot: Slot | undefined;
   #isIdle = true;
   /** The memory of the open calls, and the part of the port's memory that is reserved for this connection. */
-  #heldBytes = 0;
+  #totalCallBytes = 0;
   #reservedBytes = 0;
   /** The newest stream at the last tick, and at the tick before it. */
   #newestAtLastTick = 0;
   #newestTwoTicksAgo = 0;
-  #refusals = 0;
-  #hasRefused = false;
+  #refusedStreamCount = 0;
+  #refusedLastTime = false;
   /** The highest stream id that the server accepts. A value below INT31_MAX means that the connection is draining. */
-  #lastAccepted = INT31_MAX;
+  #acceptedStreamIdMax = INT31_MAX;
 
   /** The client's preface must have been read from `socket`. */
   constructor(socket: Socket, limits: ServerLimits, services: Services, events: ServerEvents) {
     // Streams begin with HTTP/2's small window, so that `Uploads` can hold large requests back.
-    super(socket, limits, Math.min(TICK_MS_MAX, limits.stalledReaderMs / TICKS_MIN), [
+    super(socket, limits, Math.min(TICK_MS_MAX, limits.stalledReaderMs / CHECKS_PER_TIMEOUT), [
       [Setting.maxConcurrentStreams, limits.streamsMax],
     ]);
     this.peer = `${socket.remoteAddress}:${socket.remotePort}`;
@@ -119,7 +118,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
       events.sanitizeMetadata(head.metadata);
       return head;
     });
-    this.#stalled = new StalledStreams(events);
+    this.#stalledStreams = new StalledStreams(events);
     this.#slot = findSlot(socket);
     if (this.#slot !== undefined)
       this.#slot.close = (reason) => this.#closeForNewConnection(reason);
@@ -133,7 +132,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   /** Frees the file descriptor for a new connection. The GOAWAY lets the client retry the calls that have not arrived. */
   #closeForNewConnection(reason: string): void {
     this.output().addGoAway(
-      Math.min(this.#lastAccepted, this.lastStreamId),
+      Math.min(this.#acceptedStreamIdMax, this.lastStreamId),
       ErrorCode.none,
       reason,
     );
@@ -142,22 +141,22 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
 
   /** Accepts no more calls, and closes the connection after the last answer. */
   drain(): void {
-    this.#lastAccepted = Math.min(this.#lastAccepted, this.lastStreamId);
-    if (this.streams.size === 0) super.goAway(ErrorCode.none, '', this.#lastAccepted);
-    else this.output().addGoAway(this.#lastAccepted, ErrorCode.none, '');
+    this.#acceptedStreamIdMax = Math.min(this.#acceptedStreamIdMax, this.lastStreamId);
+    if (this.streams.size === 0) super.goAway(ErrorCode.none, '', this.#acceptedStreamIdMax);
+    else this.output().addGoAway(this.#acceptedStreamIdMax, ErrorCode.none, '');
   }
 
   sendAway(): void {
-    if (this.#lastAccepted < INT31_MAX) return;
+    if (this.#acceptedStreamIdMax < INT31_MAX) return;
     this.#events.sentAway?.();
     this.drain();
   }
 
   /** Resets the stream so that the client retries, but only every second time, so that a retry here gets a real status. */
   refuse({ id }: Stream): boolean {
-    this.#hasRefused = !this.#hasRefused;
-    if (this.#hasRefused) this.reset(id, ErrorCode.refusedStream, null);
-    return this.#hasRefused;
+    this.#refusedLastTime = !this.#refusedLastTime;
+    if (this.#refusedLastTime) this.reset(id, ErrorCode.refusedStream, null);
+    return this.#refusedLastTime;
   }
 
   mayOpenWindow(stream: Stream): boolean {
@@ -168,7 +167,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   }
 
   finished(stream: Stream): void {
-    this.#controlFrames.addTokenForResponse();
+    this.#controlFrameLimiter.addTokenForResponse();
     if (stream.hasReceivedEnd) this.remove(stream, null);
     else {
       stream.close(null);
@@ -177,27 +176,27 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   }
 
   protected onStreamRemoved(stream: ServerStream, wasAborted: boolean): void {
-    this.#heldBytes -= stream.heldBytes;
+    this.#totalCallBytes -= stream.callBytes;
     this.#uploads.remove(stream);
     // Streams that the client makes us reset count like those that it resets (CVE-2025-8671).
     if (wasAborted) {
       this.charge(CALL_COST_FRAMES);
       const isRapid = stream.id > this.#newestTwoTicksAgo;
-      if (isRapid && !this.#resets.tryTake(performance.now())) this.delay(RESET_DELAY_MS);
+      if (isRapid && !this.#resetLimiter.tryTake(performance.now())) this.delay(RESET_DELAY_MS);
     }
-    if (this.streams.size === 0 && this.#lastAccepted < INT31_MAX) this.drain();
+    if (this.streams.size === 0 && this.#acceptedStreamIdMax < INT31_MAX) this.drain();
   }
 
   protected override close(reason: CallStatus): void {
     super.close(reason);
-    this.#stalled.finishCheck();
+    this.#stalledStreams.finishCheck();
     this.#reserve(0);
   }
 
   /** Clients retry the calls after the last stream in a GOAWAY. So it names every stream that may have had an effect. */
   protected override goAway(code: number, details: string): void {
     if (!this.isClosed) this.#events.reportAbuse(details);
-    super.goAway(code, details, Math.min(this.#lastAccepted, this.lastStreamId));
+    super.goAway(code, details, Math.min(this.#acceptedStreamIdMax, this.lastStreamId));
   }
 
   /** Closes the connection, whose state is now unreliable. Errors of handlers are caught elsewhere, and never arrive here. */
@@ -208,7 +207,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
 
   /** Counts a frame against the rate limit for control frames. Trailers and refused or invalid requests count too. */
   protected handleControl({ type }: FrameReader): void {
-    if (this.#controlFrames.tryTakeToken(this.socket)) return;
+    if (this.#controlFrameLimiter.tryTakeToken(this.socket)) return;
     const isPing = type === FrameType.ping || type === FrameType.settings;
     throw new ConnectionError(
       ErrorCode.enhanceYourCalm,
@@ -226,10 +225,11 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
       this.#handleTrailers(id, isLast && head?.kind === 'trailers');
       return;
     }
-    const hasRoom = this.streams.size < this.#limits.streamsMax && id <= this.#lastAccepted;
+    const hasRoom = this.streams.size < this.#limits.streamsMax && id <= this.#acceptedStreamIdMax;
     if (head?.kind !== 'request' || !hasRoom) {
       this.lastStreamId = id;
-      if (head?.kind !== 'request' || ++this.#refusals > FREE_REFUSALS) this.handleControl(frame);
+      if (head?.kind !== 'request' || ++this.#refusedStreamCount > TOLERATED_REFUSALS)
+        this.handleControl(frame);
       const code = hasRoom ? ErrorCode.protocol : ErrorCode.refusedStream;
       this.reset(id, head === null ? ErrorCode.enhanceYourCalm : code);
       return;
@@ -242,9 +242,10 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     stream.encoding = head.encoding;
     stream.contentBytesLeft = head.contentLength;
     stream.receiveWindow = DEFAULT_WINDOW_BYTES;
-    stream.heldBytes += head.bytes;
-    this.#heldBytes += stream.heldBytes;
-    if (this.#heldBytes > this.#reservedBytes) this.#reserve(this.#heldBytes);
+    stream.callBytes += head.bytes;
+    this.#totalCallBytes += stream.callBytes;
+    if (this.#totalCallBytes > this.#reservedBytes) this.#reserve(this.#totalCallBytes);
+    // The reservation may have evicted this connection.
     if (this.isClosed) return;
     if (this.#isIdle) this.#setIdle(false);
     this.charge(CALL_COST_FRAMES);
@@ -285,8 +286,8 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
       this.#checkStream(stream, ms);
       unsentBytes += Math.min(stream.unsentBytes, UNSENT_BYTES_COUNTED_MAX);
     }
-    this.#stalled.finishCheck();
-    if (!this.isClosed) this.#reserve(this.#heldBytes + unsentBytes);
+    this.#stalledStreams.finishCheck();
+    if (!this.isClosed) this.#reserve(this.#totalCallBytes + unsentBytes);
     if (!this.#isIdle && this.streams.size === 0) this.#setIdle(true);
     this.#newestTwoTicksAgo = this.#newestAtLastTick;
     this.#newestAtLastTick = this.lastStreamId;
@@ -301,7 +302,7 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
       if (stream.stalledMs > HALF_CLOSED_TIMEOUT_MS) this.reset(id, ErrorCode.none, null);
     } else if (
       stream.stalledMs > this.#limits.stalledReaderMs &&
-      this.#stalled.countAndDecideReset(stream.unsentBytes)
+      this.#stalledStreams.countAndDecideReset(stream.unsentBytes)
     ) {
       this.reset(id, ErrorCode.enhanceYourCalm, null);
     }

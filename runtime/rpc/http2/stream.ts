@@ -37,13 +37,12 @@ export interface StreamListener {
   closed(reason: CallStatus | null): void;
 }
 
-/** What a stream needs from its connection. */
 export interface StreamConnection {
   readonly limits: { readonly windowBytes: number; readonly messageBytesMax: number };
   sendWindow: number;
   /** How many bytes of DATA one frame may have now. */
   room(): number;
-  /** Frames that are added to it are sent in this turn of the event loop. */
+  /** Returns the output buffer, whose frames are sent in this turn of the event loop. */
   output(): FrameBuffer;
   /** Calls `sendFrame` of the stream whenever there is room, until it returns false. */
   schedule(stream: Stream): void;
@@ -76,7 +75,7 @@ export class Stream {
   allowsCompression = true;
   /** False for a request that is not gRPC: the listener gets the bytes as they arrive. */
   hasMessages = true;
-  /** The buffer for a message is at most this many times as large as what has arrived of it. */
+  /** The receive buffer is at most this many times larger than the received part of the message. */
   bufferFactor = 8;
   sendWindow = 0;
   receiveWindow: number;
@@ -85,16 +84,16 @@ export class Stream {
   /** The bytes that `content-length` still promises, or NaN without this header. */
   contentBytesLeft = NaN;
   unsentBytes = 0;
-  /** For how long the other side has read less than a frame, or has not closed a call that is over. */
+  /** For how long the other side has stopped reading, or has not closed a finished call. The server connection increases it. */
   stalledMs = 0;
   readonly #connection: StreamConnection;
   /** The send queue is a linked list, because `shift` copies all of a long array. */
   #firstUnsent: UnsentChunk | null = null;
   #lastUnsent: UnsentChunk | null = null;
-  #sentSinceStall = 0;
+  #progressBytes = 0;
   #trailers: Buffer | null = null;
   /** Received bytes that are not delivered yet, from `#start` to `#end`. Bytes before `#end` never change. */
-  #unread: Buffer = NO_BYTES;
+  #receiveBuffer: Buffer = NO_BYTES;
   #start = 0;
   #end = 0;
   /** The size of the message that waits to be decompressed. */
@@ -102,7 +101,7 @@ export class Stream {
   #reportedBytes = 0;
   #isPaused = false;
   /** True while messages are delivered, decompressed or postponed, and after the last one. */
-  #isBusy = false;
+  #isDeliveryBlocked = false;
 
   constructor(connection: StreamConnection) {
     this.#connection = connection;
@@ -115,7 +114,9 @@ export class Stream {
 
   /** The size of the message that has begun to arrive, or 0 if there is none. */
   get incomingBytes(): number {
-    return this.#end - this.#start < PREFIX_BYTES ? 0 : this.#unread.readUInt32BE(this.#start + 1);
+    return this.#end - this.#start < PREFIX_BYTES
+      ? 0
+      : this.#receiveBuffer.readUInt32BE(this.#start + 1);
   }
 
   /**
@@ -144,10 +145,10 @@ export class Stream {
     }
     // The message fits into one frame now, so write it directly. Its first byte, 0, means that it is not compressed.
     const output = this.#connection.output();
-    const at = output.begin(FrameType.data, isLast ? Flag.endStream : 0, this.id, length);
-    output.bytes[at] = 0;
-    writeUint32(output.bytes, at + 1, message.length);
-    output.bytes.set(message, at + PREFIX_BYTES);
+    const offset = output.begin(FrameType.data, isLast ? Flag.endStream : 0, this.id, length);
+    output.bytes[offset] = 0;
+    writeUint32(output.bytes, offset + 1, message.length);
+    output.bytes.set(message, offset + PREFIX_BYTES);
     this.#recordSent(length, isLast);
     sent?.();
   }
@@ -163,7 +164,7 @@ export class Stream {
   finish(trailers: Buffer): void {
     if (this.listener === null) return;
     this.#trailers = trailers;
-    this.#unread = NO_BYTES;
+    this.#receiveBuffer = NO_BYTES;
     this.#start = this.#end = 0;
     if (this.hasUnsent) return;
     this.#connection.sendHeaders(this, trailers, true);
@@ -172,21 +173,22 @@ export class Stream {
 
   /** Sends one frame from the send queue. Returns false if the queue is empty, or the window of this stream is used up. */
   sendFrame(): boolean {
-    const first = this.#firstUnsent;
-    if (first === null || this.sendWindow <= 0) return false;
-    const part = first.bytes.subarray(0, Math.min(this.sendWindow, this.#connection.room()));
-    first.bytes = first.bytes.subarray(part.length);
-    const isDone = first.bytes.length === 0;
-    const isLast = isDone && first.isLast;
+    const chunk = this.#firstUnsent;
+    if (chunk === null || this.sendWindow <= 0) return false;
+    const part = chunk.bytes.subarray(0, Math.min(this.sendWindow, this.#connection.room()));
+    chunk.bytes = chunk.bytes.subarray(part.length);
+    const isDone = chunk.bytes.length === 0;
+    const isLast = isDone && chunk.isLast;
     this.#connection.output().add(FrameType.data, isLast ? Flag.endStream : 0, this.id, part);
     this.unsentBytes -= part.length;
-    if (isDone) this.#dequeue(first);
-    this.#sentSinceStall += part.length;
-    if (this.#sentSinceStall >= FRAME_BYTES_MAX || !this.hasUnsent) {
-      this.#sentSinceStall = this.stalledMs = 0;
+    if (isDone) this.#dequeue(chunk);
+    // Only a whole frame counts as progress, so that a client cannot keep a stream alive by reading single bytes.
+    this.#progressBytes += part.length;
+    if (this.#progressBytes >= FRAME_BYTES_MAX || !this.hasUnsent) {
+      this.#progressBytes = this.stalledMs = 0;
     }
     this.#recordSent(part.length, isLast);
-    if (isDone) first.sent?.();
+    if (isDone) chunk.sent?.();
     if (this.#trailers !== null) this.finish(this.#trailers);
     return true;
   }
@@ -199,7 +201,7 @@ export class Stream {
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
-    this.#deliverUnread();
+    this.#deliverBuffered();
   }
 
   /**
@@ -208,11 +210,12 @@ export class Stream {
    */
   receive(bytes: Buffer, start: number, end: number, isBorrowed = false): void {
     // Deliver without a copy if no earlier bytes wait, and the listener may keep views of `bytes`.
-    const from =
+    const restStart =
       this.#start === this.#end && !isBorrowed ? this.#deliver(bytes, start, end) : start;
-    if (from < end && this.#isActive) this.#buffer(bytes, from, end);
-    this.#deliverUnread();
-    if (this.#start < this.#end && !this.#isPaused && !this.#isBusy) this.listener?.receiving?.();
+    if (restStart < end && this.#isActive) this.#appendToBuffer(bytes, restStart, end);
+    this.#deliverBuffered();
+    if (this.#start < this.#end && !this.#isPaused && !this.#isDeliveryBlocked)
+      this.listener?.receiving?.();
   }
 
   /** Drops what is not sent or delivered, and gives the listener its last event. */
@@ -220,7 +223,7 @@ export class Stream {
     const { listener } = this;
     this.listener = null;
     while (this.#firstUnsent !== null) this.#dequeue(this.#firstUnsent);
-    this.#unread = NO_BYTES;
+    this.#receiveBuffer = NO_BYTES;
     listener?.closed(reason);
   }
 
@@ -252,8 +255,8 @@ export class Stream {
   }
 
   /** Buffers undelivered bytes. The buffer grows with the bytes that have arrived, because a prefix may claim any length. */
-  #buffer(bytes: Buffer, start: number, end: number): void {
-    if (this.#end + end - start > this.#unread.length) {
+  #appendToBuffer(bytes: Buffer, start: number, end: number): void {
+    if (this.#end + end - start > this.#receiveBuffer.length) {
       const keptBytes = this.#end - this.#start;
       const neededBytes = keptBytes + end - start;
       const hasPrefix = keptBytes === 0 && neededBytes >= PREFIX_BYTES;
@@ -264,25 +267,26 @@ export class Stream {
           ? Math.min(claimedBytes, this.bufferFactor * neededBytes)
           : 2 * neededBytes,
       );
-      this.#unread.copy(larger, 0, this.#start, this.#end);
-      [this.#unread, this.#start, this.#end] = [larger, 0, keptBytes];
+      this.#receiveBuffer.copy(larger, 0, this.#start, this.#end);
+      [this.#receiveBuffer, this.#start, this.#end] = [larger, 0, keptBytes];
     }
-    this.#end += bytes.copy(this.#unread, this.#end, start, end);
+    this.#end += bytes.copy(this.#receiveBuffer, this.#end, start, end);
   }
 
-  #deliverUnread(): void {
+  #deliverBuffered(): void {
     if (this.#start < this.#end) {
-      this.#start = this.#deliver(this.#unread, this.#start, this.#end);
-      if (this.#start >= this.#end) [this.#unread, this.#start, this.#end] = [NO_BYTES, 0, 0];
+      this.#start = this.#deliver(this.#receiveBuffer, this.#start, this.#end);
+      if (this.#start >= this.#end)
+        [this.#receiveBuffer, this.#start, this.#end] = [NO_BYTES, 0, 0];
     }
-    const bufferedBytes = this.#unread.length + this.#compressedBytes;
+    const bufferedBytes = this.#receiveBuffer.length + this.#compressedBytes;
     if (bufferedBytes !== this.#reportedBytes) {
       this.#reportedBytes = bufferedBytes;
       this.listener?.buffered?.(bufferedBytes);
     }
-    if (this.#isPaused || this.#isBusy || this.listener === null) return;
+    if (this.#isPaused || this.#isDeliveryBlocked || this.listener === null) return;
     if (this.hasReceivedEnd) {
-      this.#isBusy = true;
+      this.#isDeliveryBlocked = true;
       this.listener.halfClosed();
     } else this.openWindow();
   }
@@ -301,10 +305,10 @@ export class Stream {
   #deliver(bytes: Buffer, start: number, end: number): number {
     if (!this.hasMessages) return this.#deliverBytes(bytes, start, end);
     const { messageBytesMax } = this.#connection.limits;
-    let at = start;
-    for (let count = 1; end - at >= PREFIX_BYTES; count += 1) {
-      if (this.#isPaused || this.#isBusy || !this.#isActive) break;
-      const length = bytes.readUInt32BE(at + 1);
+    let offset = start;
+    for (let count = 1; end - offset >= PREFIX_BYTES; count += 1) {
+      if (this.#isPaused || this.#isDeliveryBlocked || !this.#isActive) break;
+      const length = bytes.readUInt32BE(offset + 1);
       if (length > messageBytesMax) {
         this.#fail(
           status.RESOURCE_EXHAUSTED,
@@ -312,37 +316,37 @@ export class Stream {
         );
         break;
       }
-      const next = at + PREFIX_BYTES + length;
+      const next = offset + PREFIX_BYTES + length;
       if (next > end) break;
-      const message = bytes.subarray(at + PREFIX_BYTES, next);
-      this.#isBusy = true;
-      if (bytes[at] === 1 && this.encoding !== 'identity') this.#decompress(message);
+      const message = bytes.subarray(offset + PREFIX_BYTES, next);
+      this.#isDeliveryBlocked = true;
+      if (bytes[offset] === 1 && this.encoding !== 'identity') this.#decompress(message);
       else {
         this.listener?.received(message);
-        if (count < MESSAGES_PER_TURN) this.#isBusy = false;
+        if (count < MESSAGES_PER_TURN) this.#isDeliveryBlocked = false;
         else setImmediate(() => this.#resumeDelivery());
       }
-      at = next;
+      offset = next;
     }
-    return at;
+    return offset;
   }
 
   /** Delivers a body that is not gRPC. The chunks are small, because a delivered chunk no longer counts in the memory limit. */
   #deliverBytes(bytes: Buffer, start: number, end: number): number {
-    let at = start;
-    while (at < end && !this.#isPaused && !this.#isBusy && this.#isActive) {
-      const next = Math.min(end, at + FRAME_BYTES_MAX);
-      this.#isBusy = true;
-      this.listener?.received(bytes.subarray(at, next));
-      this.#isBusy = false;
-      at = next;
+    let offset = start;
+    while (offset < end && !this.#isPaused && !this.#isDeliveryBlocked && this.#isActive) {
+      const next = Math.min(end, offset + FRAME_BYTES_MAX);
+      this.#isDeliveryBlocked = true;
+      this.listener?.received(bytes.subarray(offset, next));
+      this.#isDeliveryBlocked = false;
+      offset = next;
     }
-    return at;
+    return offset;
   }
 
   #resumeDelivery(): void {
-    this.#isBusy = false;
-    this.#deliverUnread();
+    this.#isDeliveryBlocked = false;
+    this.#deliverBuffered();
   }
 
   #decompress(bytes: Buffer): void {
@@ -366,7 +370,7 @@ export class Stream {
   }
 
   #fail(code: number, details: string): void {
-    this.#isBusy = true;
+    this.#isDeliveryBlocked = true;
     this.listener?.unreadable({ code, details });
   }
 }

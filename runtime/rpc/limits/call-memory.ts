@@ -1,7 +1,7 @@
 /**
  * Checks the requests of one gRPC call before they are decoded, and reports their memory to the port's `RequestMemory`. A
- * small message can decode into many objects, so its length alone is not a safe limit. grpc-js and our own HTTP/2 both
- * use it.
+ * small message can decode into many objects, so its length alone is not a safe limit. The grpc-js server and our own
+ * HTTP/2 server both use this class.
  */
 import { status } from '@grpc/grpc-js';
 import { unaryError, type UnaryError } from '../errors.js';
@@ -27,7 +27,7 @@ export class CallMemory implements HoldingCall {
   isUnfinished = true;
   readonly #limits: RequestLimits;
   readonly #path: string;
-  readonly #end: (error: UnaryError) => void;
+  readonly #endCall: (error: UnaryError) => void;
   #bufferedBytes = 0;
   #messageBytes = 0;
   #isReleased = false;
@@ -37,7 +37,7 @@ export class CallMemory implements HoldingCall {
     this.address = hostOf(peer);
     this.#limits = limits;
     this.#path = path;
-    this.#end = end;
+    this.#endCall = end;
   }
 
   /** Sets how many received bytes are not part of a delivered message yet. */
@@ -71,7 +71,7 @@ export class CallMemory implements HoldingCall {
 
   evict(error: UnaryError): void {
     this.#isReleased = true;
-    this.#end(error);
+    this.#endCall(error);
   }
 
   /** Stops counting. Call it when the call ends. */

@@ -1,12 +1,11 @@
 /**
  * Limits the number of connections on a port, so that the process does not run out of file descriptors. Each connection
- * has a slot. One address may have all slots, because a load balancer is one address. No timer closes an idle connection.
- * When the port is full, a new connection evicts another one.
+ * has a slot. One address may have all slots, because all clients of a load balancer share its address.
+ * Idle connections have no timeout. When the port is full, a new connection evicts another one, or is rejected.
  */
 import type { Socket } from 'node:net';
 
 export interface ConnectionLimits {
-  /** Maximum number of open connections on one port. */
   readonly connectionsMax: number;
   /** True if the limit is lower than configured because the process may not open more files. */
   readonly isCapped?: boolean;
@@ -16,7 +15,7 @@ export interface ConnectionLimits {
 export interface Slot {
   /** Closes the connection when it is evicted. The HTTP/2 layer replaces this function with one that sends the reason first. */
   close: (reason: string) => void;
-  /** Records whether the connection is idle, which means that it has no open call. */
+  /** A connection is idle if it has no open call. */
   setIdle(isIdle: boolean): void;
   /** Frees the slot. Further calls do nothing. */
   leave(): void;
@@ -37,15 +36,15 @@ const REJECTED_MAX = 64;
 
 /** Returns how many rejected connections may stay open to read their error. Others are reset, to save file descriptors. */
 export function rejectedMaxFor(connectionsMax: number): number {
-  const share = Math.ceil(connectionsMax / CONNECTIONS_PER_REJECTED);
-  return Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, share));
+  const proportionalMax = Math.ceil(connectionsMax / CONNECTIONS_PER_REJECTED);
+  return Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, proportionalMax));
 }
 
 export class ConnectionLimit {
   readonly #limits: ConnectionLimits;
   readonly #groups = new Map<string, AddressGroup>();
   /** The groups, indexed by their number of connections. The last set is never empty. */
-  readonly #bySize: Set<AddressGroup>[] = [];
+  readonly #groupsBySize: Set<AddressGroup>[] = [];
   /** The idle connections of all addresses, with the oldest first. */
   readonly #idle = new Set<Slot>();
   #size = 0;
@@ -74,17 +73,21 @@ export class ConnectionLimit {
     return this.#add(address, close);
   }
 
-  /** Chooses a connection of the address that has the most, so that a flood evicts only its own connections. */
+  /**
+   * Chooses from the address with the most connections, so that a flood evicts itself. If all have few, chooses the oldest idle
+   * one.
+   */
   #chooseVictim(address: string): Slot | undefined {
-    const [largest] = this.#bySize.at(-1) ?? [];
+    const [largestGroup] = this.#groupsBySize.at(-1) ?? [];
     const [oldestIdle] = this.#idle;
-    if (largest === undefined || countConnections(largest) <= FEW_CONNECTIONS) return oldestIdle;
-    const [idle] = largest.idle;
-    const [busy] = largest.busy;
+    if (largestGroup === undefined || countConnections(largestGroup) <= FEW_CONNECTIONS)
+      return oldestIdle;
+    const [idle] = largestGroup.idle;
+    const [busy] = largestGroup.busy;
     // Evict a busy connection only if its address has at least two connections more than the address of the new connection.
     return (
       idle ??
-      (countConnections(largest) > countConnections(this.#groups.get(address)) + 1
+      (countConnections(largestGroup) > countConnections(this.#groups.get(address)) + 1
         ? busy
         : undefined)
     );
@@ -118,13 +121,13 @@ export class ConnectionLimit {
   #updateSize(address: string, group: AddressGroup, change: number): void {
     const size = countConnections(group);
     this.#size += change;
-    this.#bySize[size - change]?.delete(group);
+    this.#groupsBySize[size - change]?.delete(group);
     if (size === 0) this.#groups.delete(address);
     else {
       this.#groups.set(address, group);
-      (this.#bySize[size] ??= new Set()).add(group);
+      (this.#groupsBySize[size] ??= new Set()).add(group);
     }
-    if (this.#bySize.at(-1)?.size === 0) this.#bySize.pop();
+    if (this.#groupsBySize.at(-1)?.size === 0) this.#groupsBySize.pop();
   }
 }
 

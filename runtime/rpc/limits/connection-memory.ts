@@ -1,12 +1,12 @@
 /**
- * Limits the memory that the connections of one port hold for their open calls, whatever their number. Above the limit, the
- * address that holds the most loses its largest connection. `RequestMemory` counts the requests of these calls.
+ * Limits the total memory of the open calls and unsent responses at one server port. Above the limit, it finds the client
+ * address that uses the most memory, and closes that address's largest connection. `RequestMemory` limits the requests.
  */
 import { getHeapStatistics } from 'node:v8';
 
 /** The estimated memory of an open call without its messages. It covers the largest case: a watch that is proxied to etcd. */
 export const CALL_BYTES = 16 * 1024;
-/** A response counts with at most this many unsent bytes. The handlers of larger ones have limits of their own. */
+/** At most this many unsent bytes of a response count towards the limit. Handlers limit larger responses themselves. */
 export const UNSENT_BYTES_COUNTED_MAX = 256 * 1024;
 /** The limit for the total size of those larger responses whose clients are stalled, that is, have stopped reading. */
 const STALLED_BYTES_MAX = 64 * 1024 * 1024;
@@ -33,13 +33,12 @@ export class ConnectionMemory {
     return this.#bytes;
   }
 
-  /** Whether stalled readers of large responses must lose their streams. */
-  get hasTooManyStalled(): boolean {
+  get isStalledLimitExceeded(): boolean {
     return this.#stalledBytes > STALLED_BYTES_MAX;
   }
 
-  /** Adds to the bytes that wait for stalled readers. `bytes` is negative for a decrease. */
-  addStalled(bytes: number): void {
+  /** `bytes` is negative for a decrease. */
+  addStalledBytes(bytes: number): void {
     this.#stalledBytes += bytes;
   }
 

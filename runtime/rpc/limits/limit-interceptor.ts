@@ -24,7 +24,7 @@ interface BaseCall {
 const PREFIX_BYTES = 5;
 /** grpc-js keeps each frame until its message is complete. This is a generous estimate for the objects of one frame. */
 const FRAME_OVERHEAD_BYTES = 1_024;
-/** A frame is a view of a whole read of the socket. A smaller one is copied, so that the rest can be freed. */
+/** A frame keeps the socket's whole read buffer alive. Frames below this size are copied, so that the buffer can be freed. */
 const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
 
 /** Calls `listener` for each DATA frame of a streaming call, which must be the object that grpc-js gave to the handler. */
@@ -38,47 +38,49 @@ export function limitInterceptor(
   messageBytesMax: number,
 ): ServerInterceptor {
   return asInterceptor((method, call) => {
-    const base = call as unknown as BaseCall;
+    const internalCall = call as unknown as BaseCall;
     const peer = call.getPeer();
     // A raw method gets its requests as bytes, and checks them itself.
     const isRaw = method.requestDeserialize === passThrough;
     const memory = new CallMemory(limits, method.path, peer, (error) => call.sendStatus(error));
     let bufferedBytes = 0;
     /** The frames of the incomplete message after its first one. */
-    let frames = 0;
+    let extraFrameCount = 0;
     let isEnded = false;
     const reportBuffered = (): void => {
-      const bytes = bufferedBytes + frames * FRAME_OVERHEAD_BYTES;
+      const bytes = bufferedBytes + extraFrameCount * FRAME_OVERHEAD_BYTES;
       memory.buffered(bytes > UNCOUNTED_BYTES_MAX ? bytes : 0);
     };
     const release = (): void => {
       isEnded = true;
       memory.release();
     };
-    base.stream.once('close', release);
+    internalCall.stream.once('close', release);
     const sendStatus = call.sendStatus.bind(call);
-    call.sendStatus = (end) => {
+    call.sendStatus = (callStatus) => {
       release();
-      sendStatus({ ...end, details: sendableDetails(end.details) });
+      sendStatus({ ...callStatus, details: sendableDetails(callStatus.details) });
     };
-    const handleDataFrame = base.handleDataFrame.bind(base);
-    base.handleDataFrame = (data) => {
-      if (bufferedBytes > 0) frames += 1;
+    const handleDataFrame = internalCall.handleDataFrame.bind(internalCall);
+    internalCall.handleDataFrame = (data) => {
+      if (bufferedBytes > 0) extraFrameCount += 1;
       bufferedBytes += data.length;
       reportBuffered();
+      // Reporting the memory may have evicted this call.
       if (isEnded) return;
-      const isCopied = frames > 0 && data.length < VIEW_BYTES_MIN;
+      const shouldCopy = extraFrameCount > 0 && data.length < VIEW_BYTES_MIN;
       // `new Uint8Array` makes the copy, because `Buffer.from(data)` could return a view of Node's shared pool.
-      handleDataFrame(isCopied ? Buffer.from(new Uint8Array(data).buffer) : data);
+      handleDataFrame(shouldCopy ? Buffer.from(new Uint8Array(data).buffer) : data);
     };
-    const handleEndEvent = base.handleEndEvent.bind(base);
-    base.handleEndEvent = () => {
+    const handleEndEvent = internalCall.handleEndEvent.bind(internalCall);
+    internalCall.handleEndEvent = () => {
       memory.isUnfinished = method.requestStream;
       if (!isEnded) handleEndEvent();
     };
-    base.decompressMessage = (framed, encoding) =>
+    // grpc-js calls this for every complete message, even an uncompressed one, just before decoding it.
+    internalCall.decompressMessage = (framed, encoding) =>
       new Promise((resolve, reject) => {
-        frames = 0;
+        extraFrameCount = 0;
         const failed = (problem: CallStatus): void => reject(Object.assign(new Error(), problem));
         const done = (decompressed: Buffer): void => {
           bufferedBytes -= framed.length;

@@ -1,14 +1,13 @@
 /**
  * Limits the memory that the requests of one port hold together: bytes that wait for the rest of their message, and decoded
- * messages until their call ends. Above the limit, the address that holds the most loses calls. So one client cannot
- * lock the others out.
+ * messages until their call ends. Above the limit, calls of the client address with the most memory are evicted. So one
+ * client cannot lock the others out.
  */
 import { unaryError, type UnaryError } from '../errors.js';
 
 /** The default limit. For comparison, 128 calls with etcd's largest request take 192 MiB. */
 const REQUEST_MEMORY_BYTES = 512 * 1024 * 1024;
 
-/** A call that holds memory. */
 export interface HoldingCall {
   /** The IP address of the client. */
   readonly address: string;
@@ -18,11 +17,10 @@ export interface HoldingCall {
   evict(error: UnaryError): void;
 }
 
-/** The memory of the calls from one IP address. */
 interface AddressUsage {
   bytes: number;
-  /** The bytes of each call, with the oldest call first. */
-  readonly holders: Map<HoldingCall, number>;
+  /** The oldest call is first. */
+  readonly bytesByCall: Map<HoldingCall, number>;
 }
 
 export class RequestMemory {
@@ -39,10 +37,10 @@ export class RequestMemory {
   }
 
   /** Sets how many bytes a call holds, which must be 0 at its end. This may evict any call, also this one. */
-  set(holder: HoldingCall, bytes: number): void {
-    this.#record(holder, bytes);
+  set(call: HoldingCall, bytes: number): void {
+    this.#record(call, bytes);
     while (this.#bytes > this.#bytesMax) {
-      const victim = this.#chooseVictim(holder);
+      const victim = this.#chooseVictim(call);
       this.#record(victim, 0);
       const message =
         `the requests at this port hold more than ${this.#bytesMax} bytes, and those of your address hold ` +
@@ -53,27 +51,27 @@ export class RequestMemory {
     }
   }
 
-  #record(holder: HoldingCall, bytes: number): void {
-    const usage = this.#usageByAddress.get(holder.address) ?? {
+  #record(call: HoldingCall, bytes: number): void {
+    const usage = this.#usageByAddress.get(call.address) ?? {
       bytes: 0,
-      holders: new Map<HoldingCall, number>(),
+      bytesByCall: new Map<HoldingCall, number>(),
     };
-    const growth = bytes - (usage.holders.get(holder) ?? 0);
+    const growth = bytes - (usage.bytesByCall.get(call) ?? 0);
     usage.bytes += growth;
     this.#bytes += growth;
-    if (bytes > 0) usage.holders.set(holder, bytes);
-    else usage.holders.delete(holder);
-    if (usage.bytes > 0) this.#usageByAddress.set(holder.address, usage);
-    else this.#usageByAddress.delete(holder.address);
+    if (bytes > 0) usage.bytesByCall.set(call, bytes);
+    else usage.bytesByCall.delete(call);
+    if (usage.bytes > 0) this.#usageByAddress.set(call.address, usage);
+    else this.#usageByAddress.delete(call.address);
   }
 
   /** Chooses a call of the address that holds the most: its oldest unfinished call, or else its oldest call. */
   #chooseVictim(fallback: HoldingCall): HoldingCall {
-    const { holders } = [...this.#usageByAddress.values()].reduce((a, b) =>
+    const { bytesByCall } = [...this.#usageByAddress.values()].reduce((a, b) =>
       b.bytes > a.bytes ? b : a,
     );
-    for (const holder of holders.keys()) if (holder.isUnfinished) return holder;
-    const [oldest = fallback] = holders.keys();
+    for (const call of bytesByCall.keys()) if (call.isUnfinished) return call;
+    const [oldest = fallback] = bytesByCall.keys();
     return oldest;
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Protects a port that grpc-js serves: it watches one HTTP/2 session, counts its memory, and ends it or its streams if
- * the client is abusive or has stopped reading. Node itself ends a session after 8 CONTINUATION frames, 1,000 malformed
- * or empty frames, or 1,000 unread answers to PINGs. This class handles the cases that Node allows.
+ * Guards one HTTP/2 connection (a session) of a grpc-js server. It reports the memory of the connection, closes the connection
+ * if the client floods it, and resets stalled streams, whose client has stopped reading. Node itself already stops floods of
+ * CONTINUATION frames, of malformed or empty frames, and of PINGs whose acks the client does not read.
  */
 import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
@@ -23,12 +23,12 @@ import {
 } from './session-limits.js';
 
 interface OpenStream {
-  /** The memory of its call, without messages. */
-  readonly heldBytes: number;
-  /** The unread bytes at the last check. Node lowers this number only when a whole write completes, usually at most 1 MiB. */
-  unreadBytes: number;
-  /** Since when `unreadBytes` has not changed. */
-  sinceMs: number;
+  /** The estimated memory of the gRPC call on this stream, without its messages. */
+  readonly callBytes: number;
+  /** The size of the write buffer at the last check. Node lowers it only when a whole write completes. */
+  unsentBytes: number;
+  /** The time (ms) of the last check that found the write buffer empty or changed. It is 0 before the first check. */
+  lastProgressAt: number;
 }
 
 /** How often the streams are checked within `stalledReaderMs`. */
@@ -36,14 +36,16 @@ const CHECKS_PER_TIMEOUT = 3;
 const CHECK_INTERVAL_MS_MAX = 1_000;
 /** The number of streams that Node may refuse between two checks. An honest client stays within the announced limits. */
 const REFUSED_STREAMS_MAX = 500;
-/** A call takes about twice as much in grpc-js as in our own HTTP/2. */
+/** An open call needs about twice as much memory in grpc-js as in our own HTTP/2 server. */
 const GRPC_JS_CALL_BYTES = 2 * CALL_BYTES;
 /**
- * nghttp2 reports an error after 1,000 resets at once and 33 a second (CVE-2023-44487), and Node 20 has no option for that. Before
- * this happens, the client is asked to use a new connection for its next calls. Its open calls continue.
+ * The rate limit for stream resets. Node's HTTP/2 library fails a connection above a burst of 1,000 and a refill rate of 33 per
+ * second (CVE-2023-44487). Our limit is lower, so that we can first move the client to a new connection gracefully.
  */
 const RESET_BURST = 500;
 const RESETS_PER_SECOND = 30;
+/** In a GOAWAY, Node replaces this stream id with that of the last stream it has processed. */
+const LAST_PROCESSED_STREAM = 0;
 
 export class SessionGuard implements HoldingConnection {
   readonly address: string;
@@ -51,16 +53,17 @@ export class SessionGuard implements HoldingConnection {
   readonly #socket: Socket;
   readonly #limits: SessionLimits;
   readonly #server: ServerContext;
+  /** This connection's entry in the port's connection limit, which may evict it. Undefined if the socket has already closed. */
   readonly #slot: Slot | undefined;
   readonly #streams = new Map<ServerHttp2Stream, OpenStream>();
-  readonly #controlFrames = new ControlFrameLimiter();
-  readonly #resets = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
-  readonly #stalled: StalledStreams;
-  /** The streams that were opened before the last check, and those that Node has accepted since. */
-  #knownStreams = 0;
-  #heldBytes = 0;
-  #unreadBytes = 0;
-  #isEnding = false;
+  readonly #controlFrameLimiter = new ControlFrameLimiter();
+  readonly #resetLimiter = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
+  readonly #stalledStreams: StalledStreams;
+  /** All streams up to the last check, plus those accepted since. Any further stream that the client opened was refused. */
+  #accountedStreamCount = 0;
+  #callBytes = 0;
+  #unsentBytes = 0;
+  #isClosing = false;
   #hasSentGoAway = false;
 
   constructor(
@@ -74,7 +77,7 @@ export class SessionGuard implements HoldingConnection {
     this.#socket = socket;
     this.#limits = limits;
     this.#server = server;
-    this.#stalled = new StalledStreams(server);
+    this.#stalledStreams = new StalledStreams(server);
     this.#slot = findSlot(socket);
     if (this.#slot !== undefined)
       this.#slot.close = (reason) => this.#close(constants.NGHTTP2_NO_ERROR, reason);
@@ -89,13 +92,14 @@ export class SessionGuard implements HoldingConnection {
       },
       Math.min(stalledReaderMs / CHECKS_PER_TIMEOUT, CHECK_INTERVAL_MS_MAX),
     ).unref();
-    session.on('ping', this.#countControlFrame);
-    session.on('remoteSettings', this.#countControlFrame);
-    session.on('stream', (stream, headers) => this.#trackStream(stream, headers));
+    session.on('ping', this.#onControlFrame);
+    session.on('remoteSettings', this.#onControlFrame);
+    session.on('stream', (stream, headers) => this.#onStreamOpened(stream, headers));
     session.once('close', () => {
       clearInterval(checkTimer);
-      this.#isEnding = true;
-      this.#stalled.finishCheck();
+      this.#isClosing = true;
+      // Both calls now report 0 bytes, which removes this connection from the totals of the port.
+      this.#stalledStreams.finishCheck();
       this.#reportMemory();
     });
   }
@@ -105,28 +109,28 @@ export class SessionGuard implements HoldingConnection {
   }
 
   #reportMemory(): void {
-    this.#server.memory.set(this, this.#isEnding ? 0 : this.#heldBytes + this.#unreadBytes);
+    this.#server.memory.set(this, this.#isClosing ? 0 : this.#callBytes + this.#unsentBytes);
   }
 
-  #trackStream(stream: ServerHttp2Stream, headers: object): void {
-    const heldBytes = GRPC_JS_CALL_BYTES + JSON.stringify(headers).length;
+  #onStreamOpened(stream: ServerHttp2Stream, headers: object): void {
+    const callBytes = GRPC_JS_CALL_BYTES + JSON.stringify(headers).length;
     if (this.#streams.size === 0) this.#slot?.setIdle(false);
-    const state: OpenStream = { heldBytes, unreadBytes: 0, sinceMs: 0 };
+    const state: OpenStream = { callBytes, unsentBytes: 0, lastProgressAt: 0 };
     this.#streams.set(stream, state);
-    this.#knownStreams += 1;
+    this.#accountedStreamCount += 1;
     // grpc-js writes only after its previous write has completed, so each write proves that the client reads. Clearing
-    // `unreadBytes` makes the next check see a change, even if both writes have the same size.
+    // `unsentBytes` makes the next check see a change, even if both writes have the same size.
     const write = stream.write.bind(stream) as (...values: unknown[]) => boolean;
     stream.write = (...values: unknown[]): boolean => {
-      state.unreadBytes = 0;
+      state.unsentBytes = 0;
       return write(...values);
     };
-    this.#heldBytes += heldBytes;
+    this.#callBytes += callBytes;
     this.#reportMemory();
     // A stream that was opened and reset in the same packet is already closed here.
-    if (stream.closed) this.#untrackStream(stream);
-    else stream.once('close', () => this.#untrackStream(stream));
-    // The answer is sent. Without this, grpc-js would read for as long as the caller sends.
+    if (stream.closed) this.#onStreamClosed(stream);
+    else stream.once('close', () => this.#onStreamClosed(stream));
+    // After the response, close the stream if the client does not. Otherwise grpc-js would keep reading its data forever.
     stream.once('finish', () => {
       if (stream.readableEnded || stream.destroyed) return;
       const timer = setTimeout(() => {
@@ -137,41 +141,38 @@ export class SessionGuard implements HoldingConnection {
   }
 
   /**
-   * Node 20 decodes and refuses any number of streams with oversized headers (CVE-2016-6581), and emits no event for them. They show
-   * only in the stream ids, which a client counts as 1, 3, 5 and so on.
+   * Node 20 decodes and refuses any number of streams with oversized headers (CVE-2016-6581), and emits no event for them. But the
+   * last stream id reveals how many streams the client has opened, because it numbers them 1, 3, 5 and so on.
    */
   #checkRefusedStreams(): void {
-    const opened = Math.ceil((this.#session.state.lastProcStreamID ?? 0) / 2);
-    if (opened - this.#knownStreams > REFUSED_STREAMS_MAX)
+    const openedStreamCount = Math.ceil((this.#session.state.lastProcStreamID ?? 0) / 2);
+    if (openedStreamCount - this.#accountedStreamCount > REFUSED_STREAMS_MAX)
       this.#closeForAbuse('too many requests with invalid headers');
-    this.#knownStreams = opened;
+    this.#accountedStreamCount = openedStreamCount;
   }
 
-  /**
-   * Ends streams whose reader takes none of the pending data. Node's stream timeout does not find them, because
-   * keepalive PINGs count as progress of every stream of the session.
-   */
+  /** Resets stalled streams if memory is short. Node's stream timeout misses them, because it counts PINGs as progress. */
   #checkStalledStreams(now: number): void {
-    this.#unreadBytes = 0;
+    this.#unsentBytes = 0;
     for (const [stream, state] of this.#streams) {
       const bytes = stream.writableLength;
-      this.#unreadBytes += Math.min(bytes, UNSENT_BYTES_COUNTED_MAX);
-      if (bytes === 0 || bytes !== state.unreadBytes) {
-        state.unreadBytes = bytes;
-        state.sinceMs = now;
+      this.#unsentBytes += Math.min(bytes, UNSENT_BYTES_COUNTED_MAX);
+      if (bytes === 0 || bytes !== state.unsentBytes) {
+        state.unsentBytes = bytes;
+        state.lastProgressAt = now;
       } else if (
-        now - state.sinceMs >= this.#limits.stalledReaderMs &&
-        this.#stalled.countAndDecideReset(bytes)
+        now - state.lastProgressAt >= this.#limits.stalledReaderMs &&
+        this.#stalledStreams.countAndDecideReset(bytes)
       ) {
         stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       }
     }
-    this.#stalled.finishCheck();
+    this.#stalledStreams.finishCheck();
     this.#reportMemory();
   }
 
-  #untrackStream(stream: ServerHttp2Stream): void {
-    this.#heldBytes -= this.#streams.get(stream)?.heldBytes ?? 0;
+  #onStreamClosed(stream: ServerHttp2Stream): void {
+    this.#callBytes -= this.#streams.get(stream)?.callBytes ?? 0;
     this.#streams.delete(stream);
     this.#reportMemory();
     if (this.#streams.size === 0) this.#slot?.setIdle(true);
@@ -179,8 +180,9 @@ export class SessionGuard implements HoldingConnection {
     // This class itself closes streams with these two codes. Any other code counts as a reset by the client.
     const wasReset =
       stream.rstCode !== NGHTTP2_NO_ERROR && stream.rstCode !== NGHTTP2_ENHANCE_YOUR_CALM;
-    if (!wasReset) this.#controlFrames.addTokenForResponse();
-    else if (!this.#resets.tryTake(performance.now())) this.#askForNewConnection();
+    // Each finished call allows one more PING, because Go clients may send one after every response.
+    if (!wasReset) this.#controlFrameLimiter.addTokenForResponse();
+    else if (!this.#resetLimiter.tryTake(performance.now())) this.#askForNewConnection();
   }
 
   /** Sends a GOAWAY, and lets the client close the connection. If the server closed it, calls in transit would fail. */
@@ -190,22 +192,22 @@ export class SessionGuard implements HoldingConnection {
     this.#session.goaway();
   }
 
-  readonly #countControlFrame = (): void => {
-    if (!this.#controlFrames.tryTakeToken(this.#socket)) this.#closeForAbuse(TOO_MANY_PINGS);
+  readonly #onControlFrame = (): void => {
+    if (!this.#controlFrameLimiter.tryTakeToken(this.#socket)) this.#closeForAbuse(TOO_MANY_PINGS);
   };
 
   #closeForAbuse(reason: string): void {
-    if (this.#isEnding || this.#session.destroyed) return;
+    if (this.#isClosing || this.#session.destroyed) return;
     this.#server.reportAbuse(reason);
     this.#close(constants.NGHTTP2_ENHANCE_YOUR_CALM, reason);
   }
 
-  /** Sends the reason in a GOAWAY, and closes the connection. */
   #close(errorCode: number, reason: string): void {
     const session = this.#session;
-    this.#isEnding = true;
-    if (!session.destroyed) session.goaway(errorCode, 0, Buffer.from(reason, 'utf8'));
-    // The GOAWAY is sent in this turn. Frames of a flood that arrive later are not processed.
+    this.#isClosing = true;
+    if (!session.destroyed)
+      session.goaway(errorCode, LAST_PROCESSED_STREAM, Buffer.from(reason, 'utf8'));
+    // Node writes the GOAWAY in this turn of the event loop, so destroy the connection only afterwards.
     setImmediate(() => {
       session.destroy();
       this.#socket.destroy();

@@ -13,14 +13,14 @@ export interface SessionLimits {
   readonly headerListBytesMax: number;
   /** The flow-control window for received data, of a stream and of the connection. */
   readonly windowBytes: number;
-  /** A reader is stalled if it takes none of the pending data for this time. */
+  /** A stream is stalled if its client reads none of the unsent response data for this time. */
   readonly stalledReaderMs: number;
 }
 
 /** The state and the callbacks that a connection gets from the server that accepted it. */
 export interface ServerContext {
   readonly memory: ConnectionMemory;
-  /** Returns true if the streams of stalled readers must end, because other calls need their memory. */
+  /** Returns true if stalled streams must be reset, because other calls need their memory. */
   isShortOfMemory(): boolean;
   /** Reports that the connection was closed because the client broke a rule. */
   reportAbuse(reason: string): void;
@@ -45,25 +45,26 @@ export class StalledStreams {
     // The memory limit for connections already covers smaller responses in full. Only larger ones need this extra limit.
     const isLarge = unsentBytes > UNSENT_BYTES_COUNTED_MAX;
     if (isLarge) this.#bytesInThisCheck += unsentBytes;
-    return (isLarge && this.#server.memory.hasTooManyStalled) || this.#server.isShortOfMemory();
+    return (
+      (isLarge && this.#server.memory.isStalledLimitExceeded) || this.#server.isShortOfMemory()
+    );
   }
 
   /** Replaces the previously reported total with that of this check. A last call when the connection closes reports 0. */
   finishCheck(): void {
-    this.#server.memory.addStalled(this.#bytesInThisCheck - this.#reportedBytes);
+    this.#server.memory.addStalledBytes(this.#bytesInThisCheck - this.#reportedBytes);
     [this.#reportedBytes, this.#bytesInThisCheck] = [this.#bytesInThisCheck, 0];
   }
 }
 
 /** How long a client may keep its half of a stream open after the response is complete. */
 export const HALF_CLOSED_TIMEOUT_MS = 1_000;
-/** A client may send this many control frames at once. After that, the rate below applies. */
-const FRAMES_AT_ONCE = 500;
+const FRAME_BURST = 500;
 const FRAMES_PER_SECOND = 50;
 /** The sent bytes that allow one extra PING. This exceeds the 17 bytes of a PING's ack, so acks alone cannot sustain a flood. */
 const SENT_BYTES_PER_PING = 30;
 
-/** The text of a GOAWAY. gRPC clients know it, and send fewer PINGs after it. */
+/** The standard GOAWAY text that makes gRPC clients lower their PING rate. */
 export const TOO_MANY_PINGS = 'too_many_pings';
 
 /**
@@ -71,7 +72,7 @@ export const TOO_MANY_PINGS = 'too_many_pings';
  * send a PING after every response to measure the bandwidth. So finished calls and sent bytes add tokens too.
  */
 export class ControlFrameLimiter {
-  readonly #tokens = new TokenBucket(FRAMES_AT_ONCE, FRAMES_PER_SECOND, performance.now());
+  readonly #tokens = new TokenBucket(FRAME_BURST, FRAMES_PER_SECOND, performance.now());
   #bytesWrittenAtRefill = 0;
 
   addTokenForResponse(): void {
@@ -82,9 +83,9 @@ export class ControlFrameLimiter {
   tryTakeToken(socket: Socket): boolean {
     if (this.#tokens.tryTake(performance.now())) return true;
     // The bucket is empty. Refill it if the server has sent enough data to justify a whole bucket of PINGs.
-    const sent = socket.bytesWritten;
-    if (sent - this.#bytesWrittenAtRefill <= FRAMES_AT_ONCE * SENT_BYTES_PER_PING) return false;
-    this.#bytesWrittenAtRefill = sent;
+    const sentBytes = socket.bytesWritten;
+    if (sentBytes - this.#bytesWrittenAtRefill <= FRAME_BURST * SENT_BYTES_PER_PING) return false;
+    this.#bytesWrittenAtRefill = sentBytes;
     this.#tokens.refill();
     return true;
   }

@@ -34,7 +34,6 @@ export const encodePeerAnswer = (greeting: PeerGreeting): Buffer => encode(PeerG
 /** The encoded size of an envelope, without its tag and length. */
 export const envelopeBytes = (envelope: Envelope): number => encodedBytes(PeerMessage, envelope);
 
-/** Emits the envelopes in order, in batches. */
 export function encodeEnvelopes(
   envelopes: readonly Envelope[],
   emit: (batch: Buffer) => void,

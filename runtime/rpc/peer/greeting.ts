@@ -9,7 +9,7 @@ import { escapeControl } from '../../../core/text/safe-text.js';
 
 /**
  * Compares the greetings of two nodes. Returns a sentence that names both values and the remedy, or null if they
- * match. The caller must check the id of the peer's data directory, because only it knows which id the peer had before.
+ * match. The caller must check the id of the peer's data directory, because this function does not know the previous id.
  */
 export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): string | null {
   const theirs = sanitize(received);
@@ -59,7 +59,7 @@ function isReordered(theirList: string, ourList: string): boolean {
 /** Describes how the setting NODES differs between the two nodes. Returns null if it is the same. */
 function describeListDifference(theirs: PeerGreeting, ours: PeerGreeting): string | null {
   if (theirs.nodeList === ours.nodeList) return null;
-  // Two nodes with different lists may have the same name.
+  // Identify each node by its host (the address without ports), because two nodes with different lists may share a name.
   const [theirList, ourList] = [theirs, ours].map(
     ({ nodeList, address, name }) =>
       `${shortenNodeList(nodeList)} on ${address.replace(/:[\d/]+$/, '') || name}`,
@@ -72,10 +72,10 @@ function sanitize(greeting: PeerGreeting): PeerGreeting {
   const { name, clusterId, address, nodeList } = greeting;
   return {
     ...greeting,
-    name: quote(name),
-    clusterId: quote(clusterId),
-    address: quote(address),
-    nodeList: quote(nodeList, LIST_LENGTH_MAX),
+    name: truncateAndEscape(name),
+    clusterId: truncateAndEscape(clusterId),
+    address: truncateAndEscape(address),
+    nodeList: truncateAndEscape(nodeList, LIST_LENGTH_MAX),
   };
 }
 
@@ -83,6 +83,6 @@ function sanitize(greeting: PeerGreeting): PeerGreeting {
 const NAME_LENGTH_MAX = 200;
 const LIST_LENGTH_MAX = 600;
 
-function quote(text: string, max = NAME_LENGTH_MAX): string {
-  return escapeControl(text.length > max ? `${text.slice(0, max)} ...` : text);
+function truncateAndEscape(text: string, lengthMax = NAME_LENGTH_MAX): string {
+  return escapeControl(text.length > lengthMax ? `${text.slice(0, lengthMax)} ...` : text);
 }

@@ -26,7 +26,7 @@ export interface PeerLoss {
 }
 
 export interface PeerLinkEvents {
-  /** The peer accepted the greeting. Messages sent from now on reach it while the stream lasts. */
+  /** The peer accepted the greeting (handshake). Messages sent from now on reach it while the stream lasts. */
   connected(greeting: PeerGreeting): void;
   /**
    * The stream broke, and a reconnect was tried to find out why. With `redialRefused` or `newIncarnation` the peer's
@@ -46,7 +46,7 @@ export interface PeerLinkOptions {
   /** The delay between attempts while the peer rejects this node. */
   readonly refusedWaitMs?: number;
   readonly greetingTimeoutMs?: number;
-  /** If more bytes are pending, messages are dropped. Raft sends again what matters. */
+  /** If more bytes are pending, messages are dropped. Raft tolerates lost messages. */
   readonly pendingBytesMax?: number;
   /** The TLS identity that this node presents to its peers, or null for plaintext connections. */
   readonly identity?: TlsIdentity | null;
@@ -65,8 +65,8 @@ const DEFAULTS: Required<PeerLinkOptions> = {
 };
 
 /** After this many quick reconnects without a conclusive result, a loss is reported with an unknown cause. */
-const LOSS_REDIALS = 5;
-const LOSS_REDIAL_WAIT_MS = 5;
+const QUICK_RETRIES = 5;
+const QUICK_RETRY_DELAY_MS = 5;
 
 const DEADLINE_EXCEEDED: number = status.DEADLINE_EXCEEDED;
 
@@ -76,7 +76,7 @@ export class PeerLink {
   readonly #events: PeerLinkEvents;
   readonly #options: Required<PeerLinkOptions>;
   #stream: MessageStream<Envelope> | null = null;
-  #timer: NodeJS.Timeout | undefined;
+  #reconnectTimer: NodeJS.Timeout | undefined;
   #isClosed = false;
   /** The size of the messages that are not encoded yet. */
   #queuedBytes = 0;
@@ -85,9 +85,9 @@ export class PeerLink {
   /** The error of the lost stream while a reconnect looks for the cause, and null otherwise. */
   #lossMessage: string | null = null;
   #lastIncarnation: string | null = null;
-  /** Where the peer answered last. */
+  /** The address at which the peer last answered, or '' to begin with the first address. */
   #lastAddress = '';
-  #lastRefusal = '';
+  #lastRejection = '';
   #lastFailure: DialFailure | null = null;
 
   /**
@@ -104,7 +104,7 @@ export class PeerLink {
     this.#greeting = greeting;
     this.#events = events;
     this.#options = { ...DEFAULTS, ...options };
-    this.#redial();
+    this.#connect();
   }
 
   get connected(): boolean {
@@ -140,20 +140,20 @@ export class PeerLink {
   /** Skips the backoff. Call it when the peer has connected to this node, because it is then probably reachable. */
   reconnectNow(): void {
     if (this.#stream !== null || this.#isClosed) return;
-    clearTimeout(this.#timer);
+    clearTimeout(this.#reconnectTimer);
     this.#failureCount = 0;
     this.#lastAddress = '';
-    this.#redial();
+    this.#connect();
   }
 
   /** Closes the link permanently. No event follows. */
   close(): void {
     this.#isClosed = true;
     this.#disconnect();
-    clearTimeout(this.#timer);
+    clearTimeout(this.#reconnectTimer);
   }
 
-  #redial(): void {
+  #connect(): void {
     const ours = this.#greeting();
     const { identity, names, greetingTimeoutMs } = this.#options;
     const addresses = this.#addresses();
@@ -163,12 +163,12 @@ export class PeerLink {
     if (address === undefined) {
       // No address is known yet. This node learns one when the peer connects to it.
       this.#failureCount += 1;
-      this.#redialAfter(backoffMs(this.#failureCount, this.#options));
+      this.#reconnectAfter(backoffMs(this.#failureCount, this.#options));
       return;
     }
-    const security = peerTlsOptions(identity, ours.toNodeId);
+    const tls = peerTlsOptions(identity, ours.toNodeId);
     const stream = dialStream<Envelope>(
-      { address, path: PEER_PATH, names, security, greetingTimeoutMs },
+      { address, path: PEER_PATH, names, tls, greetingTimeoutMs },
       {
         encode: (messages, push) => {
           this.#queuedBytes = 0;
@@ -206,7 +206,7 @@ export class PeerLink {
     this.#lastIncarnation = theirs.incarnation;
     this.#failureCount = 0;
     this.#lastFailure = null;
-    this.#lastRefusal = '';
+    this.#lastRejection = '';
     stream.greeted('node', theirs.name);
     this.#reportLoss(false, previous !== null && previous !== theirs.incarnation);
     if (!this.#isClosed) this.#events.connected(theirs);
@@ -217,18 +217,18 @@ export class PeerLink {
     this.#disconnect();
     if (wasConnected) {
       this.#lossMessage = end.message;
-      this.#redial();
+      this.#connect();
       return;
     }
     this.#recordFailure(end.message, end.rejected);
-    if (this.#lossMessage !== null && !isConclusive(end) && this.#failureCount < LOSS_REDIALS) {
+    if (this.#lossMessage !== null && !isConclusive(end) && this.#failureCount < QUICK_RETRIES) {
       // While a process dies, it may reset a connection before its port is closed. So try again.
-      this.#redialAfter(LOSS_REDIAL_WAIT_MS);
+      this.#reconnectAfter(QUICK_RETRY_DELAY_MS);
       return;
     }
     this.#reportLoss(end.refused, false);
     if (end.rejected) this.#handleRejection(end.message, end.code === NO_MEMBER);
-    else this.#redialAfter(backoffMs(this.#failureCount, this.#options));
+    else this.#reconnectAfter(backoffMs(this.#failureCount, this.#options));
   }
 
   #recordFailure(message: string, isRejection: boolean): void {
@@ -247,16 +247,16 @@ export class PeerLink {
   #handleRejection(message: string, isNoMember: boolean): void {
     this.#reportLoss(false, false);
     if (this.#isClosed) return;
-    if (message !== this.#lastRefusal) {
-      this.#lastRefusal = message;
+    if (message !== this.#lastRejection) {
+      this.#lastRejection = message;
       this.#events.refused(message, isNoMember);
     }
-    this.#redialAfter(this.#options.refusedWaitMs);
+    this.#reconnectAfter(this.#options.refusedWaitMs);
   }
 
-  #redialAfter(ms: number): void {
+  #reconnectAfter(ms: number): void {
     // An event handler may have closed the link.
-    if (!this.#isClosed) this.#timer = setTimeout(() => this.#redial(), ms);
+    if (!this.#isClosed) this.#reconnectTimer = setTimeout(() => this.#connect(), ms);
   }
 
   #disconnect(): void {

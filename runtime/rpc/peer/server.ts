@@ -19,22 +19,20 @@ export const PEER_PATH = '/relevo.v1.Peer/Connect';
  */
 export const NO_MEMBER: number = status.NOT_FOUND;
 
-/** The node behind the service. `from` is always the id of a peer. */
 export interface PeerServerHandler {
   /** This node's own greeting. The server fills in `toNodeId`. */
   greeting(): PeerGreeting;
-  /** Returns null to accept the peer, else the reason: a sentence that names both values and the remedy. */
+  /** Returns null to accept the peer, else the reason: a sentence with the mismatch and its remedy. */
   refusal(greeting: PeerGreeting): string | null;
   /** Returns an error message if the peer is not a member, or else null. Such a peer stops, or waits until it is added. */
   exclusion(greeting: PeerGreeting): string | null;
   opened(greeting: PeerGreeting): void;
   /** Receives messages in the order in which the peer sent them. Their bytes are views of one received message. */
-  messages(from: number, messages: Envelope[]): void;
+  messages(peerId: number, messages: Envelope[]): void;
   /** A long message of this peer is arriving slowly. */
-  receiving?(from: number): void;
+  receiving?(peerId: number): void;
   /** A peer's stream has ended, and the peer has not opened a newer one. */
-  closed(from: number): void;
-  /** Reports each rejected peer, so that the node can log it. */
+  closed(peerId: number): void;
   refused(address: string, message: string): void;
 }
 
@@ -50,14 +48,14 @@ export interface PeerServerOptions {
 /** An incoming stream has no items to send, because this node answers only with its greeting. */
 type PeerStream = MessageStream<never>;
 
-interface PeerPort {
+interface Service {
   readonly handler: PeerServerHandler;
   readonly certifiedNode: PeerServerOptions['certifiedNode'];
   /** The newest stream of each peer, by id. */
   readonly streams: Map<number, PeerStream>;
 }
 
-/** Creates the server of a node's peer port. grpc-js serves it, whatever FAST_HTTP2 says. */
+/** Creates the server of a node's peer port. grpc-js serves it, even if FAST_HTTP2 selects our own HTTP/2 for clients. */
 export function createPeerServer(
   options: Pick<GrpcServerOptions, 'limits' | 'identity' | 'connectionRejected'>,
 ): GrpcServer {
@@ -69,53 +67,61 @@ export function servePeers(
   server: Server,
   handler: PeerServerHandler,
   { greetingTimeoutMs = GREETING_TIMEOUT_MS, certifiedNode }: PeerServerOptions = {},
-): (peer: number) => void {
+): (peerId: number) => void {
   const streams = new Map<number, PeerStream>();
-  const port: PeerPort = { handler, certifiedNode, streams };
+  const service: Service = { handler, certifiedNode, streams };
   server.addService(streamService(PEER_PATH), {
     connect(call: IncomingCall): void {
-      let from: number | null = null;
+      let peerId: number | null = null;
       const stream: PeerStream = answerStream(call, greetingTimeoutMs, {
         encode: () => undefined,
         received: (message) => {
-          const decoded = decodeOrRefuse(port, stream, message);
+          const decoded = decodeOrRefuse(service, stream, message);
           if (decoded === null) return;
-          from ??= acceptGreeting(port, stream, decoded.greeting);
-          if (from === null || decoded.messages.length === 0) return;
-          handler.messages(from, decoded.messages);
+          peerId ??= acceptGreeting(service, stream, decoded.greeting);
+          if (peerId === null || decoded.messages.length === 0) return;
+          handler.messages(peerId, decoded.messages);
         },
         receiving: () => {
-          if (from !== null) handler.receiving?.(from);
+          if (peerId !== null) handler.receiving?.(peerId);
         },
         ended: () => {
-          if (from === null || streams.get(from) !== stream) return;
-          streams.delete(from);
-          handler.closed(from);
+          if (peerId === null || streams.get(peerId) !== stream) return;
+          streams.delete(peerId);
+          handler.closed(peerId);
         },
       });
     },
   });
-  return (peer) => streams.get(peer)?.end();
+  return (peerId) => streams.get(peerId)?.end();
 }
 
 /** Decodes a message. If it is malformed, this ends the stream and returns null. */
-function decodeOrRefuse(port: PeerPort, stream: PeerStream, message: Buffer): PeerMessages | null {
+function decodeOrRefuse(
+  service: Service,
+  stream: PeerStream,
+  message: Buffer,
+): PeerMessages | null {
   try {
     return decodeBatch(message);
   } catch (error) {
     const text =
       `a peer message of ${message.length} bytes is malformed (${(error as Error).message}); ` +
       'send PeerMessages as in relevo/v1/peer.proto';
-    return refuse(port, stream, status.INVALID_ARGUMENT, text);
+    return refuse(service, stream, status.INVALID_ARGUMENT, text);
   }
 }
 
 /** Verifies and answers the greeting. Returns the peer's id, or null if the peer was rejected. */
-function acceptGreeting(port: PeerPort, stream: PeerStream, theirs?: PeerGreeting): number | null {
-  const { handler, certifiedNode, streams } = port;
+function acceptGreeting(
+  service: Service,
+  stream: PeerStream,
+  theirs?: PeerGreeting,
+): number | null {
+  const { handler, certifiedNode, streams } = service;
   if (theirs === undefined) {
     const text = "a peer's first message has to carry a greeting (relevo/v1/peer.proto)";
-    return refuse(port, stream, status.INVALID_ARGUMENT, text);
+    return refuse(service, stream, status.INVALID_ARGUMENT, text);
   }
   const { nodeId, name } = theirs;
   const certifiedId = certifiedNode === undefined ? nodeId : certifiedNode(stream.address);
@@ -123,14 +129,15 @@ function acceptGreeting(port: PeerPort, stream: PeerStream, theirs?: PeerGreetin
     // The text contains nothing about this node, because the caller is not authenticated as a peer.
     const owner = certifiedId === null ? "not a node's" : `node ${certifiedId}'s`;
     const text = `it says that it is node ${nodeId}, and its certificate is ${owner}; give each node its own certificate`;
-    return refuse(port, stream, status.UNAUTHENTICATED, text);
+    return refuse(service, stream, status.UNAUTHENTICATED, text);
   }
   const ours = { ...handler.greeting(), toNodeId: nodeId };
   const mismatch = greetingMismatch(theirs, ours) ?? handler.refusal(theirs);
-  if (mismatch !== null) return refuse(port, stream, status.FAILED_PRECONDITION, mismatch);
+  if (mismatch !== null) return refuse(service, stream, status.FAILED_PRECONDITION, mismatch);
   const exclusion = handler.exclusion(theirs);
-  if (exclusion !== null) return refuse(port, stream, NO_MEMBER, exclusion);
+  if (exclusion !== null) return refuse(service, stream, NO_MEMBER, exclusion);
   const previousStream = streams.get(nodeId);
+  // Register the new stream first, so that the end of the previous one is not reported as `closed`.
   streams.set(nodeId, stream);
   previousStream?.end();
   stream.greeted('node', name);
@@ -139,7 +146,7 @@ function acceptGreeting(port: PeerPort, stream: PeerStream, theirs?: PeerGreetin
   return nodeId;
 }
 
-function refuse({ handler }: PeerPort, stream: PeerStream, code: number, details: string): null {
+function refuse({ handler }: Service, stream: PeerStream, code: number, details: string): null {
   handler.refused(stream.address, details);
   stream.end({ code, details });
   return null;

@@ -10,25 +10,25 @@ import { asBuffer, type EncodedMessage } from '../transport/encoded-message.js';
 export type IncomingCall = ServerDuplexStream<Buffer, EncodedMessage>;
 
 /**
- * Wraps an incoming call in a stream. An error that the owner throws ends only this stream. `owner.receiving` is called only
- * at a port that grpc-js serves, such as the peer port.
+ * `owner` has the callbacks that encode and receive messages. If one throws, only this stream ends. The stream also ends unless
+ * the handshake (greeting) completes within `greetingTimeoutMs`. Only grpc-js ports call `owner.receiving`.
  */
 export function answerStream<Item>(
   call: IncomingCall,
   greetingTimeoutMs: number,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
-  const guard =
-    <Values extends unknown[]>(step: (...values: Values) => void) =>
-    (...values: Values): void => {
+  const catchErrors =
+    <Values extends unknown[]>(callback: (...args: Values) => void) =>
+    (...args: Values): void => {
       try {
-        step(...values);
+        callback(...args);
       } catch (error) {
         stream.drop();
         stream.end(internalError('a stream of messages', error));
       }
     };
-  const received = guard((message: Buffer) => stream.receive(message));
+  const received = catchErrors((message: Buffer) => stream.receive(message));
   const halfClosed = (): void => stream.end();
   // The fast path is our own HTTP/2, which hands over its stream directly. Other calls come from grpc-js.
   const isFastPath = call instanceof StreamingCall;
@@ -41,10 +41,10 @@ export function answerStream<Item>(
     call.getPeer(),
     greetingTimeoutMs,
     {
-      encode: guard((items, push) => owner.encode(items, push)),
+      encode: catchErrors((items, push) => owner.encode(items, push)),
       received: (message) => owner.received(message),
-      receiving: guard(() => owner.receiving?.()),
-      ended: guard((reason) => owner.ended(reason)),
+      receiving: catchErrors(() => owner.receiving?.()),
+      ended: catchErrors((reason) => owner.ended(reason)),
     },
     {
       role: 'server',

@@ -13,12 +13,12 @@ export type Handler = (call: object, respond?: Respond) => unknown;
 
 /** Many gRPC clients accept only 8 KiB of trailers, and percent-encoding may triple the size of the text. */
 const DETAILS_BYTES_MAX = 2_000;
-/** A stream with this many unsent responses reads no more requests, because each request may add one. */
+/** A stream with this many unsent responses reads no more requests, because each request may add a response. */
 const UNSENT_MESSAGES_MAX = 256;
 
-/** Reports an unexpected error, and returns the status for the caller. A write may have been carried out before it. */
-export function internalError(during: string, error: unknown): UnaryError {
-  requestErrors.add('grpc', during, error);
+/** Reports an unexpected error, and returns the status for the caller. The request may have been executed. */
+export function internalError(operation: string, error: unknown): UnaryError {
+  requestErrors.add('grpc', operation, error);
   return unaryError({ code: 'internal', outcome: 'unknown', message: INTERNAL_ERROR });
 }
 

@@ -44,14 +44,14 @@ export function listen(server: Server, options: ListenOptions): Promise<number> 
 export interface ConnectionGateEvents {
   /** Hands over a connection whose HTTP/2 preface has arrived. The socket will deliver the preface again. */
   accepted(socket: Socket): void;
-  /** Hands over an HTTP/1.1 connection in the same way. Without it, such connections are rejected. */
+  /** Hands over an HTTP/1.1 connection in the same way. Without this callback, such connections are rejected. */
   readonly http1?: ((socket: Socket) => void) | undefined;
   connectionRejected(address: string, reason: string): void;
 }
 
-/** How long a rejected peer may take to read the error. */
-const REJECTED_OPEN_MS = 1_000;
-/** How many connections may wait to be accepted. Node's default is 511. The kernel lowers it to its own limit, which Go uses too. */
+/** How long a rejected connection stays open (lingers), so that the client can read the error. */
+const LINGER_MS = 1_000;
+/** How many connections may wait to be accepted. Node's default is 511. The kernel caps the value at `somaxconn`. */
 const BACKLOG = 65_535;
 /** Node and gRPC in Go have the same timeout for a TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 120_000;
@@ -63,10 +63,10 @@ export class ConnectionGate {
   readonly #tlsGate: TlsGate | null;
   /** Connections that were not handed over yet, or were rejected. */
   readonly #ownedSockets = new Set<Socket>();
-  #rejectedCount = 0;
-  readonly #rejectedMax: number;
+  #lingeringCount = 0;
+  readonly #lingeringMax: number;
 
-  /** With an `identity` the port accepts only TLS, and without one only plaintext. `TlsGate` explains `clusterIdentity`. */
+  /** With an `identity` the port accepts only TLS, and without one only plaintext. Nodes and proxies see `clusterIdentity`. */
   constructor(
     limits: ConnectionLimits,
     events: ConnectionGateEvents,
@@ -74,7 +74,7 @@ export class ConnectionGate {
     clusterIdentity: TlsIdentity | null = null,
   ) {
     this.#events = events;
-    this.#rejectedMax = rejectedMaxFor(limits.connectionsMax);
+    this.#lingeringMax = rejectedMaxFor(limits.connectionsMax);
     this.#limit = new ConnectionLimit(limits);
     const handshake = {
       handshakeTimeoutMs: HANDSHAKE_TIMEOUT_MS,
@@ -84,12 +84,11 @@ export class ConnectionGate {
     this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   }
 
-  /** Number of open connections. */
   get size(): number {
     return this.#limit.size;
   }
 
-  /** Starts listening, on any free port for 0. Resolves to the port. */
+  /** Resolves to the port number. Port 0 selects any free port. */
   listen(host: string, port: number): Promise<number> {
     return listen(this.#server, { host, port, backlog: BACKLOG });
   }
@@ -105,11 +104,11 @@ export class ConnectionGate {
     const address = socket.remoteAddress ?? 'unknown';
     socket.on('error', () => undefined);
     this.#ownedSockets.add(socket);
-    const refusal = admit(this.#limit, socket);
+    const rejectionReason = admit(this.#limit, socket);
     socket.once('close', () => this.#ownedSockets.delete(socket));
-    if (refusal !== null) {
-      const answer = goAwayBytes(constants.NGHTTP2_ENHANCE_YOUR_CALM, refusal);
-      this.#reject(socket, address, refusal, answer);
+    if (rejectionReason !== null) {
+      const answer = goAwayBytes(constants.NGHTTP2_ENHANCE_YOUR_CALM, rejectionReason);
+      this.#reject(socket, address, rejectionReason, answer);
     } else if (this.#tlsGate === null) this.#awaitPreface(socket, address);
     else this.#awaitTls(socket, address, this.#tlsGate);
   }
@@ -135,8 +134,8 @@ export class ConnectionGate {
     });
   }
 
-  /** Waits for the start of HTTP/2 or HTTP/1.1, and hands the connection over. With TLS, `tcp` is the underlying socket. */
-  #awaitPreface(socket: Socket, address: string, tcp = socket): void {
+  /** Waits for the start of HTTP/2 or HTTP/1.1, and hands the connection over. With TLS, `tcpSocket` is the underlying socket. */
+  #awaitPreface(socket: Socket, address: string, tcpSocket = socket): void {
     const { http1 } = this.#events;
     const detect = (bytes: Buffer): Detection => detectHttp(bytes, http1 !== undefined);
     this.#awaitProtocol(socket, address, detect, (received, kind) => {
@@ -145,13 +144,12 @@ export class ConnectionGate {
       socket.unshift(received);
       // The set contains only TCP sockets. So for HTTP/1.1 over TLS this deletes nothing, and `close` still destroys the
       // connection, which has no graceful shutdown.
-      this.#ownedSockets.delete(kind === 'http1' ? socket : tcp);
+      this.#ownedSockets.delete(kind === 'http1' ? socket : tcpSocket);
       if (kind === 'http1') http1?.(socket);
       else this.#events.accepted(socket);
     });
   }
 
-  /** Collects bytes until they show the protocol. */
   #awaitProtocol(
     socket: Socket,
     address: string,
@@ -171,22 +169,22 @@ export class ConnectionGate {
     socket.on('data', read);
   }
 
-  /** Sends `answer`, which is an error in the client's protocol, and closes the connection. */
+  /** Sends `answer`, which is an error in the client's protocol, and closes. If too many linger, closes at once. */
   #reject(socket: Socket, address: string, reason: string, answer: Buffer): void {
     this.#events.connectionRejected(address, reason);
-    if (this.#rejectedCount >= this.#rejectedMax) {
+    if (this.#lingeringCount >= this.#lingeringMax) {
       if (socket instanceof TLSSocket) socket.destroy();
       else socket.resetAndDestroy();
       return;
     }
-    this.#rejectedCount += 1;
+    this.#lingeringCount += 1;
     // Keep reading: closing a socket that has unread bytes resets it, and the error would be lost.
     socket.resume();
     socket.end(answer);
-    const timer = setTimeout(() => socket.destroy(), REJECTED_OPEN_MS);
+    const timer = setTimeout(() => socket.destroy(), LINGER_MS);
     socket.once('close', () => {
       clearTimeout(timer);
-      this.#rejectedCount -= 1;
+      this.#lingeringCount -= 1;
     });
   }
 }

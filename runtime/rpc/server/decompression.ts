@@ -19,7 +19,7 @@ export interface CompressedMessage {
 }
 
 /** After this time, further messages wait for the next turn of the event loop. */
-const TURN_MS = 5;
+const TIME_SLICE_MS = 5;
 /** An error quotes at most this many characters of an unknown encoding. */
 const QUOTED_LENGTH_MAX = 40;
 
@@ -37,7 +37,7 @@ export function decompress(connection: unknown, message: CompressedMessage): voi
 }
 
 function processQueues(): void {
-  const deadline = performance.now() + TURN_MS;
+  const deadline = performance.now() + TIME_SLICE_MS;
   // Deleting and adding a connection moves it to the end, where this loop visits it again.
   for (const [connection, queue] of queues) {
     const message = queue.shift();

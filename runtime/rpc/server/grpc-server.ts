@@ -40,7 +40,7 @@ export interface GrpcServerOptions {
   readonly limits: GrpcServerLimits;
   /** Whether the fast path serves the connections, which is the default. Otherwise grpc-js does. */
   readonly fastHttp2?: boolean;
-  /** A client that has stopped reading keeps its stream while this returns false. By default it loses the stream. */
+  /** While this returns true, which is the default, streams are reset if their client has stopped reading. */
   readonly isShortOfMemory?: () => boolean;
   /** Replaces the errors for unary requests that are too large or malformed. By default the texts of grpc-js are kept. */
   readonly explain?: Explain;
@@ -60,15 +60,13 @@ export interface GrpcServerOptions {
   readonly connectionRejected?: (report: RejectionReport) => void;
 }
 
-/** Serves a connection whose preface has arrived. */
-type Serve = (socket: Socket, port: ServerContext) => void;
+/** Serves a connection after the HTTP/2 preface, the fixed first bytes of a client, has arrived. */
+type Serve = (socket: Socket, context: ServerContext) => void;
 
 type HttpHandler = (exchange: HttpExchange) => void;
 
 export class GrpcServer extends Server {
-  /** The memory that the requests at this port hold. */
   readonly memory: RequestMemory;
-  /** The largest message that this server accepts. */
   readonly messageBytesMax: number;
   readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
@@ -80,8 +78,8 @@ export class GrpcServer extends Server {
   /** During a graceful shutdown, this is called when the last connection of the fast path has closed. */
   #onDrained: (() => void) | null = null;
 
-  constructor(options: Omit<ServerOptions, 'interceptors'>, port: GrpcServerOptions) {
-    const { limits, identity = null, connectionRejected = () => undefined, http1 } = port;
+  constructor(grpcOptions: Omit<ServerOptions, 'interceptors'>, options: GrpcServerOptions) {
+    const { limits, identity = null, connectionRejected = () => undefined, http1 } = options;
     const {
       acceptsForwarded = false,
       fastHttp2 = true,
@@ -89,14 +87,14 @@ export class GrpcServer extends Server {
       explain = () => null,
       shapeOf = () => undefined,
       memory = new RequestMemory(),
-    } = port;
+    } = options;
     const connectionMemory = new ConnectionMemory();
-    const { responseBytesMax, ...http2Limits } = readLimits(options);
+    const { responseBytesMax, ...http2Limits } = readLimits(grpcOptions);
     const requests = { shapeOf, memory };
     const certificateNames = new Map<string, CertificateNames>();
     const callers = callerInterceptor((peer) => certificateNames.get(peer), acceptsForwarded);
     super({
-      ...options,
+      ...grpcOptions,
       interceptors: [
         limitInterceptor(requests, http2Limits.messageBytesMax),
         callers,
@@ -107,7 +105,7 @@ export class GrpcServer extends Server {
     this.messageBytesMax = http2Limits.messageBytesMax;
     this.#certificateNames = certificateNames;
     this.#bridge = http1 === undefined ? null : new HttpBridge(http1, limits);
-    const refusals = new RejectionLog(connectionRejected);
+    const rejectionLog = new RejectionLog(connectionRejected);
     const services = { methods: this.#methods, responseBytesMax, explain, requests };
     const serve = fastHttp2
       ? this.#createFastPath({ ...limits, ...http2Limits }, services, acceptsForwarded)
@@ -117,17 +115,17 @@ export class GrpcServer extends Server {
         try {
           if (!this.#recordCertificate(socket)) return;
           const { remoteAddress = 'unknown' } = socket;
-          const reportAbuse = (reason: string): void => refusals.add(remoteAddress, reason);
+          const reportAbuse = (reason: string): void => rejectionLog.add(remoteAddress, reason);
           serve(socket, { memory: connectionMemory, isShortOfMemory, reportAbuse });
         } catch (error) {
           requestErrors.add('grpc', 'a new connection', error);
           socket.destroy();
         }
       },
-      connectionRejected: (address, reason) => refusals.add(address, reason),
+      connectionRejected: (address, reason) => rejectionLog.add(address, reason),
       http1,
     };
-    this.#gate = new ConnectionGate(limits, events, identity, port.clusterIdentity);
+    this.#gate = new ConnectionGate(limits, events, identity, options.clusterIdentity);
   }
 
   /** `addService` calls this for each method. */
@@ -160,13 +158,13 @@ export class GrpcServer extends Server {
 
   #createFastPath(limits: ServerLimits, services: Services, acceptsForwarded: boolean): Serve {
     const reconnectDelay = new ReconnectDelay();
-    return (socket, port) => {
+    return (socket, context) => {
       reconnectDelay.delayIfReturning(socket);
       // Discard the HTTP/2 preface, which the gate has already checked.
       socket.read(PREFACE.length);
       const names = callerNames(socket);
       const connection = new ServerConnection(socket, limits, services, {
-        ...port,
+        ...context,
         sanitizeMetadata: (metadata) => sanitizeMetadata(metadata, names, acceptsForwarded),
         http: this.#createHttpHandler(socket),
         sentAway: () => reconnectDelay.add(socket),
@@ -185,10 +183,10 @@ export class GrpcServer extends Server {
     const server = findHttp2Server(this);
     const httpHandlers = new WeakMap<object, HttpHandler | undefined>();
     guardNewStreams(server, httpHandlers);
-    return (socket, port) => {
+    return (socket, context) => {
       const guard = (session: ServerHttp2Session) => {
         httpHandlers.set(session, this.#createHttpHandler(socket));
-        return new SessionGuard(session, socket, limits, port);
+        return new SessionGuard(session, socket, limits, context);
       };
       // grpc-js emits `session` before injectConnection returns.
       server.on('session', guard);
@@ -209,12 +207,12 @@ export class GrpcServer extends Server {
     return this.#certificateNames.get(peer)?.nodeId ?? null;
   }
 
-  /** Number of open connections, including those without a session yet. */
+  /** Number of open connections, including those still in their handshake. */
   get connections(): number {
     return this.#gate.size;
   }
 
-  /** Starts listening, on any free port for 0. Resolves to the port, or rejects with the system's error. */
+  /** Resolves to the port number, or rejects with the system's error. Port 0 selects any free port. */
   listen(host: string, port: number): Promise<number> {
     return this.#gate.listen(host, port);
   }
@@ -254,7 +252,7 @@ export class GrpcServer extends Server {
 
 /**
  * grpc-js refuses an unknown method or content type without checking that the stream is still open. If the caller has reset
- * it in the same packet, that throws, and would end the process. So grpc-js gets only open streams. `httpHandlers` has, for
+ * it in the same packet, that throws, and would end the process. So this passes on only open streams. `httpHandlers` has, for
  * each session, the handler of the requests that are not gRPC.
  */
 function guardNewStreams(
@@ -271,6 +269,7 @@ function guardNewStreams(
     }
     try {
       const [headers, , rawHeaders] = rest as [IncomingHttpHeaders, number, string[]];
+      // `server` is never a key, so a stream without a session finds no handler.
       const handleHttp = isGrpc(headers['content-type'])
         ? undefined
         : httpHandlers.get(stream.session ?? server);

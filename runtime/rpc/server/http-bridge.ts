@@ -10,7 +10,6 @@ import { shareCaller } from '../../tls/index.js';
 import type { Field } from '../http2/hpack.js';
 import { ConnectionLimit, type ConnectionLimits } from '../limits/connection-limit.js';
 
-/** One request and its response. */
 export interface HttpExchange {
   /** The headers of the request, with its pseudo-headers. */
   readonly fields: readonly Field[];
@@ -30,12 +29,12 @@ const HOP_BY_HOP_HEADERS = new Set([
 ]);
 
 export class HttpBridge {
-  readonly #http1: (socket: Socket) => void;
-  /** A request costs as much as a connection in HTTP/1.1, so it has the same limit. */
+  readonly #serveHttp1: (socket: Socket) => void;
+  /** Each request needs its own in-memory connection, so the connection limit of the port also limits these requests. */
   readonly #limit: ConnectionLimit;
 
-  constructor(http1: (socket: Socket) => void, limits: ConnectionLimits) {
-    this.#http1 = http1;
+  constructor(serveHttp1: (socket: Socket) => void, limits: ConnectionLimits) {
+    this.#serveHttp1 = serveHttp1;
     this.#limit = new ConnectionLimit(limits);
   }
 
@@ -56,6 +55,7 @@ export class HttpBridge {
       clientEnd.destroy();
       serverEnd.destroy();
     });
+    // The handlers must see the client certificate of the real connection.
     shareCaller(socket, serverEnd);
     try {
       forward(exchange, clientEnd);
@@ -67,7 +67,7 @@ export class HttpBridge {
       );
       return;
     }
-    this.#http1(serverEnd);
+    this.#serveHttp1(serverEnd);
   }
 }
 
@@ -77,7 +77,9 @@ export function wrapNodeStream(
   headers: readonly string[],
 ): HttpExchange {
   return {
-    fields: headers.flatMap((name, at) => (at % 2 === 0 ? [[name, headers[at + 1] ?? '']] : [])),
+    fields: headers.flatMap((name, index) =>
+      index % 2 === 0 ? [[name, headers[index + 1] ?? '']] : [],
+    ),
     body: stream,
     respond: (fields) => {
       if (!stream.closed && !stream.destroyed) stream.respond(Object.fromEntries(fields));
@@ -102,9 +104,9 @@ function forward(exchange: HttpExchange, socket: Socket): void {
     ['connection', 'close'],
   ].flat();
   const [method, path] = [byName.get(':method'), byName.get(':path')];
-  const call = request({ method, path, headers, createConnection: () => socket });
+  const http1Request = request({ method, path, headers, createConnection: () => socket });
   let isAnswered = false;
-  call.on('response', (response: IncomingMessage) => {
+  http1Request.on('response', (response: IncomingMessage) => {
     isAnswered = true;
     exchange.respond([
       [':status', String(response.statusCode)],
@@ -112,12 +114,15 @@ function forward(exchange: HttpExchange, socket: Socket): void {
     ]);
     response.on('error', (error) => body.destroy(error)).pipe(body);
     // After the response, discard the rest of the request, so that the stream can close.
-    response.once('end', () => body.unpipe(call).resume());
+    response.once('end', () => body.unpipe(http1Request).resume());
   });
-  call.on('error', () => undefined);
-  call.once('close', () => isAnswered || body.destroy(new Error('the request got no response')));
-  call.flushHeaders();
-  body.pipe(call);
+  http1Request.on('error', () => undefined);
+  http1Request.once(
+    'close',
+    () => isAnswered || body.destroy(new Error('the request got no response')),
+  );
+  http1Request.flushHeaders();
+  body.pipe(http1Request);
 }
 
 const isForwarded = (name: string): boolean =>
@@ -173,7 +178,7 @@ class MemorySocket extends Socket {
       ),
     );
     const other = this.#other;
-    // This is deferred, because Node's parsers must not run within each other.
+    // This is deferred, because one of Node's HTTP parsers must not run inside a callback of another.
     queueMicrotask(() => {
       if (bytes.length === 0 || other.destroyed || this.destroyed) done();
       else {

@@ -31,7 +31,6 @@ export function asInterceptor(
 
 type PartialStatus = Parameters<ServerInterceptingCallInterface['sendStatus']>[0];
 
-/** Creates the interceptor that applies `explain`. */
 export function errorInterceptor(explain: Explain): ServerInterceptor {
   return asInterceptor((method, call) => {
     // Streams have errors of their own, and their messages must not pass through an interceptor.
@@ -53,7 +52,7 @@ export function errorInterceptor(explain: Explain): ServerInterceptor {
   });
 }
 
-/** Only Relevo's own errors have this trailer, which says whether the request was executed. They need no explanation. */
+/** Detects Relevo's own errors, which are already clear. Only they have the trailer that says whether the request was executed. */
 function hasOutcome({ metadata }: PartialStatus): boolean {
   return (metadata?.get(OUTCOME_TRAILER).length ?? 0) > 0;
 }

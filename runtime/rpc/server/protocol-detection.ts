@@ -9,36 +9,34 @@ import { FrameBuffer } from '../http2/frames.js';
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
 export type Detection =
-  /** The HTTP/2 preface is complete, or TLS has begun. Further bytes belong to the session. */
+  /** The HTTP/2 preface is complete, or TLS has begun. */
   | { readonly kind: 'expected' }
-  /** A request in HTTP/1.1 has begun. */
   | { readonly kind: 'http1' }
-  /** More bytes are needed to decide. */
   | { readonly kind: 'incomplete' }
   /** The port does not serve this protocol. `reason` is for the log, and `answer` is for the client. */
   | { readonly kind: 'unsupported'; readonly reason: string; readonly answer: Buffer };
 
 const TLS_HANDSHAKE = 0x16;
 const TLS_HEADER_BYTES = 5;
+const TLS_LENGTH_OFFSET = 3;
 /** Relevo's processes send the server name within this many bytes of their ClientHello. */
 const HELLO_BYTES = 512;
-const TLS_MAJOR = 0x03;
+const TLS_MAJOR_VERSION = 0x03;
 /** The fatal alert protocol_version (RFC 8446, 6.2). TLS clients show it as their error. */
 const TLS_ALERT = Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 70]);
 const HTTP_1_METHOD = /^[A-Z]{3,16} /;
 /** The longest match of HTTP_1_METHOD, with its space. */
 const METHOD_BYTES_MAX = 17;
 const PARTIAL_METHOD = /^[A-Z]{1,16}$/;
-const PLAIN_GRPC = 'this port speaks gRPC, which is HTTP/2, without TLS';
-const SECURE_GRPC = 'this port speaks gRPC over TLS; give the caller TLS_DIR, or a certificate';
+const PLAINTEXT_PORT_HINT = 'this port speaks gRPC, which is HTTP/2, without TLS';
+const TLS_PORT_HINT = 'this port speaks gRPC over TLS; give the caller TLS_DIR, or a certificate';
 
-/** Examines the first bytes at a port that requires TLS. */
 export function detectTls(bytes: Buffer): Detection {
   if (bytes[0] === TLS_HANDSHAKE)
     return { kind: canReadServerName(bytes) ? 'expected' : 'incomplete' };
-  if (!beginsAsPreface(bytes)) return rejectProtocol(bytes, SECURE_GRPC);
+  if (!beginsAsPreface(bytes)) return detectWrongProtocol(bytes, TLS_PORT_HINT);
   if (bytes.length < PREFACE.length) return { kind: 'incomplete' };
-  const reason = `it spoke gRPC without TLS; ${SECURE_GRPC}`;
+  const reason = `it spoke gRPC without TLS; ${TLS_PORT_HINT}`;
   const answer = goAwayBytes(constants.NGHTTP2_INADEQUATE_SECURITY, reason);
   return { kind: 'unsupported', reason, answer };
 }
@@ -46,17 +44,19 @@ export function detectTls(bytes: Buffer): Detection {
 /** Returns true if enough of the first TLS record (RFC 8446, 5.1) has arrived for `TlsGate` to look for the server name. */
 function canReadServerName(bytes: Buffer): boolean {
   if (bytes.length < TLS_HEADER_BYTES) return false;
-  return bytes.length >= Math.min(TLS_HEADER_BYTES + bytes.readUInt16BE(3), HELLO_BYTES);
+  return (
+    bytes.length >= Math.min(TLS_HEADER_BYTES + bytes.readUInt16BE(TLS_LENGTH_OFFSET), HELLO_BYTES)
+  );
 }
 
-/** Examines the first bytes of plaintext, or those inside TLS. `takesHttp1` says whether the port also serves HTTP/1.1. */
-export function detectHttp(bytes: Buffer, takesHttp1 = false): Detection {
+/** Examines the first bytes of plaintext, or those inside TLS. `servesHttp1` says whether the port also serves HTTP/1.1. */
+export function detectHttp(bytes: Buffer, servesHttp1 = false): Detection {
   if (beginsAsPreface(bytes)) {
     return { kind: bytes.length < PREFACE.length ? 'incomplete' : 'expected' };
   }
-  if (takesHttp1 && HTTP_1_METHOD.test(bytes.toString('latin1', 0, METHOD_BYTES_MAX)))
+  if (servesHttp1 && HTTP_1_METHOD.test(bytes.toString('latin1', 0, METHOD_BYTES_MAX)))
     return { kind: 'http1' };
-  return rejectProtocol(bytes, PLAIN_GRPC);
+  return detectWrongProtocol(bytes, PLAINTEXT_PORT_HINT);
 }
 
 function beginsAsPreface(bytes: Buffer): boolean {
@@ -65,8 +65,9 @@ function beginsAsPreface(bytes: Buffer): boolean {
 }
 
 /** Builds the error for a wrong protocol, or asks for more bytes to identify it. `portHint` names the correct protocol. */
-function rejectProtocol(bytes: Buffer, portHint: string): Detection {
-  const isTlsSoFar = bytes[0] === TLS_HANDSHAKE && (bytes[1] ?? TLS_MAJOR) === TLS_MAJOR;
+function detectWrongProtocol(bytes: Buffer, portHint: string): Detection {
+  const isTlsSoFar =
+    bytes[0] === TLS_HANDSHAKE && (bytes[1] ?? TLS_MAJOR_VERSION) === TLS_MAJOR_VERSION;
   if (isTlsSoFar && bytes.length > 1) {
     return { kind: 'unsupported', reason: `it spoke TLS; ${portHint}`, answer: TLS_ALERT };
   }
@@ -85,7 +86,6 @@ function rejectProtocol(bytes: Buffer, portHint: string): Detection {
   };
 }
 
-/** Builds the HTTP/1.1 response for a connection that is refused. */
 export function http1Refusal(reason: string, status = '400 Bad Request'): Buffer {
   const text = `${reason}\n`;
   return Buffer.from(
@@ -95,10 +95,7 @@ export function http1Refusal(reason: string, status = '400 Bad Request'): Buffer
   );
 }
 
-/**
- * The error that a server sends before it closes a connection without a session:
- * the server's preface (an empty SETTINGS, RFC 9113, 3.4) and a GOAWAY (6.8) with the reason.
- */
+/** Builds an HTTP/2 rejection: the mandatory first SETTINGS, and a GOAWAY with last stream 0, as no stream was processed. */
 export function goAwayBytes(code: number, reason: string): Buffer {
   const frames = new FrameBuffer();
   frames.addSettings([]);

@@ -20,14 +20,13 @@ const REASONS_MAX = 100;
 
 export class RejectionLog {
   readonly #report: (report: RejectionReport) => void;
-  /** The reasons that `addOnce` has logged. */
-  readonly #loggedReasons = new Set<string>();
-  #count = 0;
-  #last: { readonly address: string; readonly why: string } | null = null;
-  /** The reason in the last report, and the pause after that report. */
+  readonly #reasonsLoggedOnce = new Set<string>();
+  #unreportedCount = 0;
+  #lastRejection: { readonly address: string; readonly why: string } | null = null;
+  /** The reason in the last report. It is empty while the timer is stopped. */
   #reportedReason = '';
   #pauseMs = TICK_MS;
-  #waitedMs = 0;
+  #sinceReportMs = 0;
   #timer: NodeJS.Timeout | null = null;
 
   constructor(report: (report: RejectionReport) => void) {
@@ -36,45 +35,45 @@ export class RejectionLog {
 
   /** Reports the first rejection at once. Those within the next second are reported together. */
   add(address: string, why: string): void {
-    this.#count += 1;
-    this.#last = { address, why };
+    this.#unreportedCount += 1;
+    this.#lastRejection = { address, why };
     if (this.#timer !== null) return;
     this.#tick();
   }
 
   /** Adds each reason only once until `forget`, because a rejected peer may retry for hours. */
   addOnce(address: string, why: string): void {
-    if (this.#loggedReasons.has(why)) return;
+    if (this.#reasonsLoggedOnce.has(why)) return;
     // This bounds the memory, because an attacker can cause any number of different reasons.
-    if (this.#loggedReasons.size === REASONS_MAX) this.#loggedReasons.clear();
-    this.#loggedReasons.add(why);
+    if (this.#reasonsLoggedOnce.size === REASONS_MAX) this.#reasonsLoggedOnce.clear();
+    this.#reasonsLoggedOnce.add(why);
     this.add(address, why);
   }
 
   /** Lets `addOnce` log each reason again. */
   forget(): void {
-    this.#loggedReasons.clear();
+    this.#reasonsLoggedOnce.clear();
   }
 
   /** Runs each second, and reports the new rejections if the pause is over or the reason has changed. */
   readonly #tick = (): void => {
     this.#timer = null;
-    if (this.#last === null) return;
-    const isSameReason = this.#last.why === this.#reportedReason;
-    this.#waitedMs += TICK_MS;
-    if (this.#waitedMs >= this.#pauseMs || !isSameReason) {
-      if (this.#count === 0) {
+    if (this.#lastRejection === null) return;
+    const isSameReason = this.#lastRejection.why === this.#reportedReason;
+    this.#sinceReportMs += TICK_MS;
+    if (this.#sinceReportMs >= this.#pauseMs || !isSameReason) {
+      if (this.#unreportedCount === 0) {
         // A whole pause had no rejection. Stop the timer and clear the reason, so that the next rejection is reported at once.
         this.#reportedReason = '';
         return;
       }
-      this.#report({ ...this.#last, count: this.#count });
-      this.#reportedReason = this.#last.why;
+      this.#report({ ...this.#lastRejection, count: this.#unreportedCount });
+      this.#reportedReason = this.#lastRejection.why;
       this.#pauseMs = isSameReason
         ? Math.min(PAUSE_MS_MAX, this.#pauseMs * BACKOFF_FACTOR)
         : TICK_MS;
-      this.#waitedMs = 0;
-      this.#count = 0;
+      this.#sinceReportMs = 0;
+      this.#unreportedCount = 0;
     }
     this.#timer = setTimeout(this.#tick, TICK_MS);
     this.#timer.unref();

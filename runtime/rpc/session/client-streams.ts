@@ -1,5 +1,5 @@
 /**
- * Keeps the session streams of the clients and proxies that are connected to this node or proxy, and applies
+ * Tracks a server's session streams (one long gRPC call per client or proxy, with all its requests), and applies
  * back-pressure. If a client does not read its replies, or has too many requests in flight, its stream is paused until it
  * has caught up. Other clients are not delayed.
  */
@@ -23,20 +23,20 @@ import {
   type SessionHandler,
 } from './server.js';
 
-/** A stream with more unread bytes of replies is paused. */
-const UNREAD_BYTES_MAX = 8 * 1024 * 1024;
+/** A stream is paused when its unsent replies exceed this size. */
+const PENDING_BYTES_MAX = 8 * 1024 * 1024;
 const RESUME_CHECK_INTERVAL_MS = 20;
 
 /**
- * The events for the node or proxy. `connection` is the id of a stream, which is positive and never reused. `address` is
+ * The events for the node or proxy. `connectionId` is positive and never reused. `address` is
  * the caller's IP address.
  */
 export interface ClientEvents extends Pick<SessionHandler, 'versions' | 'welcome'> {
   /** Clients and proxies were refused: they speak another protocol, or look for another cluster. */
   refused(report: RejectionReport): void;
-  opened?(connection: number, address: string): void;
-  requests(connection: number, requests: Request[], isProxy: boolean, address: string): void;
-  closed(connection: number): void;
+  opened?(connectionId: number, address: string): void;
+  requests(connectionId: number, requests: Request[], isProxy: boolean, address: string): void;
+  closed(connectionId: number): void;
   /** How far to trust a caller that claims to be a proxy. With TLS, the server has already verified that claim. */
   readonly proxies: Sender;
 }
@@ -49,8 +49,7 @@ interface ClientStream {
   readonly requestsMax: number;
   /** The number of requests without a final reply. Watches do not count, because they have no end. */
   inFlight: number;
-  /** The ids of its open watches. */
-  readonly watches: Set<number>;
+  readonly openWatchIds: Set<number>;
   isPaused: boolean;
 }
 
@@ -58,10 +57,10 @@ export class ClientStreams {
   readonly #streams = new Map<number, ClientStream>();
 
   constructor(server: Server, events: ClientEvents, limits: Partial<ServeLimits> = {}) {
-    const refusals = new RejectionLog((report) => events.refused(report));
+    const rejectionLog = new RejectionLog((report) => events.refused(report));
     const handler: SessionHandler = {
       versions: events.versions,
-      refused: (address, message) => refusals.addOnce(address, message),
+      refused: (address, message) => rejectionLog.addOnce(address, message),
       welcome: () => events.welcome(),
       opened: (connection, caller) => {
         const { requestsMax } = events.welcome();
@@ -72,7 +71,7 @@ export class ClientStreams {
           isPaused: false,
           sender: connection.kind === 'proxy' ? events.proxies : 'client',
           caller,
-          watches: new Set(),
+          openWatchIds: new Set(),
         };
         this.#streams.set(connection.id, stream);
         events.opened?.(connection.id, hostOf(connection.address));
@@ -100,22 +99,21 @@ export class ClientStreams {
   }
 
   /** Sends replies, or drops them if the stream has closed. */
-  reply(connection: number, replies: readonly Reply[]): void {
-    const stream = this.#streams.get(connection);
+  reply(connectionId: number, replies: readonly Reply[]): void {
+    const stream = this.#streams.get(connectionId);
     if (stream === undefined) return;
     stream.connection.send(replies);
     // A reply without `more` is the last one for its request. It ends either a watch or a request that counts as in flight.
     for (const { id, more } of replies)
-      if (!more && !stream.watches.delete(id)) stream.inFlight -= 1;
-    if (stream.connection.pendingBytes > UNREAD_BYTES_MAX) this.#pause(stream);
+      if (!more && !stream.openWatchIds.delete(id)) stream.inFlight -= 1;
+    if (stream.connection.pendingBytes > PENDING_BYTES_MAX) this.#pause(stream);
   }
 
   /** Returns the encoded bytes of replies that the client has not accepted yet. */
-  unread(connection: number): number {
-    return this.#streams.get(connection)?.connection.pendingBytes ?? 0;
+  unread(connectionId: number): number {
+    return this.#streams.get(connectionId)?.connection.pendingBytes ?? 0;
   }
 
-  /** Sends the state of this node to all proxies. */
   publish(state: NodeState): void {
     const message = encodeState(state);
     for (const { connection } of this.#streams.values()) {
@@ -129,7 +127,7 @@ export class ClientStreams {
 
   #countInFlight(stream: ClientStream, requests: readonly Request[]): void {
     for (const { id, kind } of requests) {
-      if (kind === RequestKind.watch) stream.watches.add(id);
+      if (kind === RequestKind.watch) stream.openWatchIds.add(id);
       else if (awaitsReply(kind)) stream.inFlight += 1;
     }
   }
@@ -143,7 +141,7 @@ export class ClientStreams {
     const timer = setInterval(() => {
       const isOpen = this.#streams.has(connection.id);
       const isBehind =
-        stream.inFlight > requestsMax / 2 || connection.pendingBytes > UNREAD_BYTES_MAX / 2;
+        stream.inFlight > requestsMax / 2 || connection.pendingBytes > PENDING_BYTES_MAX / 2;
       if (isOpen && isBehind) return;
       clearInterval(timer);
       stream.isPaused = false;

@@ -1,7 +1,7 @@
 /**
- * Encodes and decodes the messages of a session stream with the code that ts-proto generates from session.proto. The frames of
- * core/session have the shape of the generated messages. This file adds one thing: a caller or a payload that neighbours in a
- * batch share is sent only once.
+ * Encodes and decodes the messages of a session stream: one gRPC call that carries batches of requests and replies. The
+ * generated code for session.proto does most of the work. This file adds deduplication: if consecutive items of a batch have the
+ * same caller or payload, it is sent only once. `greeting` and `welcome` are the two handshake messages.
  */
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
@@ -33,7 +33,7 @@ export interface RepliesMessage {
 
 /** A greeting must be short, because its connection keeps it in memory. */
 const GREETING_BYTES_MAX = 4_096;
-/** From this size on, a message of its own costs less than the copy into a batch. */
+/** From this size on, sending a payload in its own message is cheaper than copying it into a batch. */
 const LONG_PAYLOAD_BYTES = 32 * 1024;
 
 export const encodeGreeting = (greeting: proto.Greeting): Buffer =>
@@ -48,35 +48,34 @@ export const encodeState = (state: NodeState): Buffer =>
 /** The encoded size of a request, without its tag and length. */
 export const requestBytes = (request: Request): number => encodedBytes(proto.Request, request);
 
-/** Emits the requests in order, in batches. */
 export function encodeRequests(requests: readonly Request[], emit: (batch: Buffer) => void): void {
   encodeBatches(proto.Request, requests, emit, omitSameCaller);
 }
 
-/** Emits the replies in order, in batches. */
+/** `sendable` replaces a reply that cannot be sent with an error reply. */
 export function encodeReplies(replies: readonly Reply[], emit: (batch: Buffer) => void): void {
   encodeBatches(proto.Reply, replies.map(sendable), emit);
 }
 
 /** Like `encodeReplies`, but sends a repeated payload only once, and a long one without a copy. The receiver must opt in. */
 export function encodeSharedReplies(
-  unchecked: readonly Reply[],
+  originalReplies: readonly Reply[],
   emit: (batch: EncodedMessage) => void,
 ): void {
-  const replies = unchecked.map(sendable);
-  let first = 0;
+  const replies = originalReplies.map(sendable);
+  let nextToEmit = 0;
   const emitUpTo = (end: number): void =>
-    encodeBatches(proto.Reply, replies.slice(first, end), emit, omitSameData);
-  replies.forEach((reply, at) => {
+    encodeBatches(proto.Reply, replies.slice(nextToEmit, end), emit, omitSameData);
+  replies.forEach((reply, index) => {
     const { payload } = reply;
     if (payload.length < LONG_PAYLOAD_BYTES) return;
     // A payload that a neighbour shares stays in the batch, where it can be deduplicated.
-    if (payload === replies[at - 1]?.payload || payload === replies[at + 1]?.payload) return;
-    emitUpTo(at);
+    if (payload === replies[index - 1]?.payload || payload === replies[index + 1]?.payload) return;
+    emitUpTo(index);
     // The payload is the last field of a Reply, so it can follow the other bytes as it is.
     const writer = new Writer().write(proto.SessionReplies, { replies: [reply] });
     emit(new LongMessage([writer.finish(writer.length - payload.length), payload]));
-    first = at + 1;
+    nextToEmit = index + 1;
   });
   emitUpTo(replies.length);
 }
@@ -108,6 +107,7 @@ export function decodeReplies(message: Buffer): RepliesMessage {
   const { greeting, items, state } = decodeItems(proto.Reply, message);
   let previous: Reply | undefined;
   return {
+    // `decodeItems` calls the handshake field `greeting` in both directions.
     welcome: greeting && new Reader(greeting).read(proto.Welcome),
     replies: items.map((item) => (previous = restoreReply(item, previous))),
     state: state && new Reader(state).read(proto.NodeState),
@@ -117,14 +117,14 @@ export function decodeReplies(message: Buffer): RepliesMessage {
 /** Changes a decoded request so that it no longer depends on the `previous` one of its batch, and returns it. */
 export function restoreRequest(request: proto.Request, previous?: Request): Request {
   const { caller, sameCaller } = request;
-  request.caller = sameCaller === true ? previous?.caller : caller && omitEmptyTexts(caller);
+  request.caller = sameCaller === true ? previous?.caller : caller && omitEmptyFields(caller);
   // If the flag stayed, a forwarded request would get the caller of its new neighbour, who may be another user.
   request.sameCaller = undefined;
   if (request.position?.length === 0) request.position = undefined;
   return request;
 }
 
-function omitEmptyTexts({ token, address, certificate }: proto.Caller): Caller | undefined {
+function omitEmptyFields({ token, address, certificate }: proto.Caller): Caller | undefined {
   if (!token && !address && !certificate) return undefined;
   return {
     token: token || undefined,

@@ -42,7 +42,7 @@ export interface SessionEvents {
   lost(reason: StreamEnd): void;
   /** Payloads are views of one received message. Copy what you keep. */
   replies(replies: Reply[]): void;
-  /** A long message is arriving slowly. */
+  /** Part of a large message has arrived, which shows that the server is alive. */
   receiving?(): void;
   /** The node's state. Nodes send it only to proxies. */
   state(state: NodeState): void;
@@ -55,7 +55,7 @@ export interface DialOptions {
   readonly dial?: typeof dialStream | undefined;
   /** The TLS identity of this side. Without one, the connection is plaintext. */
   readonly identity?: TlsIdentity | null;
-  /** The default is the resolver that this process shares. */
+  /** The default is the DNS resolver that this process shares. */
   readonly names?: HostNames | undefined;
 }
 
@@ -75,11 +75,11 @@ export function dialSession(
     dial = dialStream,
     names,
   } = options;
-  const security = clientTlsOptions(identity, address);
+  const tls = clientTlsOptions(identity, address);
   let requestBytesMax = REQUEST_BYTES_DEFAULT;
   const fits = (request: Request): boolean =>
     countedRequestBytes(request) + ENVELOPE_BYTES_MAX <= messageBytesMaxFor(requestBytesMax);
-  /** Refuses the requests for which the other side would end the stream, and returns the others. */
+  /** Answers oversized requests locally with an error, because the server would end the whole stream. Returns the others. */
   const refuseTooLarge = (requests: readonly Request[]): readonly Request[] => {
     if (requests.every(fits)) return requests;
     const refused = requests.filter((request) => !fits(request));
@@ -116,7 +116,7 @@ export function dialSession(
     if (replies.length > 0 && !stream.isOver) events.replies(replies);
   };
   const stream: DialedSession = dial(
-    { address, path: SESSION_PATH, security, names, greetingTimeoutMs },
+    { address, path: SESSION_PATH, tls, names, greetingTimeoutMs },
     {
       encode: (requests, push) => encodeRequests(refuseTooLarge(requests), push),
       received: receive,
@@ -139,7 +139,7 @@ function checkProtocol({ protocol, name, release }: Welcome, ours: Greeting): st
   );
 }
 
-function tooLargeReply(request: Request, max: number): Reply {
-  const message = `the request has ${requestBytes(request)} bytes, more than MAX_REQUEST_BYTES ${max}; split it`;
+function tooLargeReply(request: Request, requestBytesMax: number): Reply {
+  const message = `the request has ${requestBytes(request)} bytes, more than MAX_REQUEST_BYTES ${requestBytesMax}; split it`;
   return failure(request.id, Outcome.refused, 'too-large', message);
 }

@@ -54,9 +54,9 @@ export interface SessionHandler {
 }
 
 export interface ServeLimits {
-  /** A connection with more unread bytes of replies is ended. */
+  /** Pending bytes are replies that the caller has not read yet. A connection with more of them is ended. */
   readonly pendingBytesMax: number;
-  /** The limit for the unread bytes of all connections together. Above it, the connection with the most is ended. */
+  /** The limit for the pending bytes of all connections together. Above it, the connection with the most is ended. */
   readonly allPendingBytesMax: number;
   readonly greetingTimeoutMs: number;
 }
@@ -67,12 +67,11 @@ const DEFAULT_LIMITS: ServeLimits = {
   greetingTimeoutMs: GREETING_TIMEOUT_MS,
 };
 
-/** The total is checked only when one connection has more unread bytes than this. */
+/** The total is checked only when one connection has more pending bytes than this. */
 const TOTAL_CHECK_BYTES_MIN = 1024 * 1024;
 /** An error quotes at most this many characters of the caller's cluster id. */
 const QUOTED_LENGTH_MAX = 80;
 
-/** Registers the Session service. */
 export function serveSession(
   server: Server,
   handler: SessionHandler,
@@ -90,52 +89,52 @@ export function serveSession(
   });
 }
 
-/** Ends the connection with the most unread bytes, if all connections together have more than `bytesMax`. */
+/** Ends the connection with the most pending bytes, if all connections together have more than `bytesMax`. */
 function enforceTotalLimit(connections: ReadonlySet<SessionConnection>, bytesMax: number): void {
-  let bytes = 0;
+  let totalBytes = 0;
   let slowest: SessionConnection | null = null;
   for (const connection of connections) {
     const { pendingBytes } = connection;
-    bytes += pendingBytes;
+    totalBytes += pendingBytes;
     if (!connection.isOver && pendingBytes > (slowest?.pendingBytes ?? 0)) slowest = connection;
   }
-  if (bytes <= bytesMax || slowest === null) return;
-  endSlowReader(slowest, `all connections together, ${bytes} of ${bytesMax}`);
+  if (totalBytes <= bytesMax || slowest === null) return;
+  endSlowReader(slowest, `all connections together, ${totalBytes} of ${bytesMax}`);
 }
 
-/** Ends a connection that does not read its replies. `limit` names the exceeded limit in the error text. */
-function endSlowReader(connection: SessionConnection, limit: string): void {
+/** Ends a connection that does not read its replies. `limitText` names the exceeded limit in the error text. */
+function endSlowReader(connection: SessionConnection, limitText: string): void {
   const pending = connection.pendingBytes;
-  // Drop the unread replies, else the error would wait behind them.
+  // Drop the pending replies, or else the error would wait behind them.
   connection.drop();
   connection.end({
     code: status.RESOURCE_EXHAUSTED,
     details:
-      `${pending} bytes of replies were left unread, over ${limit}; ` +
+      `${pending} bytes of replies were left unread, over ${limitText}; ` +
       'read replies as they come, or ask for less at a time',
   });
 }
 
-/** Serves one call. It calls `checkTotal` when the caller has left many bytes unread. */
+/** Serves one call. It calls `checkTotal` when the caller has many pending bytes. */
 function serveCall(
   call: IncomingCall,
   handler: SessionHandler,
   { greetingTimeoutMs, pendingBytesMax }: ServeLimits,
   checkTotal: () => void,
 ): SessionConnection {
-  /** How many requests may be in flight, as Welcome says. It also limits the requests of one message. */
+  /** The limit for requests in flight, and so also for those in one message. It is set by the handshake. */
   let requestsMax = 0;
   let encode: typeof encodeSharedReplies = encodeReplies;
   /** The largest message so far. It is added to the limit, so that a single large reply does not end the connection. */
-  let largestBytes = 0;
+  let largestMessageBytes = 0;
   const connection: SessionConnection = answerStream(call, greetingTimeoutMs, {
     encode: (replies, push) => {
       encode(replies, (message) => {
-        largestBytes = Math.max(largestBytes, message.length);
+        largestMessageBytes = Math.max(largestMessageBytes, message.length);
         push(message);
       });
       const { pendingBytes } = connection;
-      if (pendingBytes > pendingBytesMax + largestBytes) {
+      if (pendingBytes > pendingBytesMax + largestMessageBytes) {
         endSlowReader(connection, `the limit of ${pendingBytesMax}`);
       } else if (pendingBytes > TOTAL_CHECK_BYTES_MIN) checkTotal();
     },
@@ -152,6 +151,7 @@ function serveCall(
         );
         if (welcome === null) return;
         ({ requestsMax } = welcome);
+        // The caller accepts that a payload which consecutive replies share is sent only once.
         if (greeting?.takesSameData === true) encode = encodeSharedReplies;
         handler.opened(connection, callerOf(call));
       }
@@ -194,14 +194,14 @@ function checkRequestCount(requests: readonly Request[], requestsMax: number): s
 }
 
 /**
- * Verifies and answers the greeting. Returns null if it has ended the connection instead. `certificate` is defined only
- * if the caller has connected over TLS as a client.
+ * Verifies and answers the greeting. Returns null if it has ended the connection instead. `tlsUser` is the user in a
+ * client's TLS certificate. It is undefined for nodes, proxies and plaintext connections.
  */
 function acceptGreeting(
   connection: SessionConnection,
   greeting: Greeting | null,
   handler: SessionHandler,
-  certificate: string | undefined,
+  tlsUser: string | undefined,
 ): Welcome | null {
   const refuse = (code: status, details: string): null => {
     handler.refused?.(connection.address, details);
@@ -213,7 +213,7 @@ function acceptGreeting(
     return refuse(status.INVALID_ARGUMENT, `${text} (relevo/v1/session.proto, Greeting)`);
   }
   const isProxy = greeting.kind === PeerKind.PEER_KIND_PROXY;
-  if (isProxy && certificate !== undefined) {
+  if (isProxy && tlsUser !== undefined) {
     const text = 'a caller that connects as a client cannot be a proxy';
     return refuse(status.PERMISSION_DENIED, `${text}; give the proxy TLS_DIR or PEER_CERT_FILE`);
   }

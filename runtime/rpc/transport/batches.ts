@@ -11,7 +11,7 @@ const GREETING_TAG = (1 << 3) | DELIMITED;
 const ITEM_TAG = (2 << 3) | DELIMITED;
 const STATE_TAG = (3 << 3) | DELIMITED;
 
-/** Receivers refuse more, because an item of two bytes becomes an object of several hundred. */
+/** Receivers reject larger batches, because an item of two bytes decodes into an object of several hundred bytes. */
 export const BATCH_ITEMS_MAX = 65_536;
 
 /**
@@ -34,11 +34,11 @@ export function encodeBatches<Item>(
     let extendedBytesMax = 0;
     for (; next < end; next += 1) {
       const item = items[next] as Item;
-      const sent = shorten && next > first ? shorten(item, items[next - 1] as Item) : item;
-      writer.uint32(ITEM_TAG).fork().write(codec, sent).join();
+      const itemToSend = shorten && next > first ? shorten(item, items[next - 1] as Item) : item;
+      writer.uint32(ITEM_TAG).fork().write(codec, itemToSend).join();
       if (next === first || writer.length <= BATCH_BYTES_MAX)
         extendedBytesMax = Math.min(writer.length + BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX);
-      else if (sent === item || writer.length > extendedBytesMax) break;
+      else if (itemToSend === item || writer.length > extendedBytesMax) break;
       batchBytes = writer.length;
     }
     // `batchBytes` excludes an item that was written but did not fit. The next batch encodes that item again.
@@ -57,20 +57,20 @@ interface Batch<Item> {
 export function decodeItems<Item>(codec: Codec<Item>, bytes: Uint8Array): Batch<Item> {
   const reader = new Reader(bytes);
   const batch: Batch<Item> = { items: [], greeting: null, state: null };
-  // The offsets of these fields, or 0 if absent. Only the last occurrence is read, so a flood of repeats allocates nothing.
-  let greetingAt = 0;
-  let stateAt = 0;
+  // 0 means that the field is absent. Only the last occurrence is read, so a flood of repeats allocates nothing.
+  let greetingOffset = 0;
+  let stateOffset = 0;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
-    if (tag === GREETING_TAG) greetingAt = reader.pos;
-    if (tag === STATE_TAG) stateAt = reader.pos;
+    if (tag === GREETING_TAG) greetingOffset = reader.pos;
+    if (tag === STATE_TAG) stateOffset = reader.pos;
     if (tag !== ITEM_TAG) reader.skip(tag & 7);
     else if (batch.items.length < BATCH_ITEMS_MAX)
       batch.items.push(reader.read(codec, reader.uint32()));
     else throw new MalformedMessage(`it has more than ${BATCH_ITEMS_MAX} items`);
   }
-  if (greetingAt > 0) batch.greeting = readFieldAt(reader, greetingAt);
-  if (stateAt > 0) batch.state = readFieldAt(reader, stateAt);
+  if (greetingOffset > 0) batch.greeting = readFieldAt(reader, greetingOffset);
+  if (stateOffset > 0) batch.state = readFieldAt(reader, stateOffset);
   return batch;
 }
 

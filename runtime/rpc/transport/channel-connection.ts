@@ -4,7 +4,7 @@
  * - Closing by force. grpc-js closes gracefully, so a socket to a frozen process would stay open and keep this process alive.
  * - The text of a GOAWAY frame, in which our servers explain why they reject a connection.
  * - The arrival of a part of a long message, which shows that the server is alive.
- * - A keepalive that does not blame the server when this process was paused, or has blocked its event loop.
+ * - A keepalive that does not time out merely because this process was paused, or has blocked its event loop.
  *
  * This depends on internals of grpc-js, whose version is pinned. `dial-stream.test.ts` fails if a new release changes them.
  */
@@ -20,7 +20,6 @@ import { goAwayReason } from './stream-end.js';
 import { channelParameters, SIGNAL_OPTION } from './open-client.js';
 
 export interface ConnectionEvents {
-  /** A DATA frame has arrived. */
   dataReceived(): void;
   /** The established connection has closed, or no longer answers. This may be called more than once. */
   closed(reason: EndReason): void;
@@ -40,11 +39,11 @@ export class ChannelConnection {
   constructor(
     address: string,
     tls: ClientTlsOptions,
-    names: HostNames | undefined,
+    hostNames: HostNames | undefined,
     events: ConnectionEvents,
   ) {
     this.#events = events;
-    const [target, credentials, options] = channelParameters(address, tls, names, {
+    const [target, credentials, options] = channelParameters(address, tls, hostNames, {
       ...CHANNEL_OPTIONS,
       // This turns the keepalive of grpc-js off, because `#keepAlive` replaces it.
       'grpc.keepalive_time_ms': -1,
@@ -58,14 +57,14 @@ export class ChannelConnection {
     return this.#failure;
   }
 
-  /** Returns equal credentials that report each socket to this object. Only credentials see the sockets of a channel. */
+  /** Returns equivalent credentials that report each socket to this object. Only credentials see the sockets of a channel. */
   #wrapCredentials(credentials: ChannelCredentials): ChannelCredentials {
     const wrapper = Object.create(credentials) as ChannelCredentials;
     wrapper._createSecureConnector = (...parameters) => {
       const connector = credentials._createSecureConnector(...parameters);
       const connect = connector.connect.bind(connector);
       connector.connect = async (tcpSocket) => {
-        // The signal causes an error event, also on a socket that grpc-js has abandoned.
+        // The abort in `destroy` causes an error event, also on a socket that grpc-js has abandoned.
         tcpSocket.on('error', () => undefined);
         const result = await connect(tcpSocket);
         // grpc-js creates the session as soon as this promise has resolved.
@@ -108,18 +107,18 @@ export class ChannelConnection {
     this.#keepAlive(socket, session);
   }
 
-  /** Sends PINGs to detect a server that has vanished. It counts ticks, so a long pause of this process counts as only one. */
+  /** Sends PINGs to detect a server that has vanished. It counts ticks, so a long pause of this process is only one tick. */
   #keepAlive(socket: Socket, session: ClientHttp2Session): void {
     const { keepaliveMs, keepaliveTimeoutMs } = CLIENT_LIMITS;
-    let sinceAnswerMs = 0;
+    let sincePingAckMs = 0;
     const timer = setInterval(() => {
-      sinceAnswerMs += KEEPALIVE_TICK_MS;
-      if (sinceAnswerMs >= keepaliveMs + keepaliveTimeoutMs) {
+      sincePingAckMs += KEEPALIVE_TICK_MS;
+      if (sincePingAckMs >= keepaliveMs + keepaliveTimeoutMs) {
         const details = `no answer to a PING came within ${keepaliveTimeoutMs} ms`;
         this.#events.closed({ code: status.UNAVAILABLE, details });
-      } else if (sinceAnswerMs === keepaliveMs && !session.destroyed) {
+      } else if (sincePingAckMs === keepaliveMs && !session.destroyed) {
         session.ping((error) => {
-          if (error === null) sinceAnswerMs = 0;
+          if (error === null) sincePingAckMs = 0;
         });
       }
     }, KEEPALIVE_TICK_MS).unref();

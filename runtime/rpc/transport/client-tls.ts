@@ -26,21 +26,23 @@ type Verifier = (certificate: X509Certificate) => string | null;
 
 /**
  * Returns the options for a connection to the port that serves clients at `address` (`host:port`). `identity` has the
- * certificate and the trust rule of this process, and is null if TLS is off.
+ * certificate and the trust settings of this process, and is null if TLS is off.
  */
 export function clientTlsOptions(identity: TlsIdentity | null, address: string): ClientTlsOptions {
   if (identity === null) return null;
   // Remove the port, and the brackets around an IPv6 address.
   const host = address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
-  const rule = identity.profile.trust.kind;
+  const trustKind = identity.profile.trust.kind;
   const hostName = isIP(host) === 0 ? host : PLACEHOLDER_SERVER_NAME;
   return buildOptions(
     identity,
-    // Only clients have the rule `servers`. Nodes and proxies send a fixed name, which selects the cluster's certificate.
-    rule === 'servers' ? hostName : CLUSTER_SERVER_NAME,
+    // Only clients have the kind `servers`. Nodes and proxies send a fixed name, which selects the cluster's certificate.
+    trustKind === 'servers' ? hostName : CLUSTER_SERVER_NAME,
     (certificate) =>
-      // The rule `names` has a list of the nodes' names. Under all other rules, the certificate must match the dialled host.
-      rule === 'names' ? verifyNode(identity, certificate, null) : verifyHost(certificate, host),
+      // `names` means that the operator has listed the nodes' names. Otherwise the certificate must match the dialled host.
+      trustKind === 'names'
+        ? verifyNode(identity, certificate, null)
+        : verifyHost(certificate, host),
   );
 }
 
@@ -59,7 +61,7 @@ function verifyHost(certificate: X509Certificate, host: string): string | null {
   return `its certificate is for ${names}, and not for ${host}; use one of these names, or give it another certificate`;
 }
 
-/** Returns an error message, or null for the expected node. `expectedId` is null under the rule `names`, which has no ids. */
+/** Returns an error message, or null for the expected node. `expectedId` is null if nodes are trusted by name, without ids. */
 function verifyNode(
   identity: TlsIdentity,
   certificate: X509Certificate,
@@ -92,12 +94,11 @@ function buildOptions(
   };
 }
 
-/** Returns a certificate with all its issuers. */
 function collectChain(certificate: PeerCertificate): X509Certificate[] {
   const chain = new Set([certificate]);
   // The loop also visits the issuers that it adds. It ends at the root, which is its own issuer and so is already in the set.
-  for (const member of chain) {
-    const { issuerCertificate } = member as Partial<DetailedPeerCertificate>;
+  for (const current of chain) {
+    const { issuerCertificate } = current as Partial<DetailedPeerCertificate>;
     if (issuerCertificate !== undefined) chain.add(issuerCertificate);
   }
   return [...chain].map(({ raw }) => new X509Certificate(raw));

@@ -11,16 +11,14 @@ import type { Log } from '../../telemetry/index.js';
 import type { HostNames } from './host-names.js';
 import { probeCause } from './port-probe.js';
 
-/** A connection that this process needs, and does not have. */
 export interface MissingConnection {
   readonly node: number;
-  /** The name of the node, for the log. */
   readonly name: string;
   /** Where the node may answer, the most likely address first. */
   readonly destinations: readonly Destination[];
   /** The last failed attempt to connect, or null if none has failed. */
   readonly failure: DialFailure | null;
-  /** Why the node last rejected this process. A node that cannot start says why before it ends. */
+  /** Why the node last rejected this process. A node that cannot start sends the reason before it exits. */
   readonly rejection?: string;
   /** Present if the missing connection is the one from the node to this process. It is the text for the log. */
   readonly incoming?: string;
@@ -35,20 +33,20 @@ interface TrackedOutage {
 
 const POLL_INTERVAL_MS = 500;
 const PROBE_INTERVAL_MS = 1_000;
-/** An incoming connection may be missing for this long, because the other node may still wait in an earlier attempt. */
+/** A missing incoming connection is ignored for this long, because the other node's last attempt may not have timed out yet. */
 const INCOMING_GRACE_MS = 5_000;
 
 export class ConnectionWatch {
   readonly #listMissing: () => readonly MissingConnection[];
-  readonly #names: HostNames;
+  readonly #hostNames: HostNames;
   readonly #log: Log;
   readonly #outages = new Map<string, TrackedOutage>();
   readonly #timer = setInterval(() => this.#poll(), POLL_INTERVAL_MS).unref();
 
   /** Polls `listMissing` until `close` is called. */
-  constructor(listMissing: () => readonly MissingConnection[], names: HostNames, log: Log) {
+  constructor(listMissing: () => readonly MissingConnection[], hostNames: HostNames, log: Log) {
     this.#listMissing = listMissing;
-    this.#names = names;
+    this.#hostNames = hostNames;
     this.#log = log;
   }
 
@@ -92,7 +90,7 @@ export class ConnectionWatch {
     const { name, destinations } = connection;
     const { outage } = tracked;
     tracked.nextProbeAt = Infinity;
-    const causes = await Promise.all(destinations.map((to) => probeCause(to, this.#names)));
+    const causes = await Promise.all(destinations.map((to) => probeCause(to, this.#hostNames)));
     const now = performance.now();
     tracked.nextProbeAt = now + PROBE_INTERVAL_MS;
     const key = connectionKey(connection);
@@ -112,13 +110,14 @@ export class ConnectionWatch {
   }
 }
 
-/** Chooses the best explanation. `probeResult` is null if a port of the node is open. `isMisconfigured` marks a misconfiguration. */
+/** Chooses the best explanation. `probeResult` is null if a port of the node is open. */
 function chooseCause(
   { incoming, rejection = '' }: MissingConnection,
   probeResult: Cause | null,
 ): Cause | null {
   if (incoming !== undefined) return { text: incoming, isMisconfigured: true };
   if (probeResult === null || probeResult.isMisconfigured || rejection === '') return probeResult;
+  // The port is unreachable after a rejection, so the node has probably exited for that reason.
   return { text: `it does not run. Its last answer was: ${rejection}`, isMisconfigured: true };
 }
 

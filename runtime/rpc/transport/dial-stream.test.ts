@@ -22,7 +22,7 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });
 
-async function dial(server: Server, security: ClientTlsOptions = null) {
+async function dial(server: Server, tls: ClientTlsOptions = null) {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   server.on('connection', (socket) => {
     socket.on('error', () => undefined);
@@ -31,7 +31,7 @@ async function dial(server: Server, security: ClientTlsOptions = null) {
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const events = new Journal<EndReason | 'receiving' | null>();
   const stream = dialStream<Buffer>(
-    { address, path: PATH, security, names: undefined, greetingTimeoutMs: 60_000 },
+    { address, path: PATH, tls, names: undefined, greetingTimeoutMs: 60_000 },
     {
       encode: (items, push) => push(Buffer.concat(items)),
       received: () => undefined,
@@ -65,8 +65,8 @@ const TLS = {
 test.each([
   ['HTTP/2', null],
   ['TLS', TLS],
-])('close ends a connection whose %s handshake gets no answer', async (_name, security) => {
-  const { stream, socket } = await dial(createServer(), security);
+])('close ends a connection whose %s handshake gets no answer', async (_name, tls) => {
+  const { stream, socket } = await dial(createServer(), tls);
   await once(socket, 'data');
   stream.close();
   await new Promise((resolve) => socket.resume().once('close', resolve));

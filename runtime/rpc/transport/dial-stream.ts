@@ -16,7 +16,7 @@ export interface StreamTarget {
   readonly address: string;
   /** The gRPC method, such as `/relevo.v1.Peer/Connect`. */
   readonly path: string;
-  readonly security: ClientTlsOptions;
+  readonly tls: ClientTlsOptions;
   /** Resolves the host name. The default is the resolver that this process shares. */
   readonly names: HostNames | undefined;
   /** The timeout from the start of the attempt until the owner accepts the server's greeting. */
@@ -28,10 +28,10 @@ const ERROR_WRAPPER = /^No connection established\. Last error: (Error: )?|\.? R
 
 /** Makes one attempt to connect. It never throws: `owner.ended` reports a failure later. */
 export function dialStream<Item>(
-  { address, path, security, names, greetingTimeoutMs }: StreamTarget,
+  { address, path, tls, names, greetingTimeoutMs }: StreamTarget,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
-  const connection = new ChannelConnection(address, security, names, {
+  const connection = new ChannelConnection(address, tls, names, {
     dataReceived: () => stream.receivePart(),
     closed: (reason) => stream.lose(reason),
   });

@@ -2,8 +2,8 @@
  * The writer and the reader that ts-proto's generated code gets on the session streams and the peer streams. The generated code
  * knows the messages. These two classes know only numbers, strings and bytes.
  *
- * They replace the defaults of @bufbuild/protobuf for two reasons. Its writer copies a payload twice, and once more for each
- * level of nesting. Its reader drops the high bits of a number that is too large, and makes a BigInt of each 64-bit number.
+ * They replace the defaults of @bufbuild/protobuf for two reasons. The default writer copies a payload twice, and again for
+ * each level of nesting. The default reader drops the high bits of oversized numbers, and allocates a BigInt for each uint64.
  */
 import { BinaryReader, type BinaryWriter } from '@bufbuild/protobuf/wire';
 import { MalformedMessage, MessageReader, useCopies } from '../../../core/protobuf/index.js';
@@ -30,9 +30,8 @@ export class Writer {
   /** A number stands for a varint. */
   readonly #values: (number | string | Uint8Array)[] = [];
   /** For each unfinished nested message, the index of its length in `#values`. */
-  readonly #forks: number[] = [];
+  readonly #lengthIndexes: number[] = [];
 
-  /** Adds the fields of a message. */
   write<Message>(codec: Codec<Message>, message: NoInfer<Message>): this {
     codec.encode(message, this as unknown as BinaryWriter);
     return this;
@@ -66,13 +65,13 @@ export class Writer {
 
   /** Begins a nested message. It adds a placeholder with the start offset, which `join` replaces with the message's length. */
   fork(): this {
-    this.#forks.push(this.#values.length);
+    this.#lengthIndexes.push(this.#values.length);
     return this.#add(this.length, 0);
   }
 
   /** Ends a nested message. */
   join(): this {
-    const index = this.#forks.pop() as number;
+    const index = this.#lengthIndexes.pop() as number;
     const size = this.length - (this.#values[index] as number);
     this.#values[index] = size;
     this.length += varintBytes(size, UINT32_MAX);
@@ -82,16 +81,16 @@ export class Writer {
   /** Returns the encoded message, or its first `length` bytes. These must end between two values. */
   finish(length = this.length): Buffer {
     const bytes = Buffer.allocUnsafe(length);
-    for (let index = 0, at = 0; at < length; index += 1) {
+    for (let index = 0, offset = 0; offset < length; index += 1) {
       let value = this.#values[index] as number | string | Uint8Array;
       if (typeof value === 'number') {
         for (; value >= VARINT_BASE; value = Math.floor(value / VARINT_BASE))
-          bytes[at++] = value | VARINT_BASE;
-        bytes[at++] = value;
-      } else if (typeof value === 'string') at += bytes.write(value, at);
+          bytes[offset++] = value | VARINT_BASE;
+        bytes[offset++] = value;
+      } else if (typeof value === 'string') offset += bytes.write(value, offset);
       else {
-        bytes.set(value, at);
-        at += value.length;
+        bytes.set(value, offset);
+        offset += value.length;
       }
     }
     return bytes;
@@ -122,14 +121,14 @@ function varintBytes(value: number, max: number): number {
 /** Reads bytes that may be hostile. It refuses a number that does not fit its field, and any above 2^53 - 1. */
 export class Reader extends BinaryReader {
   readonly #bytes: Uint8Array;
-  readonly #fields: MessageReader;
+  readonly #strictReader: MessageReader;
 
   constructor({ buffer, byteOffset, length }: Uint8Array) {
-    // Payloads must not be Buffers: pure code copies with `slice`, which returns only a view of a Buffer.
+    // Payloads must not be Buffers: pure code copies with `slice`, but a Buffer's `slice` does not copy.
     const bytes = new Uint8Array(buffer, byteOffset, length);
     super(bytes);
     this.#bytes = bytes;
-    this.#fields = new MessageReader(bytes);
+    this.#strictReader = new MessageReader(bytes);
   }
 
   /** Decodes the next `length` bytes. Bytes in the result are views of the input. Throws only MalformedMessage. */
@@ -158,25 +157,25 @@ export class Reader extends BinaryReader {
 
   /** Skips an unknown field. The generated code ignores the result, so no view is made of it. */
   override skip(wireType: number): Uint8Array {
-    this.#fields.at = this.pos;
-    this.#fields.skip(wireType, this.len);
-    this.pos = this.#fields.at;
+    this.#strictReader.at = this.pos;
+    this.#strictReader.skip(wireType, this.len);
+    this.pos = this.#strictReader.at;
     return NO_BYTES;
   }
 
   #varint(max: number): number {
     // At the end of the input, the fallback leads to `#longVarint`, which throws.
-    const first = this.#bytes[this.pos] ?? VARINT_BASE;
-    if (first >= VARINT_BASE) return this.#longVarint(max);
+    const firstByte = this.#bytes[this.pos] ?? VARINT_BASE;
+    if (firstByte >= VARINT_BASE) return this.#longVarint(max);
     this.pos += 1;
-    return first;
+    return firstByte;
   }
 
   #longVarint(max: number): number {
-    const fields = this.#fields;
-    fields.at = this.pos;
-    const value = fields.varint();
-    this.pos = fields.at;
+    const strictReader = this.#strictReader;
+    strictReader.at = this.pos;
+    const value = strictReader.varint();
+    this.pos = strictReader.at;
     if (typeof value === 'number' && value <= max) return value;
     throw new MalformedMessage(`a number in it is above ${max}`);
   }

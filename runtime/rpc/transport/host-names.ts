@@ -24,10 +24,10 @@ export interface HostNamesOptions {
 interface CacheEntry {
   /** The addresses from the last successful lookup. */
   resolved: readonly string[];
-  /** The address that was reached last, or '' if none was reached yet. */
+  /** The last address that accepted a connection, or '' if none has yet. */
   reached: string;
   pending: PendingLookup | null;
-  isStale: boolean;
+  hasReportedStale: boolean;
 }
 
 interface PendingLookup {
@@ -55,7 +55,7 @@ export class HostNames {
    * Returns the addresses to try, in order, and at least one. Rejects if the name does not resolve and no address is known.
    *
    * Each name has at most one lookup at a time. The system's lookups run in the thread pool that file operations need
-   * too, and may take up to half of it. A lookup without an answer blocks its thread for 10 s or more.
+   * too, and may occupy half of its threads. A lookup without an answer blocks its thread for 10 s or more.
    */
   async addressesOf(host: string): Promise<readonly string[]> {
     if (isIP(host) !== 0) return [host];
@@ -64,13 +64,13 @@ export class HostNames {
     const known = [...new Set([entry.reached, ...entry.resolved])].filter((each) => each !== '');
     if (known.length === 0) return answer;
     let reason = 'the name server does not answer';
-    const found = await Promise.race([answer, timeout]).catch((error: unknown) => {
+    const resolved = await Promise.race([answer, timeout]).catch((error: unknown) => {
       reason = error instanceof Error ? error.message : String(error);
       return null;
     });
-    if (found !== null) return found;
-    if (!entry.isStale) this.#options.stale?.(host, known, reason);
-    entry.isStale = true;
+    if (resolved !== null) return resolved;
+    if (!entry.hasReportedStale) this.#options.stale?.(host, known, reason);
+    entry.hasReportedStale = true;
     return known;
   }
 
@@ -91,7 +91,7 @@ export class HostNames {
     if (entry === undefined) {
       const [oldest] = this.#cache.keys();
       if (this.#cache.size >= NAMES_MAX && oldest !== undefined) this.#cache.delete(oldest);
-      entry = { resolved: [], reached: '', pending: null, isStale: false };
+      entry = { resolved: [], reached: '', pending: null, hasReportedStale: false };
       this.#cache.set(host, entry);
     }
     return entry;
@@ -107,7 +107,7 @@ export class HostNames {
       .then((addresses) => {
         if (addresses.length === 0) throw new Error(`${host} has no address`);
         entry.resolved = addresses;
-        entry.isStale = false;
+        entry.hasReportedStale = false;
         return addresses;
       })
       .finally(() => {
@@ -121,14 +121,13 @@ export class HostNames {
 }
 
 async function systemLookup(host: string): Promise<readonly string[]> {
-  const found = await lookup(host, { all: true });
-  return found.map(({ address }) => address);
+  const resolved = await lookup(host, { all: true });
+  return resolved.map(({ address }) => address);
 }
 
 /** The resolver that this process shares. Connections use it by default. */
 export const HOST_NAMES = new HostNames();
 
-/** Explains an error of `addressesOf` to the user. */
 export function explainLookupError(error: unknown): string {
   const reason = error instanceof Error ? error.message : String(error);
   return `its name does not resolve (${reason}); check the name, and the name server of this host`;

@@ -1,6 +1,6 @@
 /**
- * A stream of messages to another process, on top of one bidirectional gRPC call. Sessions and the streams between nodes use it,
- * on both sides. It collects items and encodes them as one batch, which is much faster than one gRPC message for each item.
+ * A stream of messages to another process, on top of one bidirectional gRPC call. Clients, proxies and nodes use it at
+ * both ends. It collects items and encodes them as one batch, which is much faster than one gRPC message for each item.
  * Each side begins with a greeting, a handshake message that the owner of the stream checks.
  */
 import { performance } from 'node:perf_hooks';
@@ -8,7 +8,6 @@ import process from 'node:process';
 import { status } from '@grpc/grpc-js';
 import type { EncodedMessage } from './encoded-message.js';
 
-/** The gRPC call under a stream. */
 interface UnderlyingCall {
   /** `sent` may be called at once. It may never be called if the call breaks. */
   write(message: EncodedMessage, sent: () => void): void;
@@ -16,7 +15,6 @@ interface UnderlyingCall {
   resume(): void;
 }
 
-/** What differs between the two sides of a stream. */
 type Side =
   | {
       readonly role: 'client';
@@ -52,7 +50,6 @@ export interface StreamOwner<Item> {
 /** How many bytes the transport may hold. Further messages wait here, where they can still be dropped. */
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** The shortest time between two calls of `owner.receiving`. */
 const PROGRESS_INTERVAL_MS = 20;
 
 let lastId = 0;
@@ -78,10 +75,11 @@ export class MessageStream<Item> {
   #priorityMessage: Buffer | null = null;
   #isFlushScheduled = false;
   /** Encoded messages that wait until fewer bytes are in flight. */
-  #waiting: EncodedMessage[] = [];
-  #waitingBytes = 0;
+  #backlog: EncodedMessage[] = [];
+  #backlogBytes = 0;
   #inFlightBytes = 0;
-  #onDrained: (() => void) | null = null;
+  /** Set while a server ends the stream. It runs when all pending bytes are sent. */
+  #sendFinalStatus: (() => void) | null = null;
   /** When to report that the current message is still arriving, or null between messages. */
   #nextProgressAt: number | null = null;
 
@@ -105,13 +103,11 @@ export class MessageStream<Item> {
     }, greetingTimeoutMs);
   }
 
-  /** The transport calls this for each complete message. */
   receive(message: Buffer): void {
     this.#nextProgressAt = null;
     if (!this.isOver) this.#owner.received(message);
   }
 
-  /** The transport calls this when a part of a message has arrived. */
   receivePart(): void {
     const now = performance.now();
     this.#nextProgressAt ??= now + PROGRESS_INTERVAL_MS;
@@ -122,7 +118,7 @@ export class MessageStream<Item> {
 
   /** The encoded bytes that are not sent yet. If this number grows, the other side does not keep up. */
   get pendingBytes(): number {
-    return this.#waitingBytes + this.#inFlightBytes;
+    return this.#backlogBytes + this.#inFlightBytes;
   }
 
   /** Records that the owner has accepted the greeting of the other side, and stops the timeout for it. */
@@ -154,7 +150,6 @@ export class MessageStream<Item> {
     this.#flushSoon();
   }
 
-  /** Sends the queued items now. */
   flush(): void {
     const items = this.#items;
     const priorityMessage = this.#priorityMessage;
@@ -165,13 +160,13 @@ export class MessageStream<Item> {
     this.#owner.encode(items, this.push);
   }
 
-  /** Sends an encoded message now. */
+  /** Sends an encoded message without batching, or adds it to the backlog if too many bytes are in flight. */
   readonly push = (message: EncodedMessage): void => {
-    if (this.#waiting.length === 0 && this.#inFlightBytes < IN_FLIGHT_BYTES_MAX) {
+    if (this.#backlog.length === 0 && this.#inFlightBytes < IN_FLIGHT_BYTES_MAX) {
       this.#write(message);
     } else {
-      this.#waiting.push(message);
-      this.#waitingBytes += message.length;
+      this.#backlog.push(message);
+      this.#backlogBytes += message.length;
     }
   };
 
@@ -198,7 +193,7 @@ export class MessageStream<Item> {
     this.isOver = true;
     clearTimeout(this.#greetingTimer);
     this.#owner.ended(reason);
-    this.#onDrained = () => side.sendStatus(reason);
+    this.#sendFinalStatus = () => side.sendStatus(reason);
     this.#endIfDrained();
   }
 
@@ -214,7 +209,7 @@ export class MessageStream<Item> {
     const wasOver = this.isOver;
     this.isOver = true;
     clearTimeout(this.#greetingTimer);
-    this.#onDrained = null;
+    this.#sendFinalStatus = null;
     this.drop();
     if (!wasOver && this.#side.role === 'client') this.#side.disconnect();
   }
@@ -223,8 +218,8 @@ export class MessageStream<Item> {
   drop(): void {
     this.#items = [];
     this.#priorityMessage = null;
-    this.#waiting = [];
-    this.#waitingBytes = 0;
+    this.#backlog = [];
+    this.#backlogBytes = 0;
   }
 
   /**
@@ -249,27 +244,27 @@ export class MessageStream<Item> {
     this.#inFlightBytes += message.length;
     this.#call.write(message, () => {
       this.#inFlightBytes -= message.length;
-      // This is deferred, because `#writeWaiting` may be the caller.
-      if (this.#waiting.length > 0) queueMicrotask(() => this.#writeWaiting());
-      if (this.#onDrained !== null) this.#endIfDrained();
+      // This is deferred, because `#writeBacklog` may be the caller.
+      if (this.#backlog.length > 0) queueMicrotask(() => this.#writeBacklog());
+      if (this.#sendFinalStatus !== null) this.#endIfDrained();
     });
   }
 
-  #writeWaiting(): void {
-    let written = 0;
-    for (const message of this.#waiting) {
+  #writeBacklog(): void {
+    let writtenCount = 0;
+    for (const message of this.#backlog) {
       if (this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX) break;
-      written += 1;
-      this.#waitingBytes -= message.length;
+      writtenCount += 1;
+      this.#backlogBytes -= message.length;
       this.#write(message);
     }
-    this.#waiting.splice(0, written);
+    this.#backlog.splice(0, writtenCount);
   }
 
   #endIfDrained(): void {
     if (this.pendingBytes > 0) return;
-    const drained = this.#onDrained;
-    this.#onDrained = null;
-    drained?.();
+    const sendFinalStatus = this.#sendFinalStatus;
+    this.#sendFinalStatus = null;
+    sendFinalStatus?.();
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Opens grpc-js clients with Relevo's TLS checks and name resolution. It registers a resolver that uses `HostNames`,
- * because the resolver of grpc-js fails when the name server fails, and a new channel knows no earlier answer.
+ * because the resolver of grpc-js fails when the name server fails, and shares no cache between channels.
  */
 import {
   credentials,
@@ -14,8 +14,7 @@ import { HOST_NAMES, HostNames, explainLookupError } from './host-names.js';
 import type { ClientTlsOptions } from './client-tls.js';
 
 const SCHEME = 'relevo';
-/** This channel option passes the `HostNames` to the resolver. */
-const NAMES_OPTION = 'relevo.host_names';
+const HOST_NAMES_OPTION = 'relevo.host_names';
 /** This channel option takes an `AbortSignal` that destroys the sockets of the channel, also those that are still connecting. */
 export const SIGNAL_OPTION = 'relevo.abort_signal';
 
@@ -46,7 +45,7 @@ export function channelParameters(
   return [
     `${SCHEME}:${address}`,
     createCredentials(tls),
-    { ...options, ...tlsOptions, [NAMES_OPTION]: names },
+    { ...options, ...tlsOptions, [HOST_NAMES_OPTION]: names },
   ];
 }
 
@@ -63,10 +62,10 @@ export function rememberPeer(address: string, peer: string, names: HostNames = H
   if (host !== undefined && reached !== undefined) names.reached(host, reached);
 }
 
-/** Keeps the first addresses that it finds, like grpc-js's resolver for plain addresses, because a dial is one attempt. */
+/** Resolves the name successfully only once. That is enough, because callers create a new channel to reconnect. */
 class NameResolver implements experimental.Resolver {
-  readonly #path: string;
-  readonly #names: HostNames;
+  readonly #address: string;
+  readonly #hostNames: HostNames;
   readonly #signal: unknown;
   readonly #listener: experimental.ResolverListener;
   /** Each `destroy` increments this, so that answers to earlier lookups are ignored. */
@@ -78,9 +77,9 @@ class NameResolver implements experimental.Resolver {
     listener: experimental.ResolverListener,
     options: ChannelOptions,
   ) {
-    const names: unknown = options[NAMES_OPTION];
-    this.#path = path;
-    this.#names = names instanceof HostNames ? names : HOST_NAMES;
+    const names: unknown = options[HOST_NAMES_OPTION];
+    this.#address = path;
+    this.#hostNames = names instanceof HostNames ? names : HOST_NAMES;
     this.#signal = options[SIGNAL_OPTION];
     this.#listener = listener;
   }
@@ -94,6 +93,7 @@ class NameResolver implements experimental.Resolver {
     this.#hasStartedLookup = true;
     const generation = this.#generation;
     const report = (result: Parameters<experimental.ResolverListener>[0]): void => {
+      // The other arguments are empty: no attributes, no service config, and no note for error messages.
       if (this.#generation === generation) this.#listener(result, {}, null, '');
     };
     this.#resolveEndpoints().then(
@@ -113,10 +113,10 @@ class NameResolver implements experimental.Resolver {
   }
 
   async #resolveEndpoints(): Promise<experimental.Endpoint[]> {
-    const hostAndPort = experimental.splitHostPort(this.#path);
-    if (hostAndPort?.port === undefined) throw new Error(`'${this.#path}' is not host:port`);
+    const hostAndPort = experimental.splitHostPort(this.#address);
+    if (hostAndPort?.port === undefined) throw new Error(`'${this.#address}' is not host:port`);
     const { host, port } = hostAndPort;
-    const addresses = await this.#names.addressesOf(host);
+    const addresses = await this.#hostNames.addressesOf(host);
     // grpc-js passes each of these objects to `net.connect`, which also takes the signal from it.
     return addresses.map((address) => ({
       addresses: [{ host: address, port, signal: this.#signal }],

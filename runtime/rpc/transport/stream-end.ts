@@ -18,7 +18,7 @@ export interface StreamEnd {
   readonly message: string;
 }
 
-// These are typed as numbers, because grpc-js reports the code as a number.
+// These are typed as numbers, so that they can be compared with `EndReason.code`, which is not an enum.
 const OK: number = status.OK;
 const UNAVAILABLE: number = status.UNAVAILABLE;
 const REJECTION_CODES: ReadonlySet<number> = new Set<number>([
@@ -70,8 +70,8 @@ const TLS_HINTS: readonly (readonly [RegExp, string])[] = [
 ];
 
 function addTlsHint(details: string): string {
-  const hint = TLS_HINTS.find(([pattern]) => pattern.test(details));
-  return hint === undefined ? details : `${hint[1]} (${details})`;
+  const match = TLS_HINTS.find(([pattern]) => pattern.test(details));
+  return match === undefined ? details : `${match[1]} (${details})`;
 }
 
 /** Returns the status of the calls that a GOAWAY frame ends, from its HTTP/2 error code and its debug data. */

@@ -1,5 +1,5 @@
 /**
- * A certificate authority that creates keys and signs certificates (ECDSA on P-256, in PEM). `relevo certs` uses it through
+ * A certificate authority (CA) that creates keys and signs certificates (ECDSA on P-256, in PEM). `relevo certs` uses it through
  * `CertificateDirectory`, so that users need no OpenSSL. Node.js itself can only read certificates.
  */
 import 'reflect-metadata';
@@ -7,7 +7,6 @@ import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 
-/** A certificate and its private key, both PEM. */
 export interface KeyAndCertificate {
   readonly certificate: string;
   readonly key: string;
@@ -34,7 +33,7 @@ export const DAY_MS = 86_400_000;
 x509.cryptoProvider.set(webcrypto);
 
 export class Authority {
-  /** The authority's certificate and key, to be stored. Keep the key secret: it can sign any certificate. */
+  /** The CA's certificate and key, to be stored. Keep the key secret: it can sign any certificate. */
   readonly keyAndCertificate: KeyAndCertificate;
   readonly #certificate: x509.X509Certificate;
   readonly #privateKey: webcrypto.CryptoKey;
@@ -45,7 +44,7 @@ export class Authority {
     this.#privateKey = privateKey;
   }
 
-  /** Creates a self-signed authority that is valid for `days` from `now` (ms since 1970). It cannot sign further authorities. */
+  /** Creates a self-signed CA that is valid for `days` from `now` (ms since 1970). It cannot sign further CAs. */
   static async create(name: string, days: number, now = Date.now()): Promise<Authority> {
     const keys = await generateKeys();
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -66,7 +65,7 @@ export class Authority {
     return new Authority(certificate, keys.privateKey);
   }
 
-  /** Loads an authority from the value of `keyAndCertificate`. Throws if the certificate or key is invalid. */
+  /** Loads a CA from the value of `keyAndCertificate`. Throws if the certificate or key is invalid. */
   static async load({ certificate, key }: KeyAndCertificate): Promise<Authority> {
     const der = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
     const privateKey = await webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, EXTRACTABLE, [

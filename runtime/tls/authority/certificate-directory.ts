@@ -1,6 +1,6 @@
 /**
  * Maintains the directory of `relevo certs`: it creates, renews and rotates the certificates of one cluster. The directory has
- * two authorities, and a subdirectory for each process. A subdirectory contains exactly the files that its process needs
+ * two CAs, and a subdirectory for each process. A subdirectory contains exactly the files that its process needs
  * (../README.md), and the operator copies it to that host.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -22,7 +22,6 @@ import {
   type RotationStep,
 } from './rotation.js';
 
-/** A process that needs certificates. */
 export interface Process {
   readonly kind: 'node' | 'proxy' | 'client';
   /** The name of the process, which is also the name of its subdirectory. */
@@ -44,7 +43,7 @@ export interface Certificate {
 export interface CertificateOptions {
   /** How long the certificate of a process is valid. */
   readonly days: number;
-  /** How long the certificate of an authority is valid. */
+  /** How long the certificate of a CA is valid. */
   readonly authorityDays: number;
   /** Certificates that expire within this time are renewed. */
   readonly renewDays: number;
@@ -59,29 +58,28 @@ export class IncompleteDirectory extends Error {
 
 const SUBDIRECTORIES = { node: 'nodes', proxy: 'proxies', client: 'clients' } as const;
 const GIT_IGNORE = join('authorities', '.gitignore');
-const THIS_MACHINE = ['localhost', '127.0.0.1', '::1'];
+const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 /** Certificates are public. Keys keep the default mode, which gives access only to the owner. */
 const PUBLIC_MODE = 0o644;
 
 type AuthorityName = 'peer' | 'client';
 
-/** Which authority signs which certificate. Nodes have an authority of their own for connections among themselves. */
-const SIGNER: Readonly<Record<Role, AuthorityName>> = {
+/** Nodes have a CA of their own for connections among themselves. */
+const CA_BY_ROLE: Readonly<Record<Role, AuthorityName>> = {
   peer: 'peer',
   server: 'client',
   client: 'client',
 };
 
-/** The authority that signs now, and the certificates of all trusted authorities: two during a rotation, else one. */
+/** The CA that signs now, and the certificates of all trusted CAs: two during a rotation, else one. */
 interface Signing {
   readonly signer: Authority;
-  readonly trusted: string;
+  readonly trustedPem: string;
 }
 
 const AUTHORITIES: readonly AuthorityName[] = ['peer', 'client'];
 
 const currentAuthorityPath = (name: AuthorityName): string => join('authorities', `${name}-ca`);
-/** The path of the authority that will replace the current one. */
 const nextAuthorityPath = (name: AuthorityName): string => join('authorities', `${name}-ca-next`);
 
 export class CertificateDirectory {
@@ -110,7 +108,7 @@ export class CertificateDirectory {
   }
 
   /**
-   * Takes one step of the rotation of both authorities: `trust` adds the new ones, `issue` signs all certificates with them,
+   * Takes one step of the rotation of both CAs: `trust` adds the new ones, `issue` signs all certificates with them,
    * and `drop` removes the old ones. Returns the same as `ensure`. Throws OutOfOrder, and changes nothing, if another step must
    * come first. Copy the new files to every host before the next step.
    */
@@ -123,32 +121,33 @@ export class CertificateDirectory {
     this.#checkAuthoritiesExist();
     for (const name of AUTHORITIES) {
       const path = nextAuthorityPath(name);
-      if (step === 'trust' && this.#read(path) === null) await this.#createAuthority(name, path);
+      if (step === 'trust' && this.#readPair(path) === null)
+        await this.#createAuthority(name, path);
     }
     if (step !== lastStep) {
       this.#writeFiles(rotationFile(step));
     }
     if (step !== 'drop') return this.ensure(this.listProcesses());
     this.#promoteNext();
-    const done = await this.ensure(this.listProcesses());
+    const results = await this.ensure(this.listProcesses());
     endRotation(this.#directory);
-    return done;
+    return results;
   }
 
   async #createAuthority(name: AuthorityName, path: string): Promise<KeyAndCertificate> {
     const { authorityDays, now } = this.#options;
     const { keyAndCertificate } = await Authority.create(`relevo ${name}s`, authorityDays, now);
-    this.#write(path, keyAndCertificate);
+    this.#writePair(path, keyAndCertificate);
     return keyAndCertificate;
   }
 
-  /** Throws OutOfOrder if a certificate in the directory was not signed by the new authority. */
+  /** Throws OutOfOrder if a certificate in the directory was not signed by the new CA. */
   #checkAllReissued(): void {
     for (const process of this.listProcesses()) {
-      for (const name of requiredCertificates(process)) {
-        const next = this.#read(nextAuthorityPath(SIGNER[name]));
-        const path = join(SUBDIRECTORIES[process.kind], process.name, name);
-        const found = this.#read(path);
+      for (const role of requiredCertificates(process)) {
+        const next = this.#readPair(nextAuthorityPath(CA_BY_ROLE[role]));
+        const path = join(SUBDIRECTORIES[process.kind], process.name, role);
+        const found = this.#readPair(path);
         if (next === null || found === null || isSignedBy(found, next)) continue;
         throw new OutOfOrder(
           `the old authority signed ${path}.pem; run ${rotationCommand('issue')} again, and copy each directory to its host`,
@@ -157,11 +156,13 @@ export class CertificateDirectory {
     }
   }
 
-  /** Replaces the old authorities. Safe to repeat after an interruption, because the new files are deleted last. */
+  /** Replaces the old CAs. Safe to repeat after an interruption, because the new files are deleted last. */
   #promoteNext(): void {
-    const found = AUTHORITIES.map((name) => [name, this.#read(nextAuthorityPath(name))] as const);
+    const found = AUTHORITIES.map(
+      (name) => [name, this.#readPair(nextAuthorityPath(name))] as const,
+    );
     for (const [name, next] of found)
-      if (next !== null) this.#write(currentAuthorityPath(name), next);
+      if (next !== null) this.#writePair(currentAuthorityPath(name), next);
     for (const [name] of found) {
       for (const extension of ['pem', 'key']) {
         rmSync(join(this.#directory, `${nextAuthorityPath(name)}.${extension}`), { force: true });
@@ -170,7 +171,7 @@ export class CertificateDirectory {
   }
 
   /**
-   * Creates missing certificates, and renews those that expire soon or have other names. Returns what happened to each
+   * Creates missing certificates, and renews those that expire soon or whose names have changed. Returns what happened to each
    * certificate. Throws WriteFailed, IncompleteDirectory, and Error if a file is not a certificate.
    */
   async ensure(processes: readonly Process[]): Promise<readonly Certificate[]> {
@@ -182,53 +183,55 @@ export class CertificateDirectory {
       client: await this.#ensureAuthority('client', step),
     };
     for (const process of processes) {
-      for (const name of requiredCertificates(process))
-        await this.#ensureCertificate(process, name, signing[SIGNER[name]]);
+      for (const role of requiredCertificates(process))
+        await this.#ensureCertificate(process, role, signing[CA_BY_ROLE[role]]);
     }
     return [...this.#results];
   }
 
-  /** Throws if an authority is lost. Silently creating a new one would produce certificates that no running process trusts. */
+  /** Throws if a CA is lost. Silently creating a new one would produce certificates that no running process trusts. */
   #checkAuthoritiesExist(): void {
-    const lost = AUTHORITIES.map(currentAuthorityPath).find((path) => this.#read(path) === null);
-    if (lost === undefined || !this.hasProcesses) return;
+    const missingPath = AUTHORITIES.map(currentAuthorityPath).find(
+      (path) => this.#readPair(path) === null,
+    );
+    if (missingPath === undefined || !this.hasProcesses) return;
     throw new IncompleteDirectory(
-      `${join(this.#directory, lost)}.key or its .pem is missing; put it back. For new authorities, use an empty directory`,
+      `${join(this.#directory, missingPath)}.key or its .pem is missing; put it back. For new authorities, use an empty directory`,
     );
   }
 
   async #ensureAuthority(name: AuthorityName, step: RotationStep | null): Promise<Signing> {
     const path = currentAuthorityPath(name);
-    const found = this.#read(path);
+    const found = this.#readPair(path);
     const authority = await Authority.load(found ?? (await this.#createAuthority(name, path)));
     const current = authority.keyAndCertificate;
     this.#addResult(`${path}.pem`, current, found === null ? 'made' : 'kept');
-    const next = this.#read(nextAuthorityPath(name));
-    if (next === null) return { signer: authority, trusted: current.certificate };
+    const next = this.#readPair(nextAuthorityPath(name));
+    if (next === null) return { signer: authority, trustedPem: current.certificate };
     this.#addResult(`${nextAuthorityPath(name)}.pem`, next, 'kept');
     const signer = step === 'trust' ? authority : await Authority.load(next);
-    return { signer, trusted: current.certificate + next.certificate };
+    return { signer, trustedPem: current.certificate + next.certificate };
   }
 
-  async #ensureCertificate(process: Process, name: Role, signing: Signing): Promise<void> {
-    const { signer: authority, trusted } = signing;
+  async #ensureCertificate(process: Process, role: Role, signing: Signing): Promise<void> {
+    const { signer: authority, trustedPem } = signing;
     const directory = join(SUBDIRECTORIES[process.kind], process.name);
-    const path = join(directory, name);
-    const subject = buildSubject(process, name);
-    const existing = this.#read(path);
+    const path = join(directory, role);
+    const subject = buildSubject(process, role);
+    const existing = this.#readPair(path);
     const canKeep = existing !== null && this.#canKeep(existing, subject, authority);
     const issued = canKeep
       ? existing
       : await authority.sign(subject, this.#options.days, this.#options.now);
-    if (!canKeep) this.#write(path, issued);
-    const authorities = join(directory, `${SIGNER[name]}-ca.pem`);
-    if (this.#readText(authorities) !== trusted)
-      this.#writeFiles({ path: authorities, text: trusted, mode: PUBLIC_MODE });
+    if (!canKeep) this.#writePair(path, issued);
+    const caFile = join(directory, `${CA_BY_ROLE[role]}-ca.pem`);
+    if (this.#readText(caFile) !== trustedPem)
+      this.#writeFiles({ path: caFile, text: trustedPem, mode: PUBLIC_MODE });
     const change = existing === null ? 'made' : 'renewed';
     this.#addResult(`${path}.pem`, issued, canKeep ? 'kept' : change);
   }
 
-  /** True if the certificate belongs to its key, is valid for long enough, has these names, and was signed by this authority. */
+  /** True if the certificate belongs to its key, is valid for long enough, has these names, and was signed by this CA. */
   #canKeep(found: KeyAndCertificate, subject: Subject, authority: Authority): boolean {
     const existing = new X509Certificate(found.certificate);
     if (!existing.checkPrivateKey(createPrivateKey(found.key))) return false;
@@ -252,7 +255,7 @@ export class CertificateDirectory {
       );
     };
     const hosts = listAltNames(readCertificate('server.pem')).filter(
-      (host) => !THIS_MACHINE.includes(host),
+      (host) => !LOOPBACK_HOSTS.includes(host),
     );
     if (kind === 'proxy') return { kind, name, hosts };
     const nodeId = parseNodeId(readCertificate('peer.pem').subjectAltName);
@@ -266,7 +269,8 @@ export class CertificateDirectory {
     this.#results.push({ path, expiresAt, done });
   }
 
-  #read(path: string): KeyAndCertificate | null {
+  /** Reads `path`.pem and `path`.key. Returns null if either is missing. */
+  #readPair(path: string): KeyAndCertificate | null {
     const certificate = this.#readText(`${path}.pem`);
     const key = this.#readText(`${path}.key`);
     return certificate === null || key === null ? null : { certificate, key };
@@ -278,8 +282,8 @@ export class CertificateDirectory {
   }
 
   /** Writes the key first. A process that reads in between finds a pair that does not match, and reads again later. */
-  #write(path: string, { certificate, key }: KeyAndCertificate): void {
-    // The directory may be inside a git repository, and the keys of the authorities must never be committed.
+  #writePair(path: string, { certificate, key }: KeyAndCertificate): void {
+    // The directory may be inside a git repository, and the keys of the CAs must never be committed.
     if (this.#readText(GIT_IGNORE) === null) this.#writeFiles({ path: GIT_IGNORE, text: '*\n' });
     this.#writeFiles(
       { path: `${path}.key`, text: key },
@@ -304,16 +308,16 @@ function requiredCertificates({ kind }: Process): readonly Role[] {
   return kind === 'proxy' ? ['server', 'client'] : ['client'];
 }
 
-function buildSubject({ kind, name, nodeId, hosts }: Process, certificate: Role): Subject {
+function buildSubject({ kind, name, nodeId, hosts }: Process, role: Role): Subject {
   // The name of a client can be the name of a user.
   const commonName = kind === 'client' ? name : `${kind} ${name}`;
   const nodeUris = nodeId === undefined ? [] : [nodeUri(nodeId)];
-  if (certificate === 'client') {
+  if (role === 'client') {
     const uris = kind === 'proxy' ? [PROXY_URI] : nodeUris;
     return { name: commonName, hosts: [], uris, purposes: ['client'] };
   }
-  if (certificate === 'server') {
-    const all = [...new Set([...hosts, ...THIS_MACHINE])];
+  if (role === 'server') {
+    const all = [...new Set([...hosts, ...LOOPBACK_HOSTS])];
     return { name: commonName, hosts: all, uris: [], purposes: ['server'] };
   }
   return { name: commonName, hosts: [], uris: nodeUris, purposes: ['server', 'client'] };

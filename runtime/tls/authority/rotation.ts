@@ -1,13 +1,13 @@
 /**
- * Tracks the three steps in which `relevo certs` replaces the authorities of a cluster without an outage. In between, all
- * processes trust both the old and the new authority. `authorities/rotation.json` stores the last step, so that a step in the
+ * Tracks the three steps in which `relevo certs` replaces the CAs of a cluster without an outage. In between, all
+ * processes trust both the old and the new CA. `authorities/rotation.json` stores the last step, so that a step in the
  * wrong order can be refused.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * `trust`: both authorities are trusted, and the old one signs. `issue`: the new one signs, and all certificates are
+ * `trust`: both CAs are trusted, and the old one signs. `issue`: the new one signs, and all certificates are
  * signed again. `drop`: only the new one is trusted.
  */
 export const ROTATION_STEPS = ['trust', 'issue', 'drop'] as const;
@@ -20,7 +20,6 @@ export class OutOfOrder extends Error {
 
 const STATE_FILE = join('authorities', 'rotation.json');
 
-/** The command for a step, for error messages. */
 export function rotationCommand(step: RotationStep): string {
   return `\`relevo certs DIR --rotate-authority ${step}\``;
 }

@@ -149,7 +149,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
     file: 'runtime/lifecycle/open-files.ts',
     edits: [
       {
-        text: 'if (countDescriptors(requested) <= files) return requested;',
+        text: 'if (countDescriptors(requested) <= descriptors) return requested;',
         replacement: 'return requested;',
       },
     ],

@@ -23,7 +23,7 @@ export const WRITES: readonly SourceBug[] = [
     file: 'runtime/lifecycle/lock/directory-lock.ts',
     edits: [
       {
-        text: 'if (found.record?.token !== this.#record.token) throw this.#lose(explainLoss(found));',
+        text: 'if (found.record?.token !== this.#record.token) throw this.#markLost(explainLoss(found));',
         replacement: '',
       },
     ],

@@ -13,14 +13,14 @@ import { PROCESS_ACTIONS, type ProcessAction } from './supervisor.js';
 
 const KEY_CHARACTERS_MAX = 4_096;
 const VALUE_CHARACTERS_MAX = 65_536;
-const NO_NODE = 0;
+export const NO_NODE = 0;
 
 const key = z.string().min(1).max(KEY_CHARACTERS_MAX);
 const value = z.string().max(VALUE_CHARACTERS_MAX);
 const node = z.number().int().positive();
 /** A request goes through the proxy, or directly to the node with this id. */
 const via = z.union([z.literal('proxy'), node]).default('proxy');
-/** With `once`, a write opens no session, so the node adds no other entry to its log before it. */
+/** With `once`, a write opens no session for deduplication, so it adds only one entry to the log. */
 const once = z.boolean().default(false);
 
 const ACTION = z.discriminatedUnion('type', [
@@ -73,7 +73,7 @@ export function parseAction(text: string): LiveAction {
   );
 }
 
-const OUTCOMES = {
+const OUTCOME_TEXTS = {
   'not-done': 'not done',
   refused: 'refused',
   unknown: 'unknown whether it was done',
@@ -89,8 +89,8 @@ export async function perform(
     return await dispatch(action, client, watch);
   } catch (error) {
     if (error instanceof RelevoError) {
-      const id = error.requestId === undefined ? '' : ` (request ${error.requestId})`;
-      return { ok: false, reason: `${OUTCOMES[error.outcome]}: ${error.message}${id}` };
+      const suffix = error.requestId === undefined ? '' : ` (request ${error.requestId})`;
+      return { ok: false, reason: `${OUTCOME_TEXTS[error.outcome]}: ${error.message}${suffix}` };
     }
     return { ok: false, reason: error instanceof Error ? error.message : String(error) };
   }
@@ -118,14 +118,14 @@ function dispatch(
     case 'isolate':
       return isolate(action.node, client);
     case 'expire':
-      return inflict(client, action.node, { $case: 'expireTimer', value: {} });
+      return injectFault(client, action.node, { $case: 'expireTimer', value: {} });
     case 'cut':
     case 'mend': {
       const cut = { to: action.to, cut: action.type === 'cut' };
-      return inflict(client, action.from, { $case: 'cutLink', value: cut });
+      return injectFault(client, action.from, { $case: 'cutLink', value: cut });
     }
     case 'disk':
-      return inflict(client, action.node, { $case: 'breakDisk', value: { how: action.how } });
+      return injectFault(client, action.node, { $case: 'breakDisk', value: { how: action.how } });
     default:
       return controlProcess(action.type, action.node, client);
   }
@@ -188,39 +188,39 @@ async function controlProcess(
 async function isolate(node: number, client: ClusterClient): Promise<ActionAnswer> {
   const others = client.access.nodes().filter(({ id }) => id !== node);
   const cuts = others.flatMap(({ id }) => [
-    inflict(client, node, { $case: 'cutLink', value: { to: id, cut: true } }),
-    inflict(client, id, { $case: 'cutLink', value: { to: node, cut: true } }),
+    injectFault(client, node, { $case: 'cutLink', value: { to: id, cut: true } }),
+    injectFault(client, id, { $case: 'cutLink', value: { to: node, cut: true } }),
   ]);
-  return firstRefusal(await Promise.all(cuts));
+  return firstFailureOrOk(await Promise.all(cuts));
 }
 
-/** Ends all faults, and restarts the nodes that have stopped writing. Nodes that are down stay down. */
+/** Removes injected faults, resumes paused nodes, and restarts those that stopped writing. Down nodes stay down. */
 async function heal(client: ClusterClient, watch: ClusterWatch): Promise<ActionAnswer> {
   const { supervisor, nodes } = client.access;
-  const failed = watch.failed();
+  const failedNodes = watch.failedNodes();
   const paused = nodes().filter(({ id }) => supervisor?.processState(id) === 'paused');
   for (const { id } of paused) await supervisor?.applyAction('resume', id);
   const running = nodes().filter(({ id }) => supervisor?.processState(id) !== 'down');
-  const healed = running.map(({ id }) => inflict(client, id, { $case: 'heal', value: {} }));
-  const answer = firstRefusal(await Promise.all(healed));
-  for (const [id] of failed) {
+  const requests = running.map(({ id }) => injectFault(client, id, { $case: 'heal', value: {} }));
+  const answer = firstFailureOrOk(await Promise.all(requests));
+  for (const [id] of failedNodes) {
     await supervisor?.applyAction('kill', id);
     await supervisor?.applyAction('start', id);
   }
   return answer;
 }
 
-function firstRefusal(answers: readonly ActionAnswer[]): ActionAnswer {
+function firstFailureOrOk(answers: readonly ActionAnswer[]): ActionAnswer {
   return answers.find(({ ok }) => !ok) ?? { ok: true };
 }
 
-async function inflict(
+async function injectFault(
   client: ClusterClient,
   id: number,
   fault: InflictRequest['fault'],
 ): Promise<ActionAnswer> {
   try {
-    await client.withObserver(id, (node) => node.inflict(fault));
+    await client.withObserver(id, (observer) => observer.inflict(fault));
     return { ok: true };
   } catch (error) {
     return { ok: false, reason: `${client.access.nameOf(id)}: ${(error as Error).message}` };

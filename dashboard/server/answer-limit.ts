@@ -22,7 +22,7 @@ export function withAnswerLimit(transport: Transport): Transport {
         connected: (welcome) => events.connected(welcome),
         lost: (reason, rejected) => events.lost(reason, rejected),
         replies: (replies) => {
-          const accepted = replies.flatMap((reply) => partial.filter(reply) ?? []);
+          const accepted = replies.flatMap((reply) => partial.receive(reply) ?? []);
           if (accepted.length > 0) events.replies(accepted);
         },
       });
@@ -35,27 +35,27 @@ export function withAnswerLimit(transport: Transport): Transport {
 class PartialAnswers {
   readonly #cancel: (id: number) => void;
   /** The bytes received so far, by request id. Null marks a refused answer, whose remaining parts are dropped. */
-  readonly #answers = new Map<number, number | null>();
+  readonly #receivedBytes = new Map<number, number | null>();
 
   constructor(cancel: (id: number) => void) {
     this.#cancel = cancel;
   }
 
-  /** Returns the reply, or an error in its place if the answer has become too long. Returns null for a dropped part. */
-  filter(reply: Reply): Reply | null {
-    const { id, more, number: part, payload } = reply;
-    const receivedBytes = this.#answers.get(id);
-    if (!more) this.#answers.delete(id);
+  /** Counts one part. Returns it, or an error if the answer has become too long, or null to drop the part. */
+  receive(reply: Reply): Reply | null {
+    const { id, more, number: partIndex, payload } = reply;
+    const receivedBytes = this.#receivedBytes.get(id);
+    if (!more) this.#receivedBytes.delete(id);
     if (receivedBytes === null) {
       // Part 0 means that another node took over the request and answers again, so cancel that answer too.
-      if (more && part === 0) this.#cancel(id);
+      if (more && partIndex === 0) this.#cancel(id);
       return null;
     }
     if (receivedBytes === undefined && !more) return reply;
     // Part 0 starts the answer, or starts it again.
-    const bytes = (part === 0 ? 0 : (receivedBytes ?? 0)) + payload.length;
+    const bytes = (partIndex === 0 ? 0 : (receivedBytes ?? 0)) + payload.length;
     const isTooLong = reply.outcome === Outcome.ok && bytes > ANSWER_BYTES_MAX;
-    if (more) this.#answers.set(id, isTooLong ? null : bytes);
+    if (more) this.#receivedBytes.set(id, isTooLong ? null : bytes);
     if (!isTooLong) return reply;
     if (more) this.#cancel(id);
     const message =

@@ -12,6 +12,7 @@ import type { ClusterAccess } from './status/cluster-watch.js';
 const CALL_TIMEOUT_MS = 20_000;
 const REPLICA_KEYS_MAX = 100;
 const CLOSE_WAIT_MS = 0;
+const ANY_CLUSTER_ID = '';
 
 /** Where a request goes: through this proxy, or directly to the node with this id. */
 export type Via = 'proxy' | number;
@@ -27,8 +28,8 @@ export class ClusterClient {
   /** Runs `use` with a client of the key-value API, and closes the client afterwards. */
   async withClient<Result>(via: Via, use: (relevo: Relevo) => Promise<Result>): Promise<Result> {
     const address = via === 'proxy' ? 'this proxy' : this.#findAddress(via);
-    const network = networkTransport('relevo dashboard', '', this.access.identity);
-    // This leaves out `close`, which would also close the proxy's own TLS identity.
+    const network = networkTransport('relevo dashboard', ANY_CLUSTER_ID, this.access.identity);
+    // Omit `network.close`, because it would close the TLS identity that the proxy still uses.
     const toNode: Transport = { dial: (endpoint, events) => network.dial(endpoint, events) };
     const transport = withAnswerLimit(via === 'proxy' ? this.proxyTransport : toNode);
     const options = { timeoutMs: CALL_TIMEOUT_MS, token: this.token };

@@ -40,11 +40,11 @@ export interface ClientPort extends Pick<Exchange, 'limits' | 'bodyBytesMax'> {
 
 export class DataApi {
   readonly #clientPort: ClientPort;
-  readonly #byPath: ReadonlyMap<string, Endpoint>;
+  readonly #endpointsByPath: ReadonlyMap<string, Endpoint>;
 
   constructor(clientPort: ClientPort) {
     this.#clientPort = clientPort;
-    this.#byPath = new Map(
+    this.#endpointsByPath = new Map(
       clientPort.endpoints
         .filter(({ method }) => READ_METHODS.has(method.name) || WRITE_METHODS.has(method.name))
         .map(withoutAlarmChanges)
@@ -53,18 +53,18 @@ export class DataApi {
   }
 
   isWrite(path: string): boolean {
-    const endpoint = this.#byPath.get(path);
+    const endpoint = this.#endpointsByPath.get(path);
     return endpoint !== undefined && !READ_METHODS.has(endpoint.method.name);
   }
 
   /** Passes the request to the gateway. Returns false if the dashboard offers no method at this path. */
   answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
-    const endpoint = this.#byPath.get(path);
+    const endpoint = this.#endpointsByPath.get(path);
     if (endpoint === undefined) return false;
     const output = new GatewayResponse(response, this.#clientPort.stalled);
     answerCall({
       ...this.#clientPort,
-      origins: [],
+      origins: [], // No cross-origin (CORS) requests.
       endpoint,
       request,
       body: request,
@@ -75,7 +75,7 @@ export class DataApi {
   }
 }
 
-/** etcd has one method that lists, raises and ends alarms. The dashboard allows only the listing. */
+/** etcd has one method that lists, activates and disarms alarms. The dashboard allows only the listing. */
 function withoutAlarmChanges(endpoint: Endpoint): Endpoint {
   if (endpoint.method.name !== 'Alarm' || endpoint.kind !== 'unary') return endpoint;
   const handle: UnaryHandler = async (request, call) => {

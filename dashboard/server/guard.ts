@@ -11,7 +11,6 @@ import { isLoopback } from '../../runtime/tls/index.js';
 
 export interface Denial {
   readonly status: 401 | 403 | 421;
-  /** What is wrong, and what to do. */
   readonly text: string;
 }
 
@@ -20,7 +19,7 @@ export class Guard {
   /** Whether only this machine can reach the dashboard. */
   readonly #isLoopback: boolean;
 
-  /** With TLS, clients may need a certificate. Local readers then need the token, or they could bypass that check. */
+  /** With TLS, even local readers need the token. Otherwise they could bypass the check of client certificates. */
   readonly #hasTls: boolean;
 
   constructor(config: DashboardConfig, host: string, hasTls = false) {
@@ -87,8 +86,8 @@ export class Guard {
   }
 
   /**
-   * A name must be configured, because a foreign name server can make any name point to this machine (DNS rebinding).
-   * That is not possible with an IP address.
+   * Host names must be on the allowlist, because an attacker's DNS server can point any name at this machine (DNS
+   * rebinding). IP addresses are safe from that attack.
    */
   #isAllowedHost(name: string): boolean {
     if (this.#config.hosts.includes(name)) return true;
@@ -109,7 +108,7 @@ function parseHost(header: string): string {
     .replace(/^\[|\]$/g, '');
 }
 
-/** Takes the same time for every wrong token of the right length, so that the time reveals nothing. */
+/** Compares in constant time, to prevent timing attacks. */
 function matchesToken(presented: string, token: string): boolean {
   const [actual, expected] = [Buffer.from(presented), Buffer.from(token)];
   return actual.length === expected.length && timingSafeEqual(actual, expected);

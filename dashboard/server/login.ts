@@ -13,29 +13,29 @@ import type { ClusterAccess } from './status/cluster-watch.js';
 /** While the cluster does not answer, a token stays valid for this time after its last successful check. */
 const OUTAGE_GRACE_MS = 60_000;
 const CHECK_TIMEOUT_MS = 1_000;
-const VIEWERS_MAX = 1_000;
+const CACHED_TOKENS_MAX = 1_000;
 /** A token must be printable ASCII, because it travels as gRPC metadata. */
-const TOKEN = /^[ -~]{1,4096}$/;
+const TOKEN_PATTERN = /^[ -~]{1,4096}$/;
 
 const ROOT_CHECK_REQUEST = encode(METHODS.CheckRights.request, { purpose: 'dashboard' });
 
 /**
- * Returns whether authentication is enabled, or null if that is unknown. `known` is the previous result. Only a healthy
- * node can change it from true to false, because an unhealthy node may have a state from before it was enabled.
+ * Returns whether authentication is enabled, or null if that is unknown. `previous` is the last result. Only a healthy
+ * node (one with an empty `problem`) can change the result to false, because an unhealthy node may be out of date.
  */
 export function authEnabledAfter(
-  known: boolean | null,
+  previous: boolean | null,
   states: readonly Pick<NodeState, 'authEnabled' | 'problem'>[],
 ): boolean | null {
   if (states.some(({ authEnabled }) => authEnabled === true)) return true;
-  const trusted = states.filter(({ problem }) => known === null || problem === '');
-  return trusted.some(({ authEnabled }) => authEnabled === false) ? false : known;
+  const trusted = states.filter(({ problem }) => previous === null || problem === '');
+  return trusted.some(({ authEnabled }) => authEnabled === false) ? false : previous;
 }
 
 export class DashboardLogin {
   readonly #calls: Calls;
-  readonly #viewers: Viewers | undefined;
-  readonly #view: ClusterAccess['view'];
+  readonly #etcdViewers: Viewers | undefined;
+  readonly #routerView: ClusterAccess['view'];
   #isAuthEnabled: boolean | null = null;
   /** When the cluster last confirmed each token, the oldest first. */
   readonly #authorisedAt = new Map<string, number>();
@@ -43,21 +43,21 @@ export class DashboardLogin {
   token: string | undefined;
 
   constructor(calls: Calls, viewers: Viewers | undefined, view: ClusterAccess['view']) {
-    this.#view = view;
-    this.#viewers = viewers;
+    this.#routerView = view;
+    this.#etcdViewers = viewers;
     this.#calls = calls;
   }
 
   /** Updates the known state of authentication, and returns whether each request must pass `authorise`. */
-  checkRequired(): boolean {
+  checkLoginRequired(): boolean {
     // The states of etcd's members do not say whether it has users, so each viewer is checked.
-    if (this.#viewers !== undefined) return true;
-    const states = this.#view().nodes.flatMap(({ state }) => state ?? []);
+    if (this.#etcdViewers !== undefined) return true;
+    const states = this.#routerView().nodes.flatMap(({ state }) => state ?? []);
     this.#isAuthEnabled = authEnabledAfter(this.#isAuthEnabled, states);
     return this.#isAuthEnabled === true;
   }
 
-  /** This is false until a node has answered. Until then `checkRequired` returns false even if there are users. */
+  /** False until a node has answered. Until then, `checkLoginRequired` returns false even if there are users. */
   get knowsAuthState(): boolean {
     return this.#isAuthEnabled !== null;
   }
@@ -65,11 +65,11 @@ export class DashboardLogin {
   /** Resolves with whether the user with this IP address and token may see the cluster. Rejects if that is unknown. */
   async authorise(address: string, token = ''): Promise<boolean> {
     // Null asks whether etcd allows viewers without a login.
-    if ((await this.#viewers?.admits(null)) === true) return true;
-    if (!TOKEN.test(token)) return false;
+    if ((await this.#etcdViewers?.admits(null)) === true) return true;
+    if (!TOKEN_PATTERN.test(token)) return false;
     let isAuthorised: boolean;
     try {
-      isAuthorised = await (this.#viewers?.admits(token) ?? this.#isRoot(token, address));
+      isAuthorised = await (this.#etcdViewers?.admits(token) ?? this.#isRoot(token, address));
     } catch (error) {
       if (performance.now() < (this.#authorisedAt.get(token) ?? -Infinity) + OUTAGE_GRACE_MS)
         return true;
@@ -79,12 +79,12 @@ export class DashboardLogin {
     this.#authorisedAt.delete(token);
     if (!isAuthorised) return false;
     const [oldest = token] = this.#authorisedAt.set(token, performance.now()).keys();
-    if (this.#authorisedAt.size > VIEWERS_MAX) this.#authorisedAt.delete(oldest);
+    if (this.#authorisedAt.size > CACHED_TOKENS_MAX) this.#authorisedAt.delete(oldest);
     this.token = token;
     return true;
   }
 
-  /** Returns the header `authorization` if it has passed `authorise`. Otherwise it may contain DASHBOARD_TOKEN. */
+  /** Returns the `authorization` header only if it is a verified login: it could also hold DASHBOARD_TOKEN. */
   authorisedToken(header = ''): string | undefined {
     return this.#authorisedAt.has(header) ? header : undefined;
   }

@@ -22,6 +22,7 @@ import type { Viewers } from '../../services/proxy/backends/backend.js';
 import { ONLY_ETCD } from '../../services/proxy/backends/etcd/failures.js';
 import {
   describeAction,
+  NO_NODE,
   parseAction,
   perform,
   type ActionAnswer,
@@ -39,10 +40,9 @@ import { Supervisor, type ProcessListener } from './supervisor.js';
 
 /** `URL` needs a base to parse a path. Nothing connects to this one. */
 const BASE_URL = 'http://dashboard.invalid';
-/** The name of this component in logged errors. */
-const DASHBOARD = 'the dashboard';
+const COMPONENT_NAME = 'the dashboard';
 const BODY_BYTES_MAX = 128 * 1024;
-/** These requests ask nodes, and may wait for one that does not answer. Their timeouts end before `ANSWER_MS_MAX`. */
+/** These routes call nodes, which may not answer. Each such call times out before `ANSWER_MS_MAX`. */
 const NODE_ROUTES: ReadonlySet<string> = new Set(['action', 'keys', 'files']);
 const ANSWER_MS_MAX = 30_000;
 /** How many such requests may run at once. Each holds a few MiB until its browser has read the answer. */
@@ -61,14 +61,13 @@ const SECURITY_HEADERS: Readonly<Record<string, string>> = {
 interface DashboardOptions extends Omit<ClusterAccess, 'supervisor'> {
   readonly config: ProxyConfig;
   readonly log: Log;
-  /** Connects a client of the library to this proxy, without the network. */
+  /** Connects the client library to this proxy in memory, without the network. */
   readonly transport: Transport;
   /** Sends single calls to this proxy. The dashboard checks logins with them. */
   readonly calls: Calls;
   /** Decides who may see the cluster if the backend is etcd. Otherwise it is undefined. */
   readonly viewers: Viewers | undefined;
   readonly clientPort: ClientPort;
-  /** Whether the port for clients has TLS. */
   readonly hasTls: boolean;
 }
 
@@ -76,21 +75,22 @@ interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly url: URL;
+  /** Sets the idle timeout of this response, in ms. Infinity removes it. */
   readonly keepOpen: KeepOpen;
 }
 
 export class DashboardServer {
-  readonly #proxy: DashboardOptions & ClusterAccess;
+  readonly #options: DashboardOptions & ClusterAccess;
   readonly #isOverEtcd: boolean;
   readonly #login: DashboardLogin;
-  readonly #data: DataApi;
+  readonly #dataApi: DataApi;
   readonly #watch: ClusterWatch;
   readonly #guard: Guard;
   readonly #streams: EventStreams;
   /** The static files, or null if the dashboard was not built. */
   readonly #staticFiles = readBuiltDashboard();
   readonly #idempotency = new IdempotencyCache<ActionAnswer>();
-  #nodeRequests = 0;
+  #nodeRequestCount = 0;
 
   /** The server contacts no node until a browser sends a request. */
   constructor(options: DashboardOptions) {
@@ -100,23 +100,23 @@ export class DashboardServer {
       this.#watch.addEvent(node, 'process', phrase(`process-${state}`));
     const supervisor =
       supervisorSocket === null ? null : new Supervisor(supervisorSocket, onChange);
-    this.#proxy = { ...options, supervisor };
+    this.#options = { ...options, supervisor };
     this.#isOverEtcd = config.backend !== null;
     this.#guard = new Guard(config.dashboard, config.host, options.hasTls);
     this.#login = new DashboardLogin(options.calls, options.viewers, options.view);
-    this.#data = new DataApi(options.clientPort);
+    this.#dataApi = new DataApi(options.clientPort);
     this.#watch = new ClusterWatch({
-      ...this.#proxy,
+      ...this.#options,
       token: () => this.#login.token,
       proxyName: config.name,
       isOverEtcd: this.#isOverEtcd,
     });
-    this.#streams = new EventStreams(this.#watch, () => this.#login.checkRequired());
+    this.#streams = new EventStreams(this.#watch, () => this.#login.checkLoginRequired());
   }
 
   /** Answers a request. Returns false, without answering, if the dashboard is turned off. */
   answer(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): boolean {
-    if (!this.#proxy.config.dashboard.isEnabled) return false;
+    if (!this.#options.config.dashboard.isEnabled) return false;
     for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value);
     const { url: target = '/' } = request;
     if (!URL.canParse(target, BASE_URL)) {
@@ -127,10 +127,10 @@ export class DashboardServer {
     const exchange = { request, response, url, keepOpen };
     const denial = this.#guard.checkOrigin(request) ?? this.#checkAccess(request, url);
     if (denial !== null) deny(response, denial);
-    else if (!url.pathname.startsWith('/api/')) this.#answerFile(exchange);
+    else if (!url.pathname.startsWith('/api/')) this.#answerStaticFile(exchange);
     else if (url.pathname.startsWith(DATA_PATH)) this.#answerData(exchange);
-    else if (!this.#login.checkRequired()) this.#answerApi(exchange);
-    else this.#answerAfterLogin(exchange).catch(failResponse(response, DASHBOARD));
+    else if (!this.#login.checkLoginRequired()) this.#answerApi(exchange);
+    else this.#answerAfterLogin(exchange).catch(failResponse(response, COMPONENT_NAME));
     return true;
   }
 
@@ -156,7 +156,7 @@ export class DashboardServer {
     if (request.method !== 'POST') {
       response.setHeader('allow', 'POST');
       sendText(response, 405, "etcd's API accepts only POST requests");
-    } else if (!this.#data.answer(url.pathname, request, response)) {
+    } else if (!this.#dataApi.answer(url.pathname, request, response)) {
       sendText(response, 404, 'the dashboard does not offer this method; use the port for clients');
     }
   }
@@ -166,16 +166,16 @@ export class DashboardServer {
   }
 
   #checkAccess(request: IncomingMessage, { pathname, searchParams }: URL): Denial | null {
-    // The static files contain no data of the cluster.
+    // The static files and /api/about need no dashboard token, because the browser needs them to start.
     if (!pathname.startsWith('/api/') || pathname === '/api/about') return null;
     const [, , route = ''] = pathname.split('/');
     if (this.#isOverEtcd && NODE_ROUTES.has(route)) return { status: 403, text: ONLY_ETCD };
-    const isWrite = route === 'action' || this.#data.isWrite(pathname);
+    const isWrite = route === 'action' || this.#dataApi.isWrite(pathname);
     if (isWrite) return this.#guard.checkWrite(request);
     return this.#guard.checkRead(request, searchParams);
   }
 
-  #answerFile({ request: { method }, response, url }: Exchange): void {
+  #answerStaticFile({ request: { method }, response, url }: Exchange): void {
     if (method !== 'GET' && method !== 'HEAD') {
       response.setHeader('allow', 'GET, HEAD');
       sendText(response, 405, 'the dashboard accepts only GET requests');
@@ -203,7 +203,7 @@ export class DashboardServer {
       return;
     }
     if (NODE_ROUTES.has(route)) {
-      if (this.#nodeRequests >= NODE_REQUESTS_MAX) {
+      if (this.#nodeRequestCount >= NODE_REQUESTS_MAX) {
         sendText(
           response,
           503,
@@ -211,18 +211,18 @@ export class DashboardServer {
         );
         return;
       }
-      this.#nodeRequests += 1;
+      this.#nodeRequestCount += 1;
       response.once('close', () => {
-        this.#nodeRequests -= 1;
+        this.#nodeRequestCount -= 1;
       });
       keepOpen(ANSWER_MS_MAX);
     }
     if (route === 'about') sendJson(response, JSON.stringify(this.#about()));
     else if (route === 'state') sendJson(response, this.#streams.snapshot());
-    else if (route === 'past') sendJson(response, this.#streams.past);
+    else if (route === 'past') sendJson(response, this.#streams.historyJson);
     else if (route === 'events') this.#openStream(exchange);
     else if (route === 'action')
-      this.#answerAction(exchange).catch(failResponse(response, DASHBOARD));
+      this.#answerAction(exchange).catch(failResponse(response, COMPONENT_NAME));
     else if (route === 'keys') this.#sendResult(response, this.#readKeys(request, searchParams));
     else if (route === 'files')
       this.#sendResult(response, this.#readFiles(request, Number(node), path.join('/')));
@@ -230,12 +230,12 @@ export class DashboardServer {
   }
 
   #publicAbout() {
-    const { control } = this.#proxy.config.dashboard;
+    const { control } = this.#options.config.dashboard;
     return { control, seesCluster: false, ...(this.#isOverEtcd && { overEtcd: true }) };
   }
 
   #about() {
-    const { config, supervisor, nodes, nameOf } = this.#proxy;
+    const { config, supervisor, nodes, nameOf } = this.#options;
     return {
       ...this.#publicAbout(),
       seesCluster: true,
@@ -279,28 +279,28 @@ export class DashboardServer {
       body = await readBody(request);
       action = parseAction(body);
     } catch (error) {
-      // Without a body, `readBody` has failed (413, too large). Otherwise the action is invalid.
+      // If `body` is unset, `readBody` has failed (413, too large). Otherwise the action is invalid (400).
       sendText(response, body === undefined ? 413 : 400, (error as Error).message);
       return;
     }
     const key = request.headers['idempotency-key'];
-    const answer = await this.#idempotency.answer(key, () => this.#perform(action, request));
+    const answer = await this.#idempotency.answer(key, () => this.#performAndLog(action, request));
     sendJson(response, JSON.stringify(answer));
   }
 
   #createClient({ headers }: IncomingMessage): ClusterClient {
     const token = this.#login.authorisedToken(headers.authorization);
-    return new ClusterClient(this.#proxy, this.#proxy.transport, token);
+    return new ClusterClient(this.#options, this.#options.transport, token);
   }
 
-  async #perform(action: LiveAction, request: IncomingMessage) {
+  async #performAndLog(action: LiveAction, request: IncomingMessage) {
     const startedAt = performance.now();
     const answer = await perform(action, this.#createClient(request), this.#watch);
     const { ok, reason: detail = '' } = answer;
     const node = 'node' in action ? action.node : undefined;
     const ms = Math.round(performance.now() - startedAt);
     // The log must not contain keys or values.
-    this.#proxy.log('info', 'dashboard action', {
+    this.#options.log('info', 'dashboard action', {
       type: action.type,
       node: 'from' in action ? action.from : node,
       ok,
@@ -308,21 +308,22 @@ export class DashboardServer {
     });
     const code = ok ? 'dashboard-action' : 'dashboard-action-failed';
     const event = phrase(code, { Action: describeAction(action), detail });
-    this.#watch.addEvent(node ?? 0, 'via' in action ? 'call' : 'action', event);
+    this.#watch.addEvent(node ?? NO_NODE, 'via' in action ? 'call' : 'action', event);
     return answer;
   }
 
   #readKeys(request: IncomingMessage, query: URLSearchParams) {
-    const node = Number(query.get('node') ?? 0);
+    const node = Number(query.get('node') ?? NO_NODE);
     const via = node > 0 ? node : 'proxy';
     return this.#createClient(request).readReplicaKeys(via, query.get('prefix') ?? '');
   }
 
-  /** Lists the files of a node, or reads the beginning of one. The supervisor does it for a node that does not run. */
+  /** Reads the beginning of a node's file, or lists its files if `path` is empty. */
   async #readFiles(request: IncomingMessage, node: number, path: string) {
-    const { supervisor } = this.#proxy;
+    const { supervisor } = this.#options;
     const state = supervisor?.processState(node) ?? null;
     if (supervisor !== null && (state === 'down' || state === 'paused')) {
+      // The supervisor (`npm start`) reads the files of a stopped node, but checks no rights itself.
       if (this.#login.knowsAuthState) return supervisor.files(node, path);
       throw new Error('no node has answered since this proxy started, so your rights are unknown');
     }
@@ -333,14 +334,14 @@ export class DashboardServer {
     });
   }
 
-  #sendResult(response: ServerResponse, work: Promise<unknown>): void {
-    work
+  #sendResult(response: ServerResponse, result: Promise<unknown>): void {
+    result
       .then(
         (answer) => sendJson(response, JSON.stringify(answer)),
         (error: unknown) =>
           sendText(response, 502, error instanceof Error ? error.message : String(error)),
       )
-      .catch(failResponse(response, DASHBOARD));
+      .catch(failResponse(response, COMPONENT_NAME));
   }
 }
 

@@ -6,6 +6,7 @@
 import { request } from 'node:http';
 
 const POLL_INTERVAL_MS = 250;
+const PROXY_ID = 0;
 const TIMEOUT_MS = 15_000;
 /** The limit of an answer, in characters. The longest answer is the beginning of a file, encoded as JSON. */
 const ANSWER_LENGTH_MAX = 4 * 1024 * 1024;
@@ -13,7 +14,7 @@ const UNREACHABLE = 'cannot reach the program that started the processes (npm st
 
 /** `GET /processes` returns an array of these. */
 export interface SupervisedProcess {
-  /** The id of the node, or 0 for a proxy. */
+  /** The id of the node, or `PROXY_ID`. */
   readonly node: number;
   readonly name: string;
   readonly state: 'up' | 'down' | 'paused';
@@ -35,13 +36,12 @@ export class Supervisor {
     this.#onChange = onChange;
   }
 
-  /** Polls the states of the processes until `end` is called. */
-  start(): void {
+  startPolling(): void {
     this.#poll();
     this.#timer ??= setInterval(() => this.#poll(), POLL_INTERVAL_MS);
   }
 
-  end(): void {
+  stopPolling(): void {
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = null;
     this.#processes = [];
@@ -63,7 +63,7 @@ export class Supervisor {
     return status === 200 ? null : text;
   }
 
-  /** Lists the files of a node that does not run, or reads the beginning of one, in the form of `GET /api/files`. */
+  /** Reads the beginning of a stopped node's file, or lists its files if `path` is empty. */
   async files(node: number, path: string): Promise<unknown> {
     const { status, text } = await this.#request('GET', `/files/${node}/${path}`);
     if (status !== 200) throw new Error(text);
@@ -86,7 +86,8 @@ export class Supervisor {
     this.#processes = processes;
     for (const { node, state } of processes) {
       const previous = before.find((each) => each.node === node)?.state;
-      if (node !== 0 && previous !== undefined && previous !== state) this.#onChange(node, state);
+      if (node !== PROXY_ID && previous !== undefined && previous !== state)
+        this.#onChange(node, state);
     }
   }
 

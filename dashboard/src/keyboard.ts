@@ -17,15 +17,15 @@ import {
   frame,
   isHelpOpen,
   isPresenting,
-  kind,
+  sourceKind,
   seesCluster,
-  selected,
+  selectedNode,
   showToast,
   view,
 } from './state/store.js';
 import { t } from './texts/translations.js';
 import { confirmAndApply } from './views/cluster/actions.js';
-import { mayBeLost } from './views/labels.js';
+import { isDroppable } from './views/labels.js';
 
 export function listenToKeys(): void {
   addEventListener('keydown', (event) => {
@@ -53,19 +53,19 @@ export function listenToKeys(): void {
 function consumesKey(target: HTMLElement, key: string): boolean {
   const isArrow = key.startsWith('Arrow');
   if (target instanceof HTMLInputElement && target.type === 'range') {
-    // The time slider is the exception: there, the arrow keys move by frames.
+    // On the time slider (`.track`), the arrow keys keep their shortcuts, which step through the history.
     return isArrow && target.closest('.track') === null;
   }
   if (/^(INPUT|SELECT|TEXTAREA)$/.test(target.tagName)) return true;
   return target instanceof HTMLButtonElement && key === ' ';
 }
 
-/** Drops the next message to arrive. If a node is selected, only its messages count. */
-function dropNext(): void {
-  const node = selected.value;
+/** Drops the Raft message in flight that would arrive next: at the selected node, or else at any node. */
+function dropNextMessage(): void {
+  const node = selectedNode.value;
   const flights = frame.value?.status.flights ?? [];
   const [next] = flights
-    .filter((flight) => mayBeLost(flight) && (node === NO_NODE || flight.to === node))
+    .filter((flight) => isDroppable(flight) && (node === NO_NODE || flight.to === node))
     .sort((a, b) => a.dueMs - b.dueMs);
   if (next === undefined) showToast(t('no Raft message is in flight to this node'));
   else void applyAction({ type: 'drop', flight: next.flight });
@@ -73,11 +73,11 @@ function dropNext(): void {
 
 /** Runs the shortcut of a key. Like the two functions below, it returns false if the key has none. */
 function handleKey(key: string): boolean {
-  const node = selected.value;
+  const node = selectedNode.value;
   const member = frame.value?.status.members.find((each) => each.node === node);
   if (/^[1-7]$/.test(key)) {
     const chosen = frame.value?.status.members[Number(key) - 1];
-    if (chosen !== undefined) selected.value = chosen.node === node ? NO_NODE : chosen.node;
+    if (chosen !== undefined) selectedNode.value = chosen.node === node ? NO_NODE : chosen.node;
     return true;
   }
   if (member !== undefined && handleNodeKey(key, node, member.state === 'down')) return true;
@@ -122,10 +122,10 @@ function handleGlobalKey(key: string): boolean {
       shiftSpeed(1);
       return true;
     case 'd':
-      if (kind.value === 'playground') dropNext();
+      if (sourceKind.value === 'playground') dropNextMessage();
       return true;
     case 'a':
-      if (kind.value === 'playground') void applyAction({ type: 'align-timers' });
+      if (sourceKind.value === 'playground') void applyAction({ type: 'align-timers' });
       return true;
     case 'p':
       isPresenting.value = !isPresenting.value;
@@ -134,7 +134,7 @@ function handleGlobalKey(key: string): boolean {
       document.getElementById('key')?.focus();
       return true;
     case 'f':
-      if (kind.value === 'live') void forkLive();
+      if (sourceKind.value === 'live') void forkLive();
       else if (cursor.value !== null) void forkHere();
       return true;
     case 'l':
@@ -145,7 +145,7 @@ function handleGlobalKey(key: string): boolean {
       return true;
     case 'Escape':
       if (isHelpOpen.value) isHelpOpen.value = false;
-      else if (selected.value !== NO_NODE) selected.value = NO_NODE;
+      else if (selectedNode.value !== NO_NODE) selectedNode.value = NO_NODE;
       else isPresenting.value = false;
       return true;
     default:

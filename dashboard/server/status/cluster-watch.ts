@@ -31,7 +31,7 @@ export interface ClusterAccess {
   readonly cluster: () => ClusterView;
   /** The certificate that the proxy presents to the nodes, or null without TLS. */
   readonly identity: TlsIdentity | null;
-  /** Only a cluster of `npm start` has a supervisor. */
+  /** Controls the node processes. It is null unless `npm start` runs the cluster. */
   readonly supervisor: Supervisor | null;
 }
 
@@ -46,7 +46,7 @@ export interface WatchOptions extends ClusterAccess {
 export class ClusterWatch {
   readonly #options: WatchOptions;
   readonly #startedAt = performance.now();
-  #watches: readonly NodeReports[] = [];
+  #nodeWatches: readonly NodeReports[] = [];
   readonly #checker = new SafetyChecker();
   readonly #feed: FeedLine[] = [];
   /** How many lines the feed has had in total. */
@@ -54,7 +54,7 @@ export class ClusterWatch {
   /** For each node: its current incarnation (one run of its process), and the offset of its clock to ours, in ms. */
   readonly #incarnations = new Map<
     number,
-    { readonly incarnation: string; readonly offset: number }
+    { readonly incarnation: string; readonly clockOffsetMs: number }
   >();
 
   constructor(options: WatchOptions) {
@@ -62,25 +62,25 @@ export class ClusterWatch {
   }
 
   get isWatching(): boolean {
-    return this.#watches.length > 0;
+    return this.#nodeWatches.length > 0;
   }
 
   start(): void {
     if (this.isWatching) return;
     this.#syncWatchesWithMembers();
-    this.#options.supervisor?.start();
+    this.#options.supervisor?.startPolling();
   }
 
   #syncWatchesWithMembers(): void {
     const members = this.#options.nodes();
-    for (const watch of this.#watches)
+    for (const watch of this.#nodeWatches)
       if (!members.some(({ id }) => id === watch.id)) watch.close();
-    this.#watches = members.map(
-      (node) => this.#watches.find(({ id }) => id === node.id) ?? this.#watch(node),
+    this.#nodeWatches = members.map(
+      (node) => this.#nodeWatches.find(({ id }) => id === node.id) ?? this.#createNodeWatch(node),
     );
   }
 
-  #watch(node: WatchedNode): NodeReports {
+  #createNodeWatch(node: WatchedNode): NodeReports {
     const { identity, token, cluster, isOverEtcd } = this.#options;
     const onReport = (report: NodeReport): void => this.#receive(node.id, report);
     return isOverEtcd
@@ -88,26 +88,25 @@ export class ClusterWatch {
       : new NodeWatch(node, { identity, token }, onReport);
   }
 
-  end(): void {
-    for (const watch of this.#watches) watch.close();
-    this.#watches = [];
-    this.#options.supervisor?.end();
+  stop(): void {
+    for (const watch of this.#nodeWatches) watch.close();
+    this.#nodeWatches = [];
+    this.#options.supervisor?.stopPolling();
   }
 
   /** Adds an event to the feed. `node` is 0 if the event belongs to no node. */
   addEvent(node: number, kind: string, event: Phrase): void {
-    this.#add({ atMs: this.#now(), node, ...feedEvent(kind, event) });
+    this.#addLine({ atMs: this.#now(), node, ...feedEvent(kind, event) });
   }
 
   /** Returns the feed without its first `seenLines` lines. Only the newest `LINES_KEPT` lines are available. */
   feedSince(seenLines: number): readonly FeedLine[] {
-    const missing = this.lineCount - seenLines;
-    return missing <= 0 ? [] : this.#feed.slice(-missing);
+    const unseenLines = this.lineCount - seenLines;
+    return unseenLines <= 0 ? [] : this.#feed.slice(-unseenLines);
   }
 
-  /** The highest commit index that a node has reported. */
-  get newestIndex(): number {
-    return Math.max(0, ...this.#watches.map(({ report }) => report?.status?.commitIndex ?? 0));
+  get highestCommitIndex(): number {
+    return Math.max(0, ...this.#nodeWatches.map(({ report }) => report?.status?.commitIndex ?? 0));
   }
 
   status(): ClusterStatus {
@@ -118,10 +117,10 @@ export class ClusterWatch {
     return {
       atMs: this.#now(),
       clockMs,
-      members: this.#watches.map((watch) => this.#memberStatus(watch, nodeViews)),
+      members: this.#nodeWatches.map((watch) => this.#memberStatus(watch, nodeViews)),
       health,
       links: isOverEtcd ? [] : this.#linkStatuses(),
-      flights: [],
+      flights: [], // Only the simulator can see messages in flight.
       proxies: [
         {
           name: proxyName,
@@ -146,18 +145,19 @@ export class ClusterWatch {
       this.#checker.check(report.status);
     }
     const known = this.#incarnations.get(node);
-    const hasRestarted = known?.incarnation !== incarnation;
-    const offset = hasRestarted ? this.#now() - report.atMs : known.offset;
-    if (hasRestarted) this.#incarnations.set(node, { incarnation, offset });
+    const isNewIncarnation = known?.incarnation !== incarnation;
+    const clockOffsetMs = isNewIncarnation ? this.#now() - report.atMs : known.clockOffsetMs;
+    if (isNewIncarnation) this.#incarnations.set(node, { incarnation, clockOffsetMs });
     // After a reconnection the node repeats earlier lines, so add only those after its newest known line.
     const newest = this.#feed.findLast((line) => line.node === node && line.kind !== 'action');
     for (const line of report.feed) {
-      const atMs = line.atMs + offset;
-      if (hasRestarted || newest === undefined || atMs > newest.atMs) this.#add({ ...line, atMs });
+      const atMs = line.atMs + clockOffsetMs;
+      if (isNewIncarnation || newest === undefined || atMs > newest.atMs)
+        this.#addLine({ ...line, atMs });
     }
   }
 
-  #add(line: FeedLine): void {
+  #addLine(line: FeedLine): void {
     this.#feed.push(line);
     this.lineCount += 1;
     if (this.#feed.length > LINES_KEPT) this.#feed.shift();
@@ -165,7 +165,7 @@ export class ClusterWatch {
 
   #memberStatus(watch: NodeReports, nodeViews: ClusterView['nodes']): MemberStatus {
     const { id, report, silentMs, isSilent } = watch;
-    const known = nodeViews.find(({ state }) => state?.nodeId === id);
+    const nodeView = nodeViews.find(({ state }) => state?.nodeId === id);
     const { supervisor, nameOf } = this.#options;
     const supervisedState = supervisor?.processState(id) ?? null;
     // A running process that has not reported yet is starting, so it is not shown as silent.
@@ -178,25 +178,25 @@ export class ClusterWatch {
       status: report?.status,
       seenMsAgo: report === null ? 0 : silentMs,
       counters: report?.counters,
-      problem: known?.problemText ?? '',
-      address: known?.address,
-      dataBytes: known?.state?.dataBytes,
-      quotaBytes: known?.state?.dataLimitBytes,
+      problem: nodeView?.problemText ?? '',
+      address: nodeView?.address,
+      dataBytes: nodeView?.state?.dataBytes,
+      quotaBytes: nodeView?.state?.dataLimitBytes,
     };
   }
 
   #linkStatuses(): LinkStatus[] {
-    return this.#watches.flatMap((from) =>
-      this.#watches
+    return this.#nodeWatches.flatMap((from) =>
+      this.#nodeWatches
         .filter((to) => to !== from)
         .map((to) => {
-          const isFresh = !from.isSilent && this.#isRunning(from);
+          const isFresh = !from.isSilent && this.#mayBeRunning(from);
           const { cutTo = [], connected = [], sent = [] } = (isFresh ? from.report : null) ?? {};
           return {
             from: from.id,
             to: to.id,
             cut: cutTo.includes(to.id),
-            open: connected.includes(to.id) && this.#isRunning(to),
+            open: connected.includes(to.id) && this.#mayBeRunning(to),
             sent: sent.filter((traffic) => traffic.to === to.id),
           };
         }),
@@ -204,30 +204,30 @@ export class ClusterWatch {
   }
 
   /** Returns the nodes that run but have stopped writing, for example after a disk error. */
-  failed(): readonly (readonly [node: number, reason: string])[] {
-    return this.#watches.flatMap(({ id, report, isSilent }) => {
+  failedNodes(): readonly (readonly [node: number, reason: string])[] {
+    return this.#nodeWatches.flatMap(({ id, report, isSilent }) => {
       const reason = report?.status?.failure ?? '';
       return reason === '' || isSilent ? [] : [[id, reason] as const];
     });
   }
 
-  #isRunning({ id }: NodeReports): boolean {
+  #mayBeRunning({ id }: NodeReports): boolean {
     return this.#options.supervisor?.processState(id) !== 'down';
   }
 
   #describeFaults(): Phrase[] {
-    const injected = this.#watches.flatMap(({ id, report, isSilent }) =>
+    const injected = this.#nodeWatches.flatMap(({ id, report, isSilent }) =>
       isSilent
         ? []
         : (report?.faults ?? []).map((fault) => phrase('of-node', { node: id, Fact: fault })),
     );
-    const paused = this.#watches
+    const paused = this.#nodeWatches
       .filter(({ id }) => this.#options.supervisor?.processState(id) === 'paused')
       .map(({ id }) => phrase('of-node', { node: id, Fact: phrase('process-paused') }));
-    const failed = this.failed().map(([id, reason]) =>
+    const failedNodes = this.failedNodes().map(([id, reason]) =>
       phrase('needs-restart', { node: id, detail: reason }),
     );
-    return [...injected, ...paused, ...failed];
+    return [...injected, ...paused, ...failedNodes];
   }
 
   #now(): number {

@@ -79,7 +79,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  watch.end();
+  watch.stop();
   jest.useRealTimers();
 });
 
@@ -107,7 +107,7 @@ test('who asks for the state alone, once, has the cluster watched for a few seco
 test('what one page saw, the next one is told: ten minutes of it at most', () => {
   streams.add(new OpenViewer().response, '');
   const seen = (): readonly { readonly atMs: number }[] =>
-    JSON.parse(streams.past.toString()) as readonly { readonly atMs: number }[];
+    JSON.parse(streams.historyJson.toString()) as readonly { readonly atMs: number }[];
   expect(seen()).toEqual([]);
   jest.advanceTimersByTime(MINUTE_MS);
   const minute = seen();

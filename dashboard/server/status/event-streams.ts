@@ -3,8 +3,8 @@
  * the new lines of the feed (the list of what happened in the cluster). It is encoded once for all viewers: at most ten
  * times a second, and less often under load.
  *
- * The id of an event is `instanceId.lineCount`, so a viewer that reconnects continues where it was. A slow one misses
- * statuses, but no line that is still kept.
+ * The id of an event is `instanceId.lineCount`, so a viewer that reconnects continues where it was. A slow viewer skips
+ * statuses, but still gets every feed line that the server has kept.
  */
 import { randomBytes } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
@@ -14,7 +14,7 @@ import { StatusHistory } from './status-history.js';
 
 const UPDATE_INTERVAL_MS = 100;
 const RECONNECT_MS = 500;
-/** How often a comment is sent, so that nothing on the way to the browser closes the stream as idle. */
+/** The interval of keep-alive comments, which stop reverse proxies from closing the stream as idle. */
 const PING_MS = 15_000;
 /** The watch continues this long after the last dashboard has closed, so that a reload does not interrupt it. */
 const LINGER_MS = 5_000;
@@ -22,16 +22,14 @@ export const VIEWERS_MAX = 32;
 /** A stream with a login ends after this time. The dashboard then opens a new one, and the login is checked again. */
 const LOGIN_VALID_MS = 60_000;
 /** The last event of such a stream. Without it, the dashboard would report that the proxy does not answer. */
-const RENEW = 'event: renew\ndata:\n\n';
+const RENEW_EVENT = 'event: renew\ndata:\n\n';
 
 interface Viewer {
   readonly response: ServerResponse;
   /** When the login expires. Without a login it is -Infinity, so the stream ends once authentication is enabled. */
   readonly loginExpiresAt: number;
-  /** The number of feed lines that the viewer has received. */
   sentLines: number;
-  /** True while the socket's send buffer is full. */
-  isFull: boolean;
+  isBufferFull: boolean;
 }
 
 export class EventStreams {
@@ -42,9 +40,9 @@ export class EventStreams {
   readonly #viewers = new Set<Viewer>();
   readonly #throttle = new UpdateThrottle();
   readonly #history = new StatusHistory();
-  #timer: NodeJS.Timeout | undefined;
-  #pings: NodeJS.Timeout | undefined;
-  #linger: NodeJS.Timeout | undefined;
+  #updateTimer: NodeJS.Timeout | undefined;
+  #pingTimer: NodeJS.Timeout | undefined;
+  #lingerTimer: NodeJS.Timeout | undefined;
 
   constructor(watch: ClusterWatch, requiresLogin: () => boolean) {
     this.#watch = watch;
@@ -62,12 +60,12 @@ export class EventStreams {
       response,
       loginExpiresAt,
       sentLines: this.#parseEventId(lastId),
-      isFull: false,
+      isBufferFull: false,
     };
     this.#viewers.add(viewer);
     this.#start();
     response.on('drain', () => {
-      viewer.isFull = false;
+      viewer.isBufferFull = false;
     });
     response.on('close', () => {
       this.#viewers.delete(viewer);
@@ -78,8 +76,8 @@ export class EventStreams {
   }
 
   /** The earlier statuses as a JSON array. */
-  get past(): Buffer {
-    return this.#history.text;
+  get historyJson(): Buffer {
+    return this.#history.json;
   }
 
   /** Returns the data of one event, for clients that poll instead of keeping a stream. */
@@ -96,11 +94,12 @@ export class EventStreams {
 
   #start(): void {
     this.#watch.start();
-    clearTimeout(this.#linger);
-    this.#linger = undefined;
-    this.#timer ??= setInterval(() => this.#broadcast(), UPDATE_INTERVAL_MS);
-    this.#pings ??= setInterval(() => {
-      for (const { response, isFull } of this.#viewers) if (!isFull) response.write(': ping\n\n');
+    clearTimeout(this.#lingerTimer);
+    this.#lingerTimer = undefined;
+    this.#updateTimer ??= setInterval(() => this.#broadcast(), UPDATE_INTERVAL_MS);
+    this.#pingTimer ??= setInterval(() => {
+      for (const { response, isBufferFull } of this.#viewers)
+        if (!isBufferFull) response.write(': ping\n\n');
     }, PING_MS);
     // If a client that polls does not return soon, the watch ends.
     if (this.#viewers.size === 0) this.#scheduleStop();
@@ -113,29 +112,31 @@ export class EventStreams {
   }
 
   #scheduleStop(): void {
-    this.#linger ??= setTimeout(() => this.#stop(), LINGER_MS).unref();
+    this.#lingerTimer ??= setTimeout(() => this.#stop(), LINGER_MS).unref();
   }
 
   #stop(): void {
-    clearInterval(this.#timer);
-    clearInterval(this.#pings);
-    clearTimeout(this.#linger);
-    this.#timer = undefined;
-    this.#pings = undefined;
-    this.#linger = undefined;
-    this.#watch.end();
+    clearInterval(this.#updateTimer);
+    clearInterval(this.#pingTimer);
+    clearTimeout(this.#lingerTimer);
+    this.#updateTimer = undefined;
+    this.#pingTimer = undefined;
+    this.#lingerTimer = undefined;
+    this.#watch.stop();
   }
 
   #broadcast(): void {
-    if (this.#viewers.size === 0 || this.#throttle.shouldSkip(this.#watch.newestIndex)) return;
+    if (this.#viewers.size === 0 || this.#throttle.shouldSkip(this.#watch.highestCommitIndex))
+      return;
     this.#history.record(() => this.#watch.status(), performance.now());
     // Nearly all viewers need the same text, because they have received the same lines.
     const textsBySentLines = new Map<number, string>();
     const requiresLogin = this.#requiresLogin();
     for (const viewer of this.#viewers) {
       if (viewer.response.writableEnded) continue;
-      if (requiresLogin && performance.now() >= viewer.loginExpiresAt) viewer.response.end(RENEW);
-      else if (!viewer.isFull) this.#send(textsBySentLines, viewer);
+      if (requiresLogin && performance.now() >= viewer.loginExpiresAt)
+        viewer.response.end(RENEW_EVENT);
+      else if (!viewer.isBufferFull) this.#send(textsBySentLines, viewer);
     }
   }
 
@@ -143,7 +144,7 @@ export class EventStreams {
     const text = textsBySentLines.get(viewer.sentLines) ?? this.#encodeEvent(viewer.sentLines);
     textsBySentLines.set(viewer.sentLines, text);
     viewer.sentLines = this.#watch.lineCount;
-    viewer.isFull = !viewer.response.write(
+    viewer.isBufferFull = !viewer.response.write(
       `id: ${this.#instanceId}.${viewer.sentLines}\ndata: ${text}\n\n`,
     );
   }

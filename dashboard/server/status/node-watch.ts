@@ -7,7 +7,7 @@ import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
 import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 
-const REDIAL_MS = 500;
+const RECONNECT_MS = 500;
 /** A node reports every second. After this time without a report it counts as silent. */
 const SILENT_MS = 1_600;
 
@@ -31,8 +31,8 @@ export class NodeWatch {
   readonly #access: NodeAccess;
   #observer: NodeObserver | null = null;
   readonly #onReport: (report: NodeReport) => void;
-  #call: ClientReadableStream<NodeReport> | null = null;
-  #redial: NodeJS.Timeout | undefined;
+  #stream: ClientReadableStream<NodeReport> | null = null;
+  #reconnectTimer: NodeJS.Timeout | undefined;
   #isClosed = false;
   /** The newest report, or null before the first one. */
   report: NodeReport | null = null;
@@ -47,10 +47,10 @@ export class NodeWatch {
     this.#address = address;
     this.#access = access;
     this.#onReport = onReport;
-    this.#dial();
+    this.#connect();
   }
 
-  /** Milliseconds since the newest report. */
+  /** Milliseconds since the newest report, or Infinity before the first one. */
   get silentMs(): number {
     return performance.now() - this.#receivedAt;
   }
@@ -61,27 +61,27 @@ export class NodeWatch {
 
   close(): void {
     this.#isClosed = true;
-    clearTimeout(this.#redial);
-    this.#call?.cancel();
+    clearTimeout(this.#reconnectTimer);
+    this.#stream?.cancel();
     this.#observer?.close();
   }
 
-  #dial(): void {
+  #connect(): void {
     // Each attempt uses a new channel, because gRPC's backoff would delay the reconnection of the old one.
     this.#observer?.close();
     this.#observer = new NodeObserver(this.#address, this.#access.identity, this.#access.token());
-    const call = this.#observer.observe();
-    this.#call = call;
-    call.on('data', (report: NodeReport) => {
+    const stream = this.#observer.observe();
+    this.#stream = stream;
+    stream.on('data', (report: NodeReport) => {
       this.report = report;
       this.#receivedAt = performance.now();
       this.#onReport(report);
     });
-    // An error is always followed by `close`.
-    call.on('error', () => undefined);
-    call.on('close', () => {
-      this.#call = null;
-      if (!this.#isClosed) this.#redial = setTimeout(() => this.#dial(), REDIAL_MS);
+    // Errors need no handling, because `close` always follows and reconnects.
+    stream.on('error', () => undefined);
+    stream.on('close', () => {
+      this.#stream = null;
+      if (!this.#isClosed) this.#reconnectTimer = setTimeout(() => this.#connect(), RECONNECT_MS);
     });
   }
 }

@@ -10,11 +10,12 @@ import { NodeStatus, type FeedLine } from '../../../proto/generated/relevo/v1/st
 import type { NodeReports } from './node-watch.js';
 
 const POLL_INTERVAL_MS = 50;
+// Decoding zero bytes gives a protobuf message with all default values.
 const EMPTY_REPORT = NodeReport.decode(new Uint8Array(0));
 const EMPTY_STATUS = NodeStatus.decode(new Uint8Array(0));
 
-type Description = Omit<FeedLine, 'atMs' | 'node'>;
-const NO_ANSWER: Description = feedEvent('process', phrase('unreachable'));
+type FeedEvent = Omit<FeedLine, 'atMs' | 'node'>;
+const UNREACHABLE_EVENT: FeedEvent = feedEvent('process', phrase('unreachable'));
 
 export class RouterReports implements NodeReports {
   readonly id: number;
@@ -49,7 +50,7 @@ export class RouterReports implements NodeReports {
     this.silentMs = node.silentMs;
     this.isSilent = !node.connected || node.problem === 'silent';
     const current = this.isSilent ? null : toStatus(node.state);
-    const description = current === null ? NO_ANSWER : describeStatus(current, nodes);
+    const description = current === null ? UNREACHABLE_EVENT : describeStatus(current, nodes);
     const atMs = performance.now();
     const feed =
       description.text === this.#lastText ? [] : [{ ...description, atMs, node: this.id }];
@@ -80,14 +81,11 @@ function toRoleName({ role }: NodeState): string {
   return role === NodeRole.NODE_ROLE_LEARNER ? 'learner' : 'follower';
 }
 
-function describeStatus(
-  { role, term, leader }: NodeStatus,
-  nodes: readonly NodeView[],
-): Description {
-  const isKnown = nodes.some(({ state }) => state?.nodeId === leader);
+function describeStatus({ role, term, leader }: NodeStatus, nodes: readonly NodeView[]): FeedEvent {
+  const isLeaderKnown = nodes.some(({ state }) => state?.nodeId === leader);
   // `leader` is 0 if there is none. A leader that the proxy has not reached has no name, so the event omits it.
   const event =
-    leader === 0 || isKnown
+    leader === 0 || isLeaderKnown
       ? describeRole(role, term, leader || null)
       : phrase('role', { Role: { code: role, parameters: [] }, term });
   return { ...feedEvent('role', event), role: { role, term, leader } };

@@ -9,21 +9,21 @@ import type { LogCell, NodeStatus } from '../../../proto/generated/relevo/v1/sta
 /** How many indexes and terms are remembered. The oldest are dropped first. */
 const CLAIMS_MAX = 2_000;
 
-/** A fact, and the node that reported it first. */
+/** A reported value, such as the leader of a term, and the node that reported it. */
 interface Claim {
   readonly node: number;
   readonly value: string;
 }
 
-/** Facts that must be the same on all nodes. */
+/** Checks that all nodes report the same value for each term or index. */
 class Agreement {
   readonly #claims = new Map<number, Claim>();
 
   /** Records a claim about a term or an index. Returns the earlier claim that it contradicts, or null. */
-  record(subject: number, claim: Claim): Claim | null {
-    const known = this.#claims.get(subject);
-    if (known !== undefined) return known.value === claim.value ? null : known;
-    this.#claims.set(subject, claim);
+  record(termOrIndex: number, claim: Claim): Claim | null {
+    const earlier = this.#claims.get(termOrIndex);
+    if (earlier !== undefined) return earlier.value === claim.value ? null : earlier;
+    this.#claims.set(termOrIndex, claim);
     const [oldest] = this.#claims.keys();
     if (this.#claims.size > CLAIMS_MAX && oldest !== undefined) this.#claims.delete(oldest);
     return null;
@@ -35,10 +35,10 @@ export class SafetyChecker {
   broken: Phrase | undefined;
   /** How many reports were checked. */
   examined = 0;
-  readonly #leaders = new Agreement();
+  readonly #leaderByTerm = new Agreement();
   readonly #committed = new Agreement();
-  readonly #states = new Agreement();
-  readonly #terms = new Map<string, number>();
+  readonly #stateByAppliedIndex = new Agreement();
+  readonly #termByIncarnation = new Map<string, number>();
 
   check(status: NodeStatus): void {
     this.examined += 1;
@@ -55,16 +55,16 @@ export class SafetyChecker {
    * disk yet. This is safe, because the node had not sent that term to any other node.
    */
   #checkTerm({ node, incarnation, term }: NodeStatus): Phrase | null {
-    const known = this.#terms.get(incarnation) ?? 0;
-    this.#terms.set(incarnation, term);
-    if (term >= known) return null;
-    const detail = `#${node} was in term ${known}, and is now in term ${term}`;
+    const earlier = this.#termByIncarnation.get(incarnation) ?? 0;
+    this.#termByIncarnation.set(incarnation, term);
+    if (term >= earlier) return null;
+    const detail = `#${node} was in term ${earlier}, and is now in term ${term}`;
     return describeViolation('terms must never decrease', detail);
   }
 
   #checkLeader({ node, term, role }: NodeStatus): Phrase | null {
     if (role !== 'leader') return null;
-    const other = this.#leaders.record(term, { node, value: `#${node}` });
+    const other = this.#leaderByTerm.record(term, { node, value: `#${node}` });
     return (
       other &&
       describeViolation('election safety', `both #${other.node} and #${node} lead in term ${term}`)
@@ -72,14 +72,14 @@ export class SafetyChecker {
   }
 
   #checkLog({ node, log, commitIndex }: NodeStatus): Phrase | null {
-    for (const cell of log) {
-      if (cell.index > commitIndex) continue;
-      const other = this.#committed.record(cell.index, { node, value: describeEntry(cell) });
+    for (const entry of log) {
+      if (entry.index > commitIndex) continue;
+      const other = this.#committed.record(entry.index, { node, value: describeEntry(entry) });
       if (other === null) continue;
       return describeViolation(
         'state machine safety',
-        `#${other.node} committed entry ${cell.index} as ${other.value}, ` +
-          `but #${node} committed it as ${describeEntry(cell)}`,
+        `#${other.node} committed entry ${entry.index} as ${other.value}, ` +
+          `but #${node} committed it as ${describeEntry(entry)}`,
       );
     }
     return null;
@@ -87,7 +87,7 @@ export class SafetyChecker {
 
   #checkState({ node, appliedIndex, store }: NodeStatus): Phrase | null {
     const value = `revision ${store?.revision ?? 0}, ${store?.keys ?? 0} keys`;
-    const other = this.#states.record(appliedIndex, { node, value });
+    const other = this.#stateByAppliedIndex.record(appliedIndex, { node, value });
     if (other === null) return null;
     return describeViolation(
       'equal state',

@@ -14,7 +14,7 @@ export class StatusHistory {
   readonly #statuses: string[] = [];
   #recordedAtMs = -Infinity;
   /** All responses share this buffer, so slow readers need no copies. */
-  #text: Buffer | null = null;
+  #json: Buffer | null = null;
 
   /** Records a status if `INTERVAL_MS` has passed since the last one. `status` is called only then. */
   record(status: () => ClusterStatus, atMs: number): void {
@@ -25,12 +25,12 @@ export class StatusHistory {
       JSON.stringify({ ...current, members: current.members.map(withoutOldEntries) }),
     );
     if (this.#statuses.length > STATUSES_MAX) this.#statuses.shift();
-    this.#text = null;
+    this.#json = null;
   }
 
   /** The statuses as a JSON array, oldest first. */
-  get text(): Buffer {
-    return (this.#text ??= Buffer.from(`[${this.#statuses.join()}]`));
+  get json(): Buffer {
+    return (this.#json ??= Buffer.from(`[${this.#statuses.join()}]`));
   }
 }
 

@@ -9,23 +9,23 @@ export type Bytes = string;
 const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Matches control characters, format characters (such as those for text direction), and unusual spaces. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]|[^\P{Zs} ]/gu;
-const HEX_ROW = 16;
+const HEX_ROW_BYTES = 16;
 /** How much of a long key is shown in a list, and in a heading. */
 const SHORT_KEY_BYTES = 200;
 export const TITLE_KEY_BYTES = 1_000;
-/** A call with many more arguments could overflow the stack. */
+/** The chunk size for `String.fromCharCode`, because too many arguments overflow the stack. */
 const ARGUMENTS_MAX = 8_192;
 
 export function toArray(bytes: Bytes): Uint8Array<ArrayBuffer> {
   const array = new Uint8Array(bytes.length);
-  for (let at = 0; at < bytes.length; at += 1) array[at] = bytes.charCodeAt(at);
+  for (let index = 0; index < bytes.length; index += 1) array[index] = bytes.charCodeAt(index);
   return array;
 }
 
 export function fromArray(array: Uint8Array): Bytes {
   let bytes = '';
-  for (let at = 0; at < array.length; at += ARGUMENTS_MAX) {
-    bytes += String.fromCharCode(...array.subarray(at, at + ARGUMENTS_MAX));
+  for (let index = 0; index < array.length; index += ARGUMENTS_MAX) {
+    bytes += String.fromCharCode(...array.subarray(index, index + ARGUMENTS_MAX));
   }
   return bytes;
 }
@@ -53,8 +53,9 @@ export const escapeInvisible = (text: string): string =>
 
 /** Formats a key as one line, which `parseKey` reads back. Different keys never give the same text. */
 export function formatKey(key: Bytes): string {
-  const plain = key.replaceAll('\\', '\\\\');
-  const text = toText(plain) ?? plain.replace(/[\x80-\xff]/g, escapeBytes);
+  const withEscapedBackslashes = key.replaceAll('\\', '\\\\');
+  const text =
+    toText(withEscapedBackslashes) ?? withEscapedBackslashes.replace(/[\x80-\xff]/g, escapeBytes);
   return text
     .replace(INVISIBLE, (character) => escapeBytes(fromText(character)))
     .replace(/^ | $/g, escapeBytes);
@@ -64,13 +65,13 @@ export function formatKey(key: Bytes): string {
 export function formatShortKey(key: Bytes, lengthMax = SHORT_KEY_BYTES): string {
   if (key.length <= lengthMax) return formatKey(key);
   const startOfCharacter = (from: number): number => {
-    let at = from;
+    let index = from;
     // A UTF-8 character has up to three continuation bytes, of the form 10xxxxxx.
-    while (at > from - 3 && (key.charCodeAt(at) & 0xc0) === 0x80) at -= 1;
-    return at;
+    while (index > from - 3 && (key.charCodeAt(index) & 0xc0) === 0x80) index -= 1;
+    return index;
   };
-  const [head, tail] = [lengthMax / 2, key.length - lengthMax / 2].map(startOfCharacter);
-  return `${formatKey(key.slice(0, head))} … ${formatKey(key.slice(tail))}`;
+  const [headEnd, tailStart] = [lengthMax / 2, key.length - lengthMax / 2].map(startOfCharacter);
+  return `${formatKey(key.slice(0, headEnd))} … ${formatKey(key.slice(tailStart))}`;
 }
 
 /** Parses a key that the user has typed. `\xNN` is one byte, and `\\` a backslash. */
@@ -82,8 +83,8 @@ export function parseKey(text: string): Bytes {
 
 /** Formats bytes as pairs of hexadecimal digits, 16 in a line. */
 export function toHex(bytes: Bytes): string {
-  const lines = Array.from({ length: Math.ceil(bytes.length / HEX_ROW) }, (_, row) =>
-    Array.from(bytes.slice(row * HEX_ROW, (row + 1) * HEX_ROW), byteToHex).join(' '),
+  const lines = Array.from({ length: Math.ceil(bytes.length / HEX_ROW_BYTES) }, (_, row) =>
+    Array.from(bytes.slice(row * HEX_ROW_BYTES, (row + 1) * HEX_ROW_BYTES), byteToHex).join(' '),
   );
   return lines.join('\n');
 }
@@ -95,7 +96,7 @@ export function parseHex(text: string): Bytes | null {
   return digits.replace(/../g, (pair) => String.fromCharCode(parseInt(pair, 16)));
 }
 
-/** A line of a hex dump: the offset, `width` bytes, and those of them that are printable. */
+/** Formats one row of a hex dump: the offset, `width` bytes in hex, and the same bytes as ASCII. */
 export function dumpLine(bytes: Bytes, row: number, width: number): string {
   const part = bytes.slice(row * width, (row + 1) * width);
   const offset = (row * width).toString(16).padStart(6, '0');

@@ -5,6 +5,7 @@
 import { Refusal, splitStream, type ProxyApi } from '../sources/proxy-api.js';
 import { endOfPrefix, type Bytes } from './bytes.js';
 import {
+  COUNT_ONLY,
   intersectRanges,
   singleKey,
   type KeyRange,
@@ -16,7 +17,7 @@ import {
 
 const PERMISSION_DENIED = 7;
 const PERMISSIONS_TTL_MS = 10_000;
-const EVERYTHING: KeyRange = { from: '', to: null };
+const ALL_KEYS: KeyRange = { from: '', to: null };
 
 type Fields<Name extends string> = Readonly<Partial<Record<Name, string>>>;
 type KeyValue = Fields<'key' | 'value' | 'create_revision' | 'mod_revision' | 'version' | 'lease'>;
@@ -55,9 +56,9 @@ export type Alarm = Fields<'memberID' | 'alarm'>;
 export class Etcd implements KeyStore {
   readonly #api: ProxyApi;
   /** The ranges that the user may read. All keys are assumed readable until etcd refuses a range. */
-  #readable: readonly KeyRange[] = [EVERYTHING];
-  /** When the loaded permissions expire. They must expire, because no error reveals a newly granted permission. */
-  #readableUntil = Infinity;
+  #readableRanges: readonly KeyRange[] = [ALL_KEYS];
+  /** Infinity until permissions are loaded. They expire, because no error reveals a newly granted permission. */
+  #permissionsExpireAt = Infinity;
 
   constructor(api: ProxyApi) {
     this.#api = api;
@@ -65,7 +66,7 @@ export class Etcd implements KeyStore {
 
   async range(query: Query): Promise<RangeResult | null> {
     try {
-      if (performance.now() > this.#readableUntil) await this.#loadPermissions();
+      if (performance.now() > this.#permissionsExpireAt) await this.#loadPermissions();
       return await this.#readPermittedParts(query).catch(async (error: unknown) => {
         if (!isDenied(error) || this.#api.login.peek() === null) throw error;
         await this.#loadPermissions();
@@ -79,11 +80,14 @@ export class Etcd implements KeyStore {
 
   /** etcd refuses a whole range if the user may not read a part of it. So this reads each permitted part separately. */
   async #readPermittedParts(query: Query): Promise<RangeResult> {
-    const parts = intersectRanges(query, this.#readable);
+    const parts = intersectRanges(query, this.#readableRanges);
     // Even an empty result needs the store's revision, so request one permitted key to get it.
-    const [permitted = EVERYTHING] = this.#readable;
+    const [permitted = ALL_KEYS] = this.#readableRanges;
     if (parts.length === 0)
-      return { ...(await this.#range({ ...singleKey(permitted.from), limit: 0 })), count: 0 };
+      return {
+        ...(await this.#range({ ...singleKey(permitted.from), limit: COUNT_ONLY })),
+        count: 0,
+      };
     let all: RangeResult = { revision: 0, count: 0, pairs: [] };
     for (const part of parts) {
       const result = await this.#range({
@@ -102,7 +106,7 @@ export class Etcd implements KeyStore {
       ...rangeFields(range),
       limit,
       revision,
-      count_only: limit === 0,
+      count_only: limit === COUNT_ONLY,
       keys_only: withValues !== true,
     };
     const { header, count = 0, kvs = [] } = await this.#call<RangeResponse>('kv/range', request);
@@ -112,34 +116,35 @@ export class Etcd implements KeyStore {
   async #loadPermissions(): Promise<void> {
     const roles = await this.userRoles(this.#api.login.peek()?.name ?? '');
     const permissions = await Promise.all(roles.map((role) => this.rolePermissions(role)));
-    this.#readable = permissions.flat().filter(({ type }) => type !== 'WRITE');
-    this.#readableUntil = performance.now() + PERMISSIONS_TTL_MS;
+    this.#readableRanges = permissions.flat().filter(({ type }) => type !== 'WRITE');
+    this.#permissionsExpireAt = performance.now() + PERMISSIONS_TTL_MS;
   }
 
   async followDeletions(
     key: Bytes,
     revision: number,
-    deleted: (revisions: readonly number[]) => void,
+    onDeleted: (revisions: readonly number[]) => void,
     signal: AbortSignal,
   ): Promise<void> {
     const body = {
       create_request: { key: btoa(key), start_revision: revision, filters: ['NOPUT'] },
     };
-    let compacted = 0;
+    let compactRevision = 0;
     for await (const line of splitStream(
       await this.#api.open('v3/watch', { body, signal }),
       '\n',
     )) {
       const { events = [], compact_revision = 0 } = (JSON.parse(line) as WatchMessage).result ?? {};
-      compacted = Number(compact_revision);
-      if (compacted > 0) break;
-      if (events.length > 0) deleted(events.map(({ kv }) => Number(kv.mod_revision)));
+      compactRevision = Number(compact_revision);
+      if (compactRevision > 0) break;
+      if (events.length > 0) onDeleted(events.map(({ kv }) => Number(kv.mod_revision)));
     }
     // etcd cancels a watch that starts at a compacted revision. Retry from the oldest revision that it still has.
-    if (compacted > revision) await this.followDeletions(key, compacted, deleted, signal);
+    if (compactRevision > revision)
+      await this.followDeletions(key, compactRevision, onDeleted, signal);
   }
 
-  /** Writes a key and keeps its lease. Resolves with false if the key is not as `expected` (null: it is missing). */
+  /** Writes a key and keeps its lease. Resolves with false if it differs from `expected` (null for a new key). */
   put(key: Bytes, value: Bytes, expected: Pair | null): Promise<boolean> {
     const put = { key: btoa(key), value: btoa(value), ignore_lease: expected !== null };
     return this.#writeIfUnchanged(singleKey(key), 'EQUAL', expected?.modRevision ?? 0, {
@@ -155,7 +160,7 @@ export class Etcd implements KeyStore {
 
   /** Counts the keys that `deletePrefix` would delete. Unlike `range`, it rejects if the user may not read them all. */
   count(prefix: Bytes): Promise<RangeResult> {
-    return this.#range({ from: prefix, to: endOfPrefix(prefix), limit: 0 });
+    return this.#range({ from: prefix, to: endOfPrefix(prefix), limit: COUNT_ONLY });
   }
 
   /** Resolves with false if a key with the prefix was written after `revision`. */
@@ -211,7 +216,7 @@ export class Etcd implements KeyStore {
   }
 
   async rolePermissions(role: string): Promise<readonly Permission[]> {
-    if (role === 'root') return [{ ...EVERYTHING, type: 'READWRITE' }];
+    if (role === 'root') return [{ ...ALL_KEYS, type: 'READWRITE' }];
     type WirePermission = Fields<'key' | 'range_end'> & { permType?: Permission['type'] };
     const { perm = [] } = await this.#call<{ perm?: WirePermission[] }>('auth/role/get', { role });
     return perm.map(({ key = '', range_end = '', permType: type = 'READ' }) => {

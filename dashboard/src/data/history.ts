@@ -31,18 +31,18 @@ export async function readHistory(
   }: { revision: number; versionsMax: number; deletions: readonly number[] },
 ): Promise<History> {
   const versions: Version[] = [];
-  for (let at = revision; at > 0;) {
-    const found = await store.range({ ...singleKey(key), limit: 1, revision: at });
+  for (let readRevision = revision; readRevision > 0;) {
+    const found = await store.range({ ...singleKey(key), limit: 1, revision: readRevision });
     if (found === null) return { versions, end: 'compacted' };
     const [pair = null] = found.pairs;
-    const seenAt = at;
+    const seenAt = readRevision;
     const modRevision =
       pair?.modRevision ?? Math.max(0, ...deletions.filter((each) => each <= seenAt));
     // 0 means that the key is missing here, and that no earlier deletion is known.
     if (modRevision === 0) break;
     if (versions.length === versionsMax) return { versions, end: 'more' };
     versions.push({ modRevision, pair, seenAt });
-    at = modRevision - 1;
+    readRevision = modRevision - 1;
   }
   return { versions, end: 'absent' };
 }

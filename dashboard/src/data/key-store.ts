@@ -5,6 +5,7 @@
 import type { Bytes } from './bytes.js';
 
 export const NO_LEASE = '0';
+export const COUNT_ONLY = 0;
 
 export interface KeyRange {
   readonly from: Bytes;
@@ -13,7 +14,7 @@ export interface KeyRange {
 }
 
 export interface Query extends KeyRange {
-  /** The maximum number of pairs. Unlike in etcd's API, 0 returns only the count. */
+  /** The maximum number of pairs, or `COUNT_ONLY`. Unlike in etcd's API, 0 does not mean "no limit". */
   readonly limit: number;
   /** The revision to read. The default is the newest. */
   readonly revision?: number;
@@ -46,7 +47,7 @@ export interface KeyStore {
   followDeletions(
     key: Bytes,
     revision: number,
-    deleted: (revisions: readonly number[]) => void,
+    onDeleted: (revisions: readonly number[]) => void,
     signal: AbortSignal,
   ): Promise<void>;
 }

@@ -3,7 +3,7 @@
  * folder shows one page of its entries. Pages are cached, so that opening a folder reads only that folder.
  */
 import { endOfPrefix, type Bytes } from './bytes.js';
-import { readLatest, type KeyStore } from './key-store.js';
+import { COUNT_ONLY, readLatest, type KeyStore } from './key-store.js';
 import { readPage, type Entry, type Page } from './tree.js';
 
 /** Which folders the user has opened, and which page of each is shown. */
@@ -29,9 +29,9 @@ export interface Rows {
 }
 
 /** Folders open by themselves only up to this depth, because each level costs a request. */
-const OPEN_DEPTH_MAX = 6;
+const AUTO_OPEN_DEPTH_MAX = 6;
 
-/** Reads the rows below a prefix. It reuses the pages of `known`, unless a refresh finds a new revision. */
+/** Reads the rows below a prefix. Reuses the pages of `known` (the last result), unless a refresh finds changes. */
 export async function readRows(
   store: KeyStore,
   prefix: Bytes,
@@ -42,31 +42,34 @@ export async function readRows(
     isRefresh && known !== undefined ? await readRevision(store, known, prefix) : null;
   const pages = new Map<string, Page>();
   const loadPage = async (folder: Bytes, start: Bytes): Promise<Page> => {
-    const name = JSON.stringify([folder, start]);
-    const cached = known?.pages.get(name);
+    const cacheKey = JSON.stringify([folder, start]);
+    const cached = known?.pages.get(cacheKey);
     const isCurrent = cached !== undefined && (revision === null || cached.revision === revision);
     const page = isCurrent ? cached : await readPage(store, folder, start);
-    pages.set(name, page);
+    pages.set(cacheKey, page);
     return page;
   };
   const loadRows = async (parent: Bytes, depth: number): Promise<readonly Row[]> => {
     const starts = expansion.starts.get(parent) ?? [];
     const { entries, next } = await loadPage(parent, starts.at(-1) ?? parent);
-    const isOnlyChild = entries.length === 1 && starts.length === 0 && depth < OPEN_DEPTH_MAX;
-    const below = await Promise.all(
+    const isOpenByDefault =
+      entries.length === 1 && starts.length === 0 && depth < AUTO_OPEN_DEPTH_MAX;
+    const rowsByEntry = await Promise.all(
       entries.map(async (entry) => {
-        const isOpen = entry.kind === 'folder' && (expansion.isOpen.get(entry.key) ?? isOnlyChild);
-        const inner = isOpen ? await loadRows(entry.key, depth + 1) : [];
-        return [{ ...entry, isOpen, depth, parent }, ...inner];
+        const isOpen =
+          entry.kind === 'folder' && (expansion.isOpen.get(entry.key) ?? isOpenByDefault);
+        const childRows = isOpen ? await loadRows(entry.key, depth + 1) : [];
+        return [{ ...entry, isOpen, depth, parent }, ...childRows];
       }),
     );
-    if (next === null && starts.length === 0) return below.flat();
-    return [{ kind: 'pages', depth, parent, starts, next }, ...below.flat()];
+    if (next === null && starts.length === 0) return rowsByEntry.flat();
+    return [{ kind: 'pages', depth, parent, starts, next }, ...rowsByEntry.flat()];
   };
   const rows = await loadRows(prefix, 0);
-  const first = pages.get(JSON.stringify([prefix, prefix]));
+  const firstPage = pages.get(JSON.stringify([prefix, prefix]));
   const { count } =
-    first ?? (await readLatest(store, { from: prefix, to: endOfPrefix(prefix), limit: 0 }));
+    firstPage ??
+    (await readLatest(store, { from: prefix, to: endOfPrefix(prefix), limit: COUNT_ONLY }));
   return { rows, count, pages };
 }
 
@@ -74,5 +77,6 @@ export async function readRows(
 async function readRevision(store: KeyStore, { rows }: Rows, prefix: Bytes): Promise<number> {
   const key = rows.find((row) => row.kind === 'key')?.key ?? prefix;
   // etcd has no empty key, so the smallest key, `\0`, replaces it.
-  return (await readLatest(store, { from: key, to: `${key || '\0'}\0`, limit: 0 })).revision;
+  return (await readLatest(store, { from: key, to: `${key || '\0'}\0`, limit: COUNT_ONLY }))
+    .revision;
 }

@@ -4,10 +4,10 @@
  * subfolder. The cost thus depends on what is shown, and not on the number of keys.
  */
 import { endOfPrefix, formatShortKey, type Bytes } from './bytes.js';
-import { readLatest, type KeyStore, type Pair } from './key-store.js';
+import { COUNT_ONLY, readLatest, type KeyStore, type Pair } from './key-store.js';
 
 const PAGE_ENTRIES = 100;
-/** A search reads this many keys with one request, and stops for the user after `SEARCH_KEYS_MAX`. */
+/** A search reads this many keys per request. After `SEARCH_KEYS_MAX` keys, it pauses until the user continues. */
 const SEARCH_BATCH_KEYS = 2_000;
 const SEARCH_KEYS_MAX = 50_000;
 /** If a key has more bytes than this, only its beginning and its end are searched. */
@@ -42,16 +42,16 @@ export async function readPage(store: KeyStore, prefix: Bytes, start: Bytes): Pr
   for (;;) {
     const isComplete = result.pairs.length >= result.count;
     const grouped = groupByFolder(result.pairs, prefix);
-    const room = PAGE_ENTRIES - entries.length;
-    entries.push(...grouped.slice(0, room));
-    const [firstOfNextPage, last] = [grouped[room], grouped.at(-1)];
+    const freeSlots = PAGE_ENTRIES - entries.length;
+    entries.push(...grouped.slice(0, freeSlots));
+    const [firstOfNextPage, last] = [grouped[freeSlots], grouped.at(-1)];
     if (firstOfNextPage !== undefined)
       return { revision, count, entries, next: firstOfNextPage.key };
     if (isComplete || last === undefined) return { revision, count, entries, next: null };
     // The page has room for more. Continue after the last entry; for a folder, skip all its keys.
     const after = last.kind === 'key' ? `${last.key}\0` : (endOfPrefix(last.key) ?? '');
-    const [completed, rest] = await Promise.all([countKeys(store, last), read(after)]);
-    entries[entries.length - 1] = completed;
+    const [counted, rest] = await Promise.all([withFullCount(store, last), read(after)]);
+    entries[entries.length - 1] = counted;
     result = rest;
   }
 }
@@ -69,13 +69,13 @@ function groupByFolder(pairs: readonly Pair[], prefix: Bytes): readonly Entry[] 
   return entries;
 }
 
-/** The last folder of a response may have more keys than the response, so they are counted separately. */
-async function countKeys(store: KeyStore, entry: Entry): Promise<Entry> {
+/** Counts all keys of a folder. The last folder in a response needs this, because the limit may have cut it off. */
+async function withFullCount(store: KeyStore, entry: Entry): Promise<Entry> {
   if (entry.kind === 'key') return entry;
   const { count } = await readLatest(store, {
     from: entry.key,
     to: endOfPrefix(entry.key),
-    limit: 0,
+    limit: COUNT_ONLY,
   });
   return { ...entry, count };
 }
@@ -94,16 +94,16 @@ export const NEW_SEARCH: Search = { matches: [], searched: 0, left: Infinity, ne
 export async function* searchKeys(
   store: KeyStore,
   searchText: string,
-  before: Search,
+  previous: Search,
 ): AsyncGenerator<Search> {
   const lowerCase = searchText.toLowerCase();
   const isMatch = ({ key }: Pair): boolean =>
     formatShortKey(key, SEARCH_KEY_BYTES).toLowerCase().includes(lowerCase);
-  let search = before;
+  let search = previous;
   while (
     search.left > 0 &&
-    search.matches.length < before.matches.length + PAGE_ENTRIES &&
-    search.searched < before.searched + SEARCH_KEYS_MAX
+    search.matches.length < previous.matches.length + PAGE_ENTRIES &&
+    search.searched < previous.searched + SEARCH_KEYS_MAX
   ) {
     const query = { from: search.next, to: null, limit: SEARCH_BATCH_KEYS };
     const { pairs, count } = await readLatest(store, query);

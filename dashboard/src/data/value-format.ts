@@ -7,9 +7,9 @@ import { toText, type Bytes } from './bytes.js';
 export type Format = 'json' | 'text' | 'hex';
 
 /** Longer lines are divided, so that the dashboard draws only the visible part of a large value. */
-const LINE_MAX = 2_000;
+const LINE_LENGTH_MAX = 2_000;
 /** Deeper levels are not indented further. Otherwise a value of a million brackets would grow quadratically. */
-const DEPTH_MAX = 24;
+const INDENT_DEPTH_MAX = 24;
 const JSON_LINES_MAX = 100_000;
 
 /** Returns the formats that can show the value, the best first. */
@@ -38,7 +38,7 @@ export function isJson(text: string): boolean {
 export function indentJson(json: string): string {
   const parts: string[] = [];
   let depth = 0;
-  const newLine = (): string => `\n${'  '.repeat(Math.min(depth, DEPTH_MAX))}`;
+  const newLine = (): string => `\n${'  '.repeat(Math.min(depth, INDENT_DEPTH_MAX))}`;
   let previous = '';
   for (const token of tokenize(json)) {
     const followsOpening = previous === '{' || previous === '[';
@@ -54,21 +54,22 @@ export function indentJson(json: string): string {
 }
 
 function* tokenize(json: string): Generator<string> {
-  const next = /[{}[\],:"]|[^\s{}[\],:"]+/g;
-  for (let match = next.exec(json); match !== null; match = next.exec(json)) {
+  const tokenPattern = /[{}[\],:"]|[^\s{}[\],:"]+/g;
+  for (let match = tokenPattern.exec(json); match !== null; match = tokenPattern.exec(json)) {
     if (match[0] === '"') {
+      // A string is one token. Find its closing quote, and skip escaped characters.
       let end = match.index + 1;
       while (end < json.length && json[end] !== '"') end += json[end] === '\\' ? 2 : 1;
-      next.lastIndex = end + 1;
+      tokenPattern.lastIndex = end + 1;
     }
-    yield json.slice(match.index, next.lastIndex);
+    yield json.slice(match.index, tokenPattern.lastIndex);
   }
 }
 
 /** Splits a text into lines of a limited length. The caller must still escape invisible characters. */
 export function splitLines(text: string): readonly string[] {
-  const chunkPattern = new RegExp(`.{1,${LINE_MAX}}`, 'gsu');
+  const chunkPattern = new RegExp(`.{1,${LINE_LENGTH_MAX}}`, 'gsu');
   return text
     .split('\n')
-    .flatMap((line) => (line.length <= LINE_MAX ? line : (line.match(chunkPattern) ?? [])));
+    .flatMap((line) => (line.length <= LINE_LENGTH_MAX ? line : (line.match(chunkPattern) ?? [])));
 }

@@ -33,11 +33,11 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
   };
   const run = stage.run(parseScenario(name, text), { ruleOff, fast: true, observer });
   const actionCount = stage.playground.moment.actions;
-  const steps = run.steps.map(({ id, beganMs, endedMs, passed, statements }, at) => ({
+  const steps = run.steps.map(({ id, beganMs, endedMs, passed, statements }, index) => ({
     id,
     passed,
-    began: { atMs: beganMs, actions: actionsBeforeStep[at] ?? actionCount },
-    ended: { atMs: endedMs, actions: actionsBeforeStep[at + 1] ?? actionCount },
+    began: { atMs: beganMs, actions: actionsBeforeStep[index] ?? actionCount },
+    ended: { atMs: endedMs, actions: actionsBeforeStep[index + 1] ?? actionCount },
     statements: statements
       .filter(({ verdict }) => verdict !== 'skipped')
       .map((statement) => ({
@@ -46,7 +46,7 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
         held: statement.verdict === 'held',
         done: statementEnds.get(statement) ?? {
           atMs: endedMs,
-          actions: actionsBeforeStep[at + 1] ?? actionCount,
+          actions: actionsBeforeStep[index + 1] ?? actionCount,
         },
       })),
   }));
@@ -56,8 +56,8 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
 /** Scenarios only compare hashes, so FNV-1a can replace SHA-256, which browsers offer only asynchronously. */
 function fingerprint(text: string): string {
   let hash = FNV_OFFSET_BASIS;
-  for (let at = 0; at < text.length; at += 1) {
-    hash = Math.imul(hash ^ text.charCodeAt(at), FNV_PRIME) >>> 0;
+  for (let index = 0; index < text.length; index += 1) {
+    hash = Math.imul(hash ^ text.charCodeAt(index), FNV_PRIME) >>> 0;
   }
   return hash.toString(16).padStart(8, '0');
 }

@@ -50,7 +50,7 @@ export class LiveSource implements Source {
   }
 
   /** Loads the recent past from the proxy, then follows the cluster. */
-  async begin(events: SourceEvents): Promise<void> {
+  async subscribe(events: SourceEvents): Promise<void> {
     if (!this.about.seesCluster) return;
     const past = await this.api.json<readonly ClusterStatus[]>('past').catch(() => []);
     if (this.#isClosed) return;
@@ -60,14 +60,14 @@ export class LiveSource implements Source {
     this.#stream = new LiveStream(this.api, events);
   }
 
-  get readOnly(): string | null {
+  get readOnlyReason(): string | null {
     return this.about.overEtcd
       ? 'read-only: use etcdctl to change an etcd cluster'
-      : this.dataReadOnly;
+      : this.dataReadOnlyReason;
   }
 
   /** Why the data browser cannot change keys, or null if it can. */
-  get dataReadOnly(): string | null {
+  get dataReadOnlyReason(): string | null {
     if (!this.about.control) return t('read-only: the setting CONTROL of the proxy is off');
     return this.api.dashboardToken === null
       ? t(
@@ -89,7 +89,7 @@ export class LiveSource implements Source {
 
   async keys(node: number, prefix: string): Promise<ReplicaKeys> {
     const query = new URLSearchParams({ prefix, node: String(node) }).toString();
-    // A frozen node must not hold up the list of the others.
+    // Time out, so that a frozen node does not delay the key lists of the other nodes.
     const signal = AbortSignal.timeout(NODE_TIMEOUT_MS);
     const { count, pairs } = await this.api.json<ReplicaKeys>(`keys?${query}`, { signal });
     return { count, pairs: pairs.map((pair) => ({ ...pair, key: atob(pair.key) })) };
@@ -104,7 +104,7 @@ export class LiveSource implements Source {
   }
 
   /** Reads the data files of all nodes for a fork: a simulated cluster that continues from the real one's state. */
-  async forkedNodes(status: ClusterStatus): Promise<readonly ForkedNode[]> {
+  async readNodesForFork(status: ClusterStatus): Promise<readonly ForkedNode[]> {
     return Promise.all(
       status.members.map(async ({ node, name, status: nodeStatus, state }): Promise<ForkedNode> => {
         const wasLeader = nodeStatus?.role === 'leader' && state === 'up';

@@ -6,20 +6,20 @@ import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1
 import { Refusal, splitStream, type ProxyApi } from './proxy-api.js';
 import type { SourceEvents } from './source.js';
 
-interface LiveEvent {
+interface StatusUpdate {
   readonly status: ClusterStatus;
   readonly feed: readonly FeedLine[];
 }
 
 /** Even under load, the proxy sends about three statuses a second. */
-const SILENT_MS = 3_000;
+const SILENCE_TIMEOUT_MS = 3_000;
 const RECONNECT_MS = 500;
 const WATCHDOG_INTERVAL_MS = 500;
 
 /** It reads server-sent events with `fetch`, because an `EventSource` can't send the login in a header. */
 export class LiveStream {
   readonly #api: ProxyApi;
-  readonly #events: SourceEvents;
+  readonly #listener: SourceEvents;
   readonly #abort = new AbortController();
   readonly #watchdog = setInterval(() => this.#checkSilence(), WATCHDOG_INTERVAL_MS);
   #receivedAt = performance.now();
@@ -27,13 +27,13 @@ export class LiveStream {
   #newestStatusMs = 0;
   /** The dashboard's time minus the proxy's time, ms. It changes when the proxy restarts. */
   #clockOffsetMs = 0;
-  /** Events up to this time are already shown. They came from the proxy before its restart. */
+  /** The time of the last status before the proxy restarted. Feed lines (events) up to then are already shown. */
   #shownUntilMs = -Infinity;
 
-  constructor(api: ProxyApi, events: SourceEvents) {
+  constructor(api: ProxyApi, listener: SourceEvents) {
     this.#api = api;
-    this.#events = events;
-    void this.#follow();
+    this.#listener = listener;
+    void this.#readAndReconnect();
   }
 
   close(): void {
@@ -41,15 +41,15 @@ export class LiveStream {
     this.#abort.abort();
   }
 
-  async #follow(): Promise<void> {
+  async #readAndReconnect(): Promise<void> {
     const { signal } = this.#abort;
     for (;;) {
-      const result = await this.#read(signal).catch((error: unknown) => error);
+      const endReason = await this.#read(signal).catch((error: unknown) => error);
       if (signal.aborted) return;
-      if (result === 'renew') continue;
-      if (result instanceof Refusal && result.needsLogin) this.#events.loginEnded();
-      else if (result instanceof Refusal) this.#events.error(result.message);
-      this.#events.silence(performance.now() - this.#receivedAt);
+      if (endReason === 'renew') continue;
+      if (endReason instanceof Refusal && endReason.needsLogin) this.#listener.loginEnded();
+      else if (endReason instanceof Refusal) this.#listener.error(endReason.message);
+      this.#listener.silence(performance.now() - this.#receivedAt);
       await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
     }
   }
@@ -57,7 +57,7 @@ export class LiveStream {
   /** Reads the stream until it ends. Returns `renew` if the proxy has ended it only to check the login again. */
   async #read(signal: AbortSignal): Promise<'renew' | 'ended'> {
     const response = await this.#api.open(`events?last=${this.#lastId}`, { signal });
-    this.#events.error(null);
+    this.#listener.error(null);
     for await (const event of splitStream(response, '\n\n')) {
       if (event.startsWith('event: renew')) return 'renew';
       const [, id, data] = /^id: (\S+)\ndata: (.*)$/s.exec(event) ?? [];
@@ -66,28 +66,28 @@ export class LiveStream {
     return 'ended';
   }
 
-  #receive(data: string, lastEventId: string): void {
-    const { status, feed } = JSON.parse(data) as LiveEvent;
+  #receive(data: string, eventId: string): void {
+    const { status, feed } = JSON.parse(data) as StatusUpdate;
     const now = performance.now();
     // An event id begins with a random id that changes with each start of the proxy.
     const parseInstanceId = (id: string): string => id.split('.', 1)[0] ?? '';
-    if (this.#lastId !== '' && parseInstanceId(lastEventId) !== parseInstanceId(this.#lastId)) {
+    if (this.#lastId !== '' && parseInstanceId(eventId) !== parseInstanceId(this.#lastId)) {
       // The proxy has restarted, and its clock began again. Continue the dashboard's time without a jump.
       this.#shownUntilMs = this.#newestStatusMs;
       this.#clockOffsetMs = this.#newestStatusMs + now - this.#receivedAt - status.atMs;
     }
-    this.#lastId = lastEventId;
+    this.#lastId = eventId;
     this.#receivedAt = now;
     this.#newestStatusMs = status.atMs + this.#clockOffsetMs;
-    this.#events.silence(null);
+    this.#listener.silence(null);
     // Nodes send old events again to a restarted proxy.
     const lines = feed.map((line) => ({ ...line, atMs: line.atMs + this.#clockOffsetMs }));
-    this.#events.lines(lines.filter(({ atMs }) => atMs > this.#shownUntilMs));
-    this.#events.frame({ status: { ...status, atMs: this.#newestStatusMs } });
+    this.#listener.lines(lines.filter(({ atMs }) => atMs > this.#shownUntilMs));
+    this.#listener.frame({ status: { ...status, atMs: this.#newestStatusMs } });
   }
 
   #checkSilence(): void {
     const silentMs = performance.now() - this.#receivedAt;
-    if (silentMs > SILENT_MS) this.#events.silence(silentMs);
+    if (silentMs > SILENCE_TIMEOUT_MS) this.#listener.silence(silentMs);
   }
 }

@@ -62,10 +62,10 @@ export interface FrameMessage {
 
 export type FromWorker =
   | FrameMessage
-  /** The frames before the current moment, after a script was loaded. */
+  /** The reply to `load`: the frames that lead up to the moment in the link. */
   | { readonly type: 'past'; readonly frames: readonly FrameMessage[] }
   | { readonly type: 'restarted' }
-  /** All frames after this time are discarded. */
+  /** The simulation was rewound to this time, so the dashboard must discard all later frames. */
   | { readonly type: 'forked'; readonly atMs: number }
   | { readonly type: 'lesson'; readonly steps: readonly LessonStep[] }
   | { readonly type: 'step-ended' }

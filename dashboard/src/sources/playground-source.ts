@@ -23,7 +23,7 @@ declare const WORKER_FILE: string;
 
 const REPLICA_KEYS_MAX = 100;
 /** With this id, the worker reads from the node with the highest applied index. */
-const MOST_APPLIED_NODE = 0;
+const MOST_UP_TO_DATE_NODE = 0;
 
 type PendingRequest = {
   readonly resolve: (answer: never) => void;
@@ -39,11 +39,11 @@ export type PlaygroundOrigin =
 
 export class PlaygroundSource implements Playable {
   readonly kind = 'playground';
-  readonly readOnly = null;
+  readonly readOnlyReason = null;
   readonly store: KeyStore = {
-    range: (query) => this.#request({ type: 'range', node: MOST_APPLIED_NODE, query }),
-    followDeletions: async (key, _revision, deleted) =>
-      deleted(await this.#request({ type: 'deletions', key })),
+    range: (query) => this.#request({ type: 'range', node: MOST_UP_TO_DATE_NODE, query }),
+    followDeletions: async (key, _revision, onDeleted) =>
+      onDeleted(await this.#request({ type: 'deletions', key })),
   };
   readonly #worker = new Worker(assetUrl(WORKER_FILE), {
     // A page that was opened from a file may not start a worker as a module.
@@ -51,10 +51,10 @@ export class PlaygroundSource implements Playable {
     name: 'playground',
   });
   readonly #pending = new Map<number, PendingRequest>();
-  #lastId = 0;
+  #lastRequestId = 0;
 
-  /** `from` is the settings of a new cluster, a shared link whose recorded actions are replayed, or a lesson. */
-  constructor(from: PlaygroundOrigin, events: SourceEvents) {
+  /** `origin` is the settings of a new cluster, a shared link whose recorded actions are replayed, or a lesson. */
+  constructor(origin: PlaygroundOrigin, events: SourceEvents) {
     this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
       this.#receive(data, events);
     };
@@ -62,9 +62,9 @@ export class PlaygroundSource implements Playable {
       const reason = message ?? 'cannot load it, because the proxy does not answer';
       events.error(`the playground stopped: ${reason}`);
     };
-    if ('link' in from) this.#post({ type: 'load', link: from.link });
-    else if ('lesson' in from) this.#post({ type: 'lesson', ...from.lesson });
-    else this.#post({ type: 'start', start: from.start });
+    if ('link' in origin) this.#post({ type: 'load', link: origin.link });
+    else if ('lesson' in origin) this.#post({ type: 'lesson', ...origin.lesson });
+    else this.#post({ type: 'start', start: origin.start });
   }
 
   play(speed: number): void {
@@ -152,8 +152,8 @@ export class PlaygroundSource implements Playable {
   }
 
   #request<Answer>(request: WorkerRequest): Promise<Answer> {
-    this.#lastId += 1;
-    const id = this.#lastId;
+    this.#lastRequestId += 1;
+    const id = this.#lastRequestId;
     return new Promise((resolve, reject) => {
       this.#pending.set(id, { resolve, reject });
       this.#post({ type: 'request', id, request });

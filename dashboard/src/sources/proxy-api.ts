@@ -6,11 +6,11 @@ import { signal } from '@preact/signals';
 import { t } from '../texts/translations.js';
 
 const LOGIN_KEY = 'relevo-login';
-const UNANSWERED = 'the proxy does not answer; try again when it is back';
-const UNKNOWN =
+const NO_ANSWER_TEXT = 'the proxy does not answer; try again when it is back';
+const OUTCOME_UNKNOWN_TEXT =
   'the connection to the proxy was lost, so it is unknown whether this was done; check when the proxy is back';
 /** The error texts for a missing or expired login. No status code identifies these errors. */
-const NO_LOGIN =
+const LOGIN_ERROR_PATTERN =
   /user name is empty|invalid auth token|revision (of auth store|in header) is old|needs the login/;
 
 interface Login {
@@ -30,7 +30,7 @@ export class Refusal extends Error {
   }
 
   get needsLogin(): boolean {
-    return NO_LOGIN.test(this.message);
+    return LOGIN_ERROR_PATTERN.test(this.message);
   }
 }
 
@@ -76,6 +76,7 @@ export class ProxyApi {
       const [login, password] = [this.login.peek(), this.#password];
       const canRenew = login !== null && password !== null;
       if (!(error instanceof Refusal && error.needsLogin && canRenew)) throw error;
+      // Concurrent requests share one renewal.
       this.#renewal ??= this.logIn(login.name, password).finally(() => (this.#renewal = null));
       await this.#renewal.catch((failure: unknown) => {
         // The password has changed. More attempts would only fill the audit log.
@@ -97,7 +98,7 @@ export class ProxyApi {
     sessionStorage.setItem(LOGIN_KEY, JSON.stringify({ name, token }));
   }
 
-  /** Loads the page again, so that nothing of this user stays in it. */
+  /** Reloads the page, so that none of this user's data stays in memory. */
   logOut(): void {
     this.#hasLoggedOut = true;
     sessionStorage.removeItem(LOGIN_KEY);
@@ -124,7 +125,7 @@ export class ProxyApi {
 const explainFailure =
   ({ changes }: Request) =>
   (cause: unknown): never => {
-    throw new Error(t(changes ? UNKNOWN : UNANSWERED), { cause });
+    throw new Error(t(changes ? OUTCOME_UNKNOWN_TEXT : NO_ANSWER_TEXT), { cause });
   };
 
 /** Yields the parts of a streamed response, without the separator. */

@@ -7,13 +7,13 @@ import { t } from '../texts/translations.js';
 import type { Frame, Source, SourceEvents } from './source.js';
 
 const BYTES_MAX = 64 * 1024 * 1024;
-const FIRST_LINE = { relevo: 'recording', format: 1 } as const;
+const HEADER = { relevo: 'recording', format: 1 } as const;
 
-type Line = { readonly frame: Frame } | { readonly line: FeedLine };
+type RecordingEntry = { readonly frame: Frame } | { readonly line: FeedLine };
 
 export function encodeRecording(frames: readonly Frame[], lines: readonly FeedLine[]): string {
   const records: readonly unknown[] = [
-    FIRST_LINE,
+    HEADER,
     ...lines.map((line) => ({ line })),
     ...frames.map((frame) => ({ frame })),
   ];
@@ -23,14 +23,14 @@ export function encodeRecording(frames: readonly Frame[], lines: readonly FeedLi
 /** Passes the whole recording to `events`. Throws an Error that explains what is wrong with the text. */
 export function openRecording(text: string, events: SourceEvents): Source {
   if (text.length > BYTES_MAX) throw new Error('the recording is larger than 64 MiB');
-  const [first = '', ...rest] = text.split('\n').filter((line) => line !== '');
-  if (!first.includes('"relevo":"recording"')) {
+  const [header = '', ...rest] = text.split('\n').filter((line) => line !== '');
+  if (!header.includes('"relevo":"recording"')) {
     throw new Error('this file is not a Relevo recording');
   }
   // Parse everything before the dashboard clears its current content.
-  const records = rest.map((line, at) => {
-    const parsed = parseLine(line);
-    if (parsed === null) throw new Error(`line ${at + 2} of the recording is damaged`);
+  const records = rest.map((line, index) => {
+    const parsed = parseEntry(line);
+    if (parsed === null) throw new Error(`line ${index + 2} of the recording is damaged`);
     return parsed;
   });
   events.restarted();
@@ -40,7 +40,7 @@ export function openRecording(text: string, events: SourceEvents): Source {
     Promise.reject(new Error('the recording contains no more data'));
   return {
     kind: 'recording',
-    get readOnly() {
+    get readOnlyReason() {
       return t('a recording is read-only');
     },
     applyAction: () => Promise.resolve({ ok: false, reason: t('a recording is read-only') }),
@@ -52,11 +52,11 @@ export function openRecording(text: string, events: SourceEvents): Source {
   };
 }
 
-function parseLine(text: string): Line | null {
+function parseEntry(text: string): RecordingEntry | null {
   try {
     const line = JSON.parse(text) as Partial<{ frame: Frame; line: FeedLine }>;
     const isFrame = typeof line.frame?.status.atMs === 'number';
-    return isFrame || typeof line.line?.text === 'string' ? (line as Line) : null;
+    return isFrame || typeof line.line?.text === 'string' ? (line as RecordingEntry) : null;
   } catch {
     return null;
   }

@@ -70,7 +70,7 @@ export interface SourceEvents {
 export interface Source {
   readonly kind: 'live' | 'playground' | 'recording';
   /** Why the user cannot change anything here, or null if actions are allowed. */
-  readonly readOnly: string | null;
+  readonly readOnlyReason: string | null;
   applyAction(action: Action): Promise<ActionAnswer>;
   /** The keys for the data browser. A recording has none. */
   readonly store: KeyStore | null;

@@ -25,12 +25,12 @@ import type {
 import { errorMessage } from './messages.js';
 
 /** The worker's own scope. TypeScript has only the types of a window here. */
-const thread = self as unknown as Pick<Worker, 'onmessage' | 'postMessage'>;
+const workerScope = self as unknown as Pick<Worker, 'onmessage' | 'postMessage'>;
 
 const FRAME_MS = 40;
-/** The playground skips longer pauses, for example while the tab was inactive. */
-const BEHIND_MS_MAX = 250;
-const STEP_MS_MIN = 0.01;
+/** One tick covers at most this much real time, even if the tab was inactive for longer. */
+const CATCH_UP_MS_MAX = 250;
+const ADVANCE_MS_MIN = 0.01;
 /** Loading a script (the recorded actions of a run) produces this many frames, so that the user can go back. */
 const PAST_FRAMES = 300;
 const CALLS_MAX = 30;
@@ -48,7 +48,7 @@ let sentMoment = NO_MOMENT;
 let sentLines = 0;
 let sentCallsFingerprint = '';
 
-thread.onmessage = ({ data }: MessageEvent<ToWorker>) => {
+workerScope.onmessage = ({ data }: MessageEvent<ToWorker>) => {
   try {
     handleMessage(data);
   } catch (error) {
@@ -58,7 +58,7 @@ thread.onmessage = ({ data }: MessageEvent<ToWorker>) => {
 
 setInterval(() => {
   const now = performance.now();
-  const elapsedMs = Math.min(now - lastTickAt, BEHIND_MS_MAX);
+  const elapsedMs = Math.min(now - lastTickAt, CATCH_UP_MS_MAX);
   lastTickAt = now;
   if (playground === null || speed === 0) return;
   try {
@@ -72,12 +72,12 @@ setInterval(() => {
 
 /** Advances by `ms` of real time. It goes event by event, because each event can change the slow-motion factor. */
 function advanceRealTime(cluster: Playground, ms: number): void {
-  for (let left = ms * speed; left > 0;) {
-    const pace = slowMotionFactor(speed, cluster.travelMs);
-    const step = Math.min(left * pace, Math.max(STEP_MS_MIN, cluster.nextMs - cluster.atMs));
-    left -= step / pace;
-    if (player === null) cluster.advance(step);
-    else if (player.advance(cluster, step)) {
+  for (let leftMs = ms * speed; leftMs > 0;) {
+    const factor = slowMotionFactor(speed, cluster.travelMs);
+    const byMs = Math.min(leftMs * factor, Math.max(ADVANCE_MS_MIN, cluster.nextMs - cluster.atMs));
+    leftMs -= byMs / factor;
+    if (player === null) cluster.advance(byMs);
+    else if (player.advance(cluster, byMs)) {
       // The player has reached the end of the lesson's step.
       speed = 0;
       postFrame();
@@ -144,6 +144,7 @@ function load(script: Script): void {
     past.push(...takeFrame());
   }
   post({ type: 'past', frames: past });
+  // The frames stop just before the end of the script. Replay the rest exactly.
   for (const action of script.actions.slice(cluster.moment.actions)) cluster.redo(action);
   cluster.goTo(script);
   postFrame();
@@ -163,7 +164,7 @@ function postFrame(): void {
   for (const each of takeFrame()) post(each);
 }
 
-/** Returns the current frame, or nothing if there is no change since the last one. */
+/** Returns the current frame and marks it as sent. The array is empty if nothing has changed. */
 function takeFrame(): readonly FrameMessage[] {
   if (playground === null) return [];
   const { moment } = playground;
@@ -174,9 +175,9 @@ function takeFrame(): readonly FrameMessage[] {
   sentLines += lines.length;
   const latestCalls = playground.calls().slice(-CALLS_MAX);
   const fingerprint = latestCalls.map(({ call, outcome }) => `${call}${outcome}`).join();
-  const changed = fingerprint === sentCallsFingerprint ? null : latestCalls;
+  const changedCalls = fingerprint === sentCallsFingerprint ? null : latestCalls;
   sentCallsFingerprint = fingerprint;
-  return [{ type: 'frame', status: playground.status(), moment, lines, calls: changed }];
+  return [{ type: 'frame', status: playground.status(), moment, lines, calls: changedCalls }];
 }
 
 function answer(id: number, request: WorkerRequest): void {
@@ -198,9 +199,9 @@ function handleRequest(cluster: Playground, request: WorkerRequest): unknown {
       return result;
     }
     case 'range':
-      return readRange(cluster, request.node || findMostAppliedNode(cluster), request.query);
+      return readRange(cluster, request.node || findMostUpToDateNode(cluster), request.query);
     case 'deletions':
-      return cluster.deletions(findMostAppliedNode(cluster), request.key);
+      return cluster.deletions(findMostUpToDateNode(cluster), request.key);
     case 'files':
       return cluster.files(request.node);
     case 'read-file':
@@ -223,7 +224,7 @@ function readRange(cluster: Playground, node: number, query: Query): RangeResult
   return { revision: found.revision, count: found.count, pairs };
 }
 
-function findMostAppliedNode(cluster: Playground): number {
+function findMostUpToDateNode(cluster: Playground): number {
   const [best] = cluster
     .status(0)
     .members.sort((a, b) => (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0));
@@ -241,5 +242,5 @@ function fork(cluster: Playground, moment: Moment): void {
 }
 
 function post(message: FromWorker): void {
-  thread.postMessage(message);
+  workerScope.postMessage(message);
 }

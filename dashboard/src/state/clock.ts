@@ -3,7 +3,7 @@
  * time between two frames. Timers and messages in flight then move smoothly.
  */
 import { effect, signal } from '@preact/signals';
-import { replay } from './playback.js';
+import { advanceCursor } from './playback.js';
 import { cursor, frame, isPlaying } from './store.js';
 
 /** The move to a new frame takes as long as the gap between the last two frames. This is the limit of that gap. */
@@ -27,11 +27,11 @@ export function startClock(): void {
     const isJump = frameMs < fromMs || frameMs > fromMs + JUMP_MS;
     if (isJump || cursor.value !== null || !isPlaying.value) drawnMs.value = fromMs = frameMs;
   });
-  let drawnAt = performance.now();
+  let lastDrawAt = performance.now();
   const draw = (): void => {
     const now = performance.now();
-    replay(Math.min(now - drawnAt, GAP_MS_MAX));
-    drawnAt = now;
+    advanceCursor(Math.min(now - lastDrawAt, GAP_MS_MAX));
+    lastDrawAt = now;
     const fraction = Math.min(1, (now - receivedAt) / gapMs);
     drawnMs.value = fromMs + (frameMs - fromMs) * fraction;
     requestAnimationFrame(draw);

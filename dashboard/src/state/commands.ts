@@ -13,8 +13,9 @@ import { encodeRecording, openRecording } from '../sources/recording-source.js';
 import { NO_NODE, type ActionAnswer, type Source, type SourceEvents } from '../sources/source.js';
 import { t } from '../texts/translations.js';
 import { isStandalone } from './assets.js';
+import type { LessonSource } from './lessons.js';
 import { compressLink } from './link.js';
-import { forkHere, goLive, playable, seek, syncSpeed } from './playback.js';
+import { forkHere, goLive, currentPlayground, seek, syncSpeed } from './playback.js';
 import {
   calls,
   cursor,
@@ -25,10 +26,10 @@ import {
   isDisconnected,
   isOverEtcd,
   isPlaying,
-  kind,
+  sourceKind,
   lesson,
   PLAYGROUND_SPEED,
-  selected,
+  selectedNode,
   showToast,
   silentMs,
   source,
@@ -37,31 +38,30 @@ import {
   STANDARD_START,
   timeline,
   TOKEN_KEY,
-  version,
+  timelineVersion,
   view,
 } from './store.js';
 
-/** Stores what the open source reports. */
 const events: SourceEvents = {
   frame(next) {
     timeline.add(next);
-    version.value += 1;
+    timelineVersion.value += 1;
   },
-  lines(more) {
-    timeline.addLines(more);
+  lines(lines) {
+    timeline.addLines(lines);
   },
   restarted() {
     batch(() => {
       timeline.clear();
       calls.value = [];
       cursor.value = null;
-      version.value += 1;
+      timelineVersion.value += 1;
     });
   },
   forked(atMs) {
     timeline.truncate(atMs);
     goLive();
-    version.value += 1;
+    timelineVersion.value += 1;
   },
   error(text) {
     sourceError.value = text;
@@ -69,8 +69,8 @@ const events: SourceEvents = {
   silence(ms) {
     silentMs.value = ms;
   },
-  calls(all) {
-    calls.value = all;
+  calls(latestCalls) {
+    calls.value = latestCalls;
   },
   loginEnded() {
     void openLive();
@@ -86,30 +86,36 @@ const events: SourceEvents = {
 };
 
 /** Plays one step of the lesson from its beginning. */
-export function showStep(at: number): void {
-  const open = lesson.value;
-  const step = open?.steps[at];
-  if (open === null || step === undefined) return;
-  lesson.value = { ...open, at };
+export function showStep(stepIndex: number): void {
+  const current = lesson.value;
+  const step = current?.steps[stepIndex];
+  if (current === null || step === undefined) return;
+  lesson.value = { ...current, stepIndex };
   hasStepEnded.value = false;
   cursor.value = null;
-  playable()?.playTo(step.began, step.ended);
+  currentPlayground()?.playTo(step.began, step.ended);
   isPlaying.value = true;
   syncSpeed();
 }
 
 export function openLesson(name: string, text: string, ruleOff: boolean): void {
   // No step is current (-1) until the worker has run the lesson and reported its steps.
-  lesson.value = { name, text, ruleOff, steps: [], at: -1 };
+  lesson.value = { name, text, ruleOff, steps: [], stepIndex: -1 };
   hasStepEnded.value = false;
-  selected.value = NO_NODE;
+  selectedNode.value = NO_NODE;
   openPlayground({ lesson: { name, text, ruleOff } });
   view.value = 'cluster';
 }
 
+/** Opens a lesson. If it is about a Raft rule, it starts with that rule turned off, to show what goes wrong. */
+export function startLesson({ name, text, rule }: LessonSource): void {
+  openLesson(name, text, rule !== null);
+}
+
 function switchSource(next: Source): void {
   batch(() => {
-    if (next.kind !== kind.value) speed.value = next.kind === 'playground' ? PLAYGROUND_SPEED : 1;
+    if (next.kind !== sourceKind.value)
+      speed.value = next.kind === 'playground' ? PLAYGROUND_SPEED : 1;
     source.value = next;
     cursor.value = null;
     sourceError.value = null;
@@ -139,7 +145,7 @@ export async function openLive(): Promise<boolean> {
   events.restarted();
   hasLive.value = true;
   switchSource(live);
-  await live.begin(events);
+  await live.subscribe(events);
   return true;
 }
 
@@ -169,7 +175,7 @@ export async function forkLive(): Promise<void> {
   const current = frame.value;
   if (!(live instanceof LiveSource) || current === null || isOverEtcd.value) return;
   showToast(t('reading the data files of every node …'));
-  const files = await live.forkedNodes(current.status).catch((error: unknown) => {
+  const files = await live.readNodesForFork(current.status).catch((error: unknown) => {
     showToast(`cannot read the files: ${errorMessage(error)}`);
     return null;
   });
@@ -183,17 +189,17 @@ export async function applyAction(action: Action): Promise<ActionAnswer> {
   const current = source.value;
   if (current === null) return { ok: false, reason: 'there is no cluster' };
   isDemo.value = false;
-  if (current.readOnly !== null) return refuse(current.readOnly);
+  if (current.readOnlyReason !== null) return refuse(current.readOnlyReason);
   if (isDisconnected.value) return refuse(t('not done, because the proxy does not answer'));
-  const at = cursor.value;
-  if (at !== null && current.kind === 'live') {
+  const cursorMs = cursor.value;
+  if (cursorMs !== null && current.kind === 'live') {
     return refuse(
       t(
         'you cannot change the past: press l to go to the newest moment, or f to continue in the playground',
       ),
     );
   }
-  if (at !== null) await forkHere();
+  if (cursorMs !== null) await forkHere();
   const answer = await current
     .applyAction(action)
     .catch((error: unknown) => ({ ok: false, reason: errorMessage(error) }));
@@ -208,7 +214,7 @@ function refuse(reason: string): ActionAnswer {
 
 /** Returns a link that reproduces the playground, and the hash of its state. Other sources give null. */
 export async function shareLink(): Promise<{ readonly url: string; readonly hash: string } | null> {
-  const playground = playable();
+  const playground = currentPlayground();
   if (playground === null) return null;
   const { link, hash } = await playground.script();
   return { url: `${dashboardUrl()}#s=${await compressLink(link)}`, hash };
@@ -217,7 +223,6 @@ export async function shareLink(): Promise<{ readonly url: string; readonly hash
 /** The URL of the dashboard, without the part that selects what it shows. */
 export const dashboardUrl = (): string => location.href.replace(/#.*$/s, '');
 
-/** Starts a new playground with these timers and this network. */
 export async function restartWith(conditions: SimulatedConditions): Promise<void> {
   const { linkMs, jitter, loss, heartbeatMs, electionMs: electionMsMin } = conditions;
   const nodes = frame.value?.status.members.length ?? STANDARD_START.nodes;

@@ -15,26 +15,27 @@ const COLLAPSED: Expansion = { isOpen: new Map(), starts: new Map() };
 export const tab = signal<Tab>('keys');
 export const searchInput = signal('');
 export const expansion = signal(COLLAPSED);
-/** The key whose details are shown, or null. */
-export const openKey = signal<Bytes | null>(null);
+export const selectedKey = signal<Bytes | null>(null);
 /** The prefix of the key that the user is creating, or null while that form is closed. */
-export const newKey = signal<Bytes | null>(null);
+export const newKeyPrefix = signal<Bytes | null>(null);
 /** Increases with each change that this dashboard makes, so that the views show it at once. */
-export const changesMade = signal(0);
+export const writeCount = signal(0);
 
 /** The running cluster, or null if another source is open. */
 export const live = computed(() => (source.value instanceof LiveSource ? source.value : null));
 
 /** The client that writes keys, or null if this dashboard may not change them. */
-export const writer = computed(() => (live.value?.dataReadOnly === null ? live.value.store : null));
+export const writer = computed(() =>
+  live.value?.dataReadOnlyReason === null ? live.value.store : null,
+);
 
 /** The editor has a value that is not saved. */
 export const hasDraft = signal(false);
 
 export function showKey(key: Bytes | null): void {
   tab.value = 'keys';
-  newKey.value = null;
-  openKey.value = key;
+  newKeyPrefix.value = null;
+  selectedKey.value = key;
 }
 
 /** Identifies the source and the user. When it changes, other keys are visible, so the choices are reset. */

@@ -12,7 +12,7 @@ import type {
 export const isElectionLine = ({ role, vote }: FeedLine): boolean =>
   role !== undefined || vote !== undefined;
 
-/** Returns the status at `atMs`, from the frame before it and the `later` ones. If unchanged, it is `status` itself. */
+/** Returns the status at `atMs`, from the frame before it (`status`), the `later` frames and the events (`lines`). */
 export function statusAt(
   status: ClusterStatus,
   later: readonly ClusterStatus[],
@@ -25,11 +25,11 @@ export function statusAt(
       ? { ...member, state: 'down' }
       : memberAt(member, status.atMs, events),
   );
-  const isSame = members.every((member, at) => member === status.members[at]);
+  const isSame = members.every((member, index) => member === status.members[index]);
   return isSame ? status : { ...status, members };
 }
 
-/** The proxy notices a stopped process late, so this looks at later frames. A node is down from its last report on. */
+/** Crashes are noticed late. So a node that is down in a later frame counts as down since its last report. */
 function isDownAt(
   { node, state }: MemberStatus,
   later: readonly ClusterStatus[],
@@ -50,8 +50,8 @@ function memberAt(
   const { status, seenMsAgo, state } = member;
   if (status === undefined || state !== 'up') return member;
   // The node's report is `seenMsAgo` older than the frame.
-  const since = events.filter(({ atMs }) => atMs > frameMs - seenMsAgo);
-  const next = since.reduce(applyEvent, status);
+  const eventsSinceReport = events.filter(({ atMs }) => atMs > frameMs - seenMsAgo);
+  const next = eventsSinceReport.reduce(applyEvent, status);
   return next === status ? member : { ...member, status: next };
 }
 

@@ -6,11 +6,11 @@ import type { LogCell, MemberStatus } from '../../../proto/generated/relevo/v1/s
 
 export interface Column {
   readonly index: number;
-  /** All nodes have only housekeeping here. */
+  /** True if no node has a user's entry at this index. */
   readonly isFolded: boolean;
 }
 
-/** Commands by which the cluster keeps its own records. */
+/** The commands that the cluster writes for its own bookkeeping. */
 const HOUSEKEEPING = new Set([
   'open-session',
   'close-session',
@@ -53,7 +53,6 @@ export function selectColumns(
   return columns.reverse();
 }
 
-/** The entries that the nodes have in these columns. */
 export const cellsIn = (
   members: readonly MemberStatus[],
   columns: readonly Column[],

@@ -10,8 +10,8 @@ import {
   cursor,
   frame,
   isPlaying,
-  kind,
-  lines,
+  sourceKind,
+  feed,
   showToast,
   source,
   speed,
@@ -22,14 +22,14 @@ import {
 /** Besides elections, `shiftEvent` stops at these kinds of events. */
 const STOP_KINDS = new Set(['action', 'call', 'process']);
 
-export function playable(): Playable | null {
+export function currentPlayground(): Playable | null {
   const current = source.value;
   return current?.kind === 'playground' ? (current as Playable) : null;
 }
 
 /** Continues the playground from the selected time, and discards what came later. */
 export async function forkHere(): Promise<void> {
-  const playground = playable();
+  const playground = currentPlayground();
   const here = frame.value;
   if (playground === null || here?.moment === undefined || cursor.value === null) return;
   await playground.forkAt(here.moment);
@@ -38,32 +38,32 @@ export async function forkHere(): Promise<void> {
 
 /** Sends the current speed to the playground, or pauses it. */
 export function syncSpeed(): void {
-  playable()?.play(isPlaying.value && cursor.value === null ? speed.value : 0);
+  currentPlayground()?.play(isPlaying.value && cursor.value === null ? speed.value : 0);
 }
 
 /** Pauses or continues. In the past, playback continues until it reaches the newest frame. */
 export function togglePlay(): void {
   const [oldest, newest] = [timeline.frames[0], timeline.frames.at(-1)];
   // A running cluster cannot pause, so the view stays at its newest frame instead.
-  if (cursor.value === null && kind.value === 'live') seek(newest?.status.atMs ?? 0);
+  if (cursor.value === null && sourceKind.value === 'live') seek(newest?.status.atMs ?? 0);
   else {
-    if (cursor.value === null && kind.value === 'recording') seek(oldest?.status.atMs ?? 0);
+    if (cursor.value === null && sourceKind.value === 'recording') seek(oldest?.status.atMs ?? 0);
     isPlaying.value = !isPlaying.value;
   }
   syncSpeed();
 }
 
 /** The travel time of the fastest message in flight, or Infinity. The nodes' regular state reports do not count. */
-function travelMs(): number {
+function shortestTravelMs(): number {
   const { flights = [], atMs = 0 } = frame.value?.status ?? {};
   const inFlight = flights.filter(({ kind, dueMs }) => kind !== 'state' && dueMs > atMs);
   return Math.min(...inFlight.map(({ sentMs, dueMs }) => dueMs - sentMs));
 }
 
 /** Advances the selected time during playback of the past. `ms` is the real time that has passed. */
-export function replay(ms: number): void {
+export function advanceCursor(ms: number): void {
   if (cursor.value === null || !isPlaying.value) return;
-  const next = cursor.value + ms * speed.value * slowMotionFactor(speed.value, travelMs());
+  const next = cursor.value + ms * speed.value * slowMotionFactor(speed.value, shortestTravelMs());
   if (next < (timeline.frames.at(-1)?.status.atMs ?? 0)) cursor.value = next;
   else goLive();
 }
@@ -74,36 +74,36 @@ export function setSpeed(next: number): void {
 }
 
 export function shiftSpeed(by: number): void {
-  const at = SPEEDS.indexOf(speed.value) + by;
-  setSpeed(SPEEDS[Math.max(0, Math.min(SPEEDS.length - 1, at))] ?? 1);
+  const index = SPEEDS.indexOf(speed.value) + by;
+  setSpeed(SPEEDS[Math.max(0, Math.min(SPEEDS.length - 1, index))] ?? 1);
 }
 
 /** Leaves the past, and follows the newest frame again. */
 export function goLive(): void {
   cursor.value = null;
-  if (kind.value !== 'playground') isPlaying.value = kind.value === 'live';
+  if (sourceKind.value !== 'playground') isPlaying.value = sourceKind.value === 'live';
   syncSpeed();
 }
 
 /** Moves by frames and election events. Past the newest frame, it goes live or runs the playground's next event. */
 export function shiftCursor(by: number): void {
-  const all = timeline.moments();
-  const at = cursor.value ?? Infinity;
-  const next = all.findLastIndex((ms) => ms <= at) + by;
-  if (next >= all.length) {
-    if (by > 0 && cursor.value === null) playable()?.step();
+  const times = timeline.moments();
+  const nowMs = cursor.value ?? Infinity;
+  const next = times.findLastIndex((ms) => ms <= nowMs) + by;
+  if (next >= times.length) {
+    if (by > 0 && cursor.value === null) currentPlayground()?.step();
     else goLive();
     return;
   }
-  seek(all[Math.max(0, next)] ?? 0);
+  seek(times[Math.max(0, next)] ?? 0);
 }
 
-/** Moves to the event before or after the shown moment: of an election, of a user, or of a process. */
+/** Moves to the previous (-1) or next (1) election event, user action or process change. */
 export function shiftEvent(by: -1 | 1): void {
-  const at = cursor.value ?? Infinity;
-  const events = lines.value.filter((line) => isElectionLine(line) || STOP_KINDS.has(line.kind));
+  const nowMs = cursor.value ?? Infinity;
+  const events = feed.value.filter((line) => isElectionLine(line) || STOP_KINDS.has(line.kind));
   const next =
-    by < 0 ? events.findLast(({ atMs }) => atMs < at) : events.find(({ atMs }) => atMs > at);
+    by < 0 ? events.findLast(({ atMs }) => atMs < nowMs) : events.find(({ atMs }) => atMs > nowMs);
   if (next !== undefined) seek(next.atMs);
   else if (by > 0) goLive();
 }

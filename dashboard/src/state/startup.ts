@@ -4,7 +4,8 @@
  */
 import { isStandalone } from './assets.js';
 import { detectLiveCluster, openLive, openPlayground } from './commands.js';
-import { openLessonLink, startDemo } from './demo.js';
+import { startDemo } from './demo.js';
+import { openLessonLink } from './lesson-sharing.js';
 import { decompressLink } from './link.js';
 import { syncSpeed } from './playback.js';
 import { isPlaying, STANDARD_START, TOKEN_KEY } from './store.js';

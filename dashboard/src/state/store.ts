@@ -20,13 +20,12 @@ export const PLAYGROUND_SPEED = 0.5;
 export const STANDARD_START: Start = { seed: 7, nodes: 3 };
 
 /** How many frames `statusAt` looks ahead, because the proxy notices a stopped process late. */
-const FRAMES_LATER = 5;
+const LOOKAHEAD_FRAMES = 5;
 
 export const timeline = new Timeline();
 export const source = signal<Source | null>(null);
-export const kind = computed(() => source.value?.kind ?? null);
-/** Increases whenever the timeline changes. */
-export const version = signal(0);
+export const sourceKind = computed(() => source.value?.kind ?? null);
+export const timelineVersion = signal(0);
 /** The selected time in the past, in ms on the source's clock. While it is null, the newest frame is shown. */
 export const cursor = signal<number | null>(null);
 export const isPlaying = signal(true);
@@ -36,8 +35,7 @@ export const sourceError = signal<string | null>(null);
 export const silentMs = signal<number | null>(null);
 export const toast = signal<string | null>(null);
 export const view = signal<View>('cluster');
-/** The id of the selected node. */
-export const selected = signal<number>(NO_NODE);
+export const selectedNode = signal<number>(NO_NODE);
 export const calls = signal<readonly CallStatus[]>([]);
 export const isHelpOpen = signal(false);
 /** Presentation mode: shows fewer and larger elements, for a lecture hall. */
@@ -48,11 +46,12 @@ export const hasLive = signal(false);
 export interface OpenLesson {
   readonly name: string;
   readonly text: string;
+  /** Whether the nodes break the Raft rule that the lesson is about. */
   readonly ruleOff: boolean;
   /** Empty until the scenario has run. */
   readonly steps: readonly LessonStep[];
   /** The index of the current step, or -1 before the first. */
-  readonly at: number;
+  readonly stepIndex: number;
 }
 
 export const lesson = signal<OpenLesson | null>(null);
@@ -60,21 +59,21 @@ export const hasStepEnded = signal(false);
 /** The lessons play one after another, until the user does something. */
 export const isDemo = signal(false);
 
-/** The key in `sessionStorage` for the token that allows the dashboard to change a running cluster. */
+/** The `sessionStorage` key of the token that allows the dashboard to change a running cluster. */
 export const TOKEN_KEY = 'relevo-token';
 
-/** `read` must return a new array each time. Signals compare arrays by identity, so they would miss changes. */
+/** Derives a signal from the timeline. `read` must return a new array, because signals compare by identity. */
 function fromTimeline<Value>(read: () => Value) {
   return computed(() => {
     // Reading the signal subscribes to it.
-    version.valueOf();
+    timelineVersion.valueOf();
     return read();
   });
 }
 
 export const frames = fromTimeline(() => [...timeline.frames]);
 /** Sorted by time, because the events of several nodes do not arrive in order. */
-export const lines = fromTimeline(() => [...timeline.lines].sort((a, b) => a.atMs - b.atMs));
+export const feed = fromTimeline(() => [...timeline.lines].sort((a, b) => a.atMs - b.atMs));
 export const periods = fromTimeline(() => [...timeline.periods]);
 export const marks = fromTimeline(() => timeline.marks());
 
@@ -84,13 +83,13 @@ export const isDisconnected = computed(() => silentMs.value !== null);
 /** The frame (the status of the cluster) that the views draw. */
 export const frame = computed<Frame | null>(() => {
   const all = frames.value;
-  const at = cursor.value;
-  if (at !== null) {
-    const index = timeline.at(at);
+  const cursorMs = cursor.value;
+  if (cursorMs !== null) {
+    const index = timeline.frameIndexAt(cursorMs);
     const before = all[index];
     if (before === undefined) return null;
-    const later = all.slice(index + 1, index + 1 + FRAMES_LATER).map((each) => each.status);
-    const status = statusAt(before.status, later, lines.value, at);
+    const later = all.slice(index + 1, index + 1 + LOOKAHEAD_FRAMES).map((each) => each.status);
+    const status = statusAt(before.status, later, feed.value, cursorMs);
     return status === before.status ? before : { ...before, status };
   }
   const newest = all.at(-1);
@@ -111,8 +110,8 @@ export const seesCluster = computed(
 
 /** The events up to the selected time. */
 export const visibleLines = computed<readonly FeedLine[]>(() => {
-  const at = cursor.value;
-  return at === null ? lines.value : lines.value.filter(({ atMs }) => atMs <= at);
+  const cursorMs = cursor.value;
+  return cursorMs === null ? feed.value : feed.value.filter(({ atMs }) => atMs <= cursorMs);
 });
 
 export const names = computed<ReadonlyMap<number, string>>(() => {

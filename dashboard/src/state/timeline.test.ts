@@ -26,7 +26,7 @@ test('if several frames have the same time, the last one stays', () => {
 
 test('a time maps to the frame before it; there is no frame before the first', () => {
   const timeline = timelineOf(frameAt(10), frameAt(20), frameAt(30));
-  expect([0, 10, 19, 20, 99].map((ms) => timeline.at(ms))).toEqual([0, 0, 0, 1, 2]);
+  expect([0, 10, 19, 20, 99].map((ms) => timeline.frameIndexAt(ms))).toEqual([0, 0, 0, 1, 2]);
 });
 
 test('a reign begins when the term or the leader changes', () => {

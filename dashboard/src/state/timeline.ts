@@ -3,7 +3,7 @@
  * bound the memory, old frames are thinned out, and the oldest lines are dropped.
  */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import type { Frame } from '../sources/source.js';
+import { NO_NODE, type Frame } from '../sources/source.js';
 import { isElectionLine } from './elections.js';
 
 const FRAMES_MAX = 3_000;
@@ -11,7 +11,7 @@ const FRAMES_MAX = 3_000;
 const RECENT_FRAMES = 1_500;
 const LINES_MAX = 5_000;
 
-/** A period with one term and one leader. `leader` is 0 if there was none. */
+/** A period with one term and one leader. `leader` is `NO_NODE` if there was none. */
 export interface LeadershipPeriod {
   readonly fromMs: number;
   readonly term: number;
@@ -45,7 +45,7 @@ export class Timeline {
     if (newest?.term !== term || newest.leader !== leader) {
       this.periods.push({ fromMs: frame.status.atMs, term, leader });
     }
-    if (this.frames.length > FRAMES_MAX) this.#thin();
+    if (this.frames.length > FRAMES_MAX) this.#thinOutOldFrames();
   }
 
   addLines(lines: readonly FeedLine[]): void {
@@ -54,7 +54,7 @@ export class Timeline {
   }
 
   /** Returns the index of the last frame at or before this time; 0 if there is none. */
-  at(ms: number): number {
+  frameIndexAt(ms: number): number {
     let low = 0;
     let high = this.frames.length - 1;
     while (low < high) {
@@ -67,11 +67,11 @@ export class Timeline {
 
   /** Returns the times of all frames and of the election events between them, in ascending order. */
   moments(): readonly number[] {
-    const frames = this.frames.map(({ status }) => status.atMs);
-    const [first = 0, last = 0] = [frames[0], frames.at(-1)];
-    const events = this.lines.filter((line) => isElectionLine(line)).map(({ atMs }) => atMs);
-    const within = events.filter((atMs) => atMs > first && atMs < last);
-    return [...new Set([...frames, ...within])].sort((a, b) => a - b);
+    const frameTimes = this.frames.map(({ status }) => status.atMs);
+    const [first = 0, last = 0] = [frameTimes[0], frameTimes.at(-1)];
+    const eventTimes = this.lines.filter((line) => isElectionLine(line)).map(({ atMs }) => atMs);
+    const within = eventTimes.filter((atMs) => atMs > first && atMs < last);
+    return [...new Set([...frameTimes, ...within])].sort((a, b) => a - b);
   }
 
   marks(): readonly Mark[] {
@@ -89,9 +89,9 @@ export class Timeline {
     this.periods = this.periods.filter(({ fromMs }) => fromMs < atMs);
   }
 
-  /** Removes every second one of the older frames. */
-  #thin(): void {
-    const old = this.frames.slice(0, -RECENT_FRAMES).filter((_frame, at) => at % 2 === 0);
+  /** Removes every other frame, except among the recent ones. */
+  #thinOutOldFrames(): void {
+    const old = this.frames.slice(0, -RECENT_FRAMES).filter((_frame, index) => index % 2 === 0);
     this.frames = [...old, ...this.frames.slice(-RECENT_FRAMES)];
   }
 }
@@ -102,12 +102,12 @@ export function findLeadership({ status }: Frame): {
   readonly leader: number;
 } {
   let term = 0;
-  let leader = 0;
+  let leader = NO_NODE;
   for (const { state, status: report, node } of status.members) {
     if (report === undefined || state !== 'up') continue;
     if (report.term > term) {
       term = report.term;
-      leader = 0;
+      leader = NO_NODE;
     }
     if (report.term === term && report.role === 'leader') leader = node;
   }

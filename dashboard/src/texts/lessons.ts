@@ -93,11 +93,11 @@ export const LESSON_TEXTS = {
   open: ['abrir', 'ouvrir'],
   Keyboard: ['Teclado', 'Clavier'],
   Symbols: ['Símbolos', 'Symboles'],
-  'Log entries: dashed means missing, and thin means that no user wrote it.': [
+  'Logs: a dashed cell is a missing entry. A narrow cell is an internal entry.': [
     'Entradas del registro: con trazos, falta; estrecha, no la escribió ningún usuario.',
     'Entrées du journal : en tirets, elle manque ; étroite, aucun utilisateur ne l’a écrite.',
   ],
-  '✓ and ✗ are answers to a candidate. A dashed edge means a pre-vote, which is not binding.': [
+  'Votes: ✓ granted, ✗ rejected. A dashed outline marks a pre-vote (a trial vote).': [
     '✓ y ✗ son respuestas a un candidato. Un borde con trazos indica un voto previo, que no compromete.',
     '✓ et ✗ sont des réponses à un candidat. Un bord en tirets indique un pré-vote, qui n’engage à rien.',
   ],
@@ -108,28 +108,27 @@ export const LESSON_TEXTS = {
   close: ['cerrar', 'fermer'],
   space: ['espacio', 'espace'],
   'play or pause': ['reproducir o pausar', 'lancer ou suspendre'],
-  'step back or forward, also through elections; at the newest moment of the playground: run the next event':
-    [
-      'un paso atrás o adelante, también en las elecciones; en el último momento del simulador: el siguiente suceso',
-      'un pas en arrière ou en avant, aussi dans les élections ; au dernier instant du simulateur : l’événement suivant',
-    ],
-  'go to the event before or after': [
+  'step back or forward in time; at the end of the timeline, the playground runs its next event': [
+    'un paso atrás o adelante, también en las elecciones; en el último momento del simulador: el siguiente suceso',
+    'un pas en arrière ou en avant, aussi dans les élections ; au dernier instant du simulateur : l’événement suivant',
+  ],
+  'jump to the previous or next event': [
     'ir al suceso anterior o siguiente',
     'aller à l’événement précédent ou suivant',
   ],
-  'slower or faster': ['más lento o más rápido', 'plus lent ou plus rapide'],
+  'decrease or increase the playback speed': ['más lento o más rápido', 'plus lent ou plus rapide'],
   'select a node': ['seleccionar un nodo', 'choisir un nœud'],
   'start or stop the selected node': [
     'arrancar o detener el nodo seleccionado',
     'démarrer ou arrêter le nœud choisi',
   ],
   'kill the selected node': ['matar el nodo seleccionado', 'tuer le nœud choisi'],
-  'let its election timer expire': [
+  'trigger an election timeout on the selected node': [
     'agotar su plazo de elección',
     'faire expirer son délai d’élection',
   ],
-  'isolate it': ['aislarlo', 'l’isoler'],
-  'drop the next message (to the selected node)': [
+  'isolate the selected node from the other nodes': ['aislarlo', 'l’isoler'],
+  'drop the next Raft message (if a node is selected, the next one to that node)': [
     'perder el siguiente mensaje (al nodo seleccionado)',
     'perdre le prochain message (vers le nœud choisi)',
   ],
@@ -142,11 +141,11 @@ export const LESSON_TEXTS = {
     'présentation : une vue plus simple et plus grande, pour un amphithéâtre',
   ],
   'write a key': ['escribir una clave', 'écrire une clé'],
-  'continue from the shown moment, or copy the live cluster into the playground': [
+  'resume the playground from the selected time, or copy the live cluster into it': [
     'seguir desde el momento mostrado, o copiar el clúster real al simulador',
     'continuer depuis l’instant affiché, ou copier le cluster réel dans le simulateur',
   ],
-  'go to the newest moment': ['ir al último momento', 'aller au dernier instant'],
+  'jump to the end of the timeline': ['ir al último momento', 'aller au dernier instant'],
   'close this help, or clear the selection': [
     'cerrar esta ayuda, o quitar la selección',
     'fermer cette aide, ou annuler le choix',

@@ -51,11 +51,11 @@ export function App() {
   );
 }
 
-/** During a lesson the overview is hidden to save space. Only a lesson about timeouts shows the failover tiles. */
-const isAboutTimeouts = (): boolean => lesson.value !== null && hasAdaptiveTimeouts();
+/** Lessons hide the overview to save space, but a lesson about timeouts needs its failover tiles. */
+const isTimeoutLesson = (): boolean => lesson.value !== null && hasAdaptiveTimeouts();
 
 function renderView() {
-  const hasDetails = !isOverEtcd.value;
+  const isRelevoBackend = !isOverEtcd.value;
   switch (currentView()) {
     case 'cluster':
       return isPresenting.value ? (
@@ -65,8 +65,8 @@ function renderView() {
           </section>
           <section class="tables" aria-label={t('state')}>
             <NewestEvents />
-            {isAboutTimeouts() ? <FailoverOverview /> : hasDetails && <Logs />}
-            {hasDetails && lesson.value === null && <Actions />}
+            {isTimeoutLesson() ? <FailoverOverview /> : isRelevoBackend && <Logs />}
+            {isRelevoBackend && lesson.value === null && <Actions />}
           </section>
         </div>
       ) : (
@@ -75,12 +75,12 @@ function renderView() {
           <section class="picture" aria-label={t('the cluster')}>
             <Ring />
             <Legend />
-            {hasDetails && <Actions />}
+            {isRelevoBackend && <Actions />}
           </section>
           <section class="tables" aria-label={t('state')}>
-            {isAboutTimeouts() && <FailoverOverview />}
+            {isTimeoutLesson() && <FailoverOverview />}
             <NodeTable />
-            {hasDetails && (
+            {isRelevoBackend && (
               <div class="beside">
                 <Logs />
                 <Links />

@@ -47,6 +47,5 @@ export function formatTime(ms: number, digits: 0 | 2 = 2): string {
   return `${Math.floor(time / MINUTE_MS)}:${seconds}${fraction}`;
 }
 
-/** Writes a line of the feed in the user's language. */
 export const formatEvent = (line: FeedLine): string =>
   line.phrase ? translate(line.phrase) : line.text;

@@ -35,7 +35,6 @@ export const TERM_COLOURS = 6;
 /** Each Raft term has a fixed colour. Green, amber and red are not used, because they show health. */
 export const termClass = (term: number): string => `term-${term % TERM_COLOURS}`;
 
-/** The display name of each type of Raft message. */
 export const MESSAGE_NAMES: Readonly<Record<string, Text>> = {
   'append-request': 'entries',
   'append-reply': 'acknowledgement',
@@ -52,10 +51,9 @@ export const MESSAGE_NAMES: Readonly<Record<string, Text>> = {
   'read-index-reply': 'commit index reply',
 };
 
-/** Only messages of the consensus protocol may be lost. Other messages use streams, which break as a whole. */
-export const mayBeLost = ({ kind }: FlightStatus): boolean => Object.hasOwn(MESSAGE_NAMES, kind);
+/** Only Raft messages can be dropped one by one. Other messages travel in streams, which break as a whole. */
+export const isDroppable = ({ kind }: FlightStatus): boolean => Object.hasOwn(MESSAGE_NAMES, kind);
 
-/** The CSS class for one of five groups of messages. */
 export function flightClass(kind: string): string {
   if (kind.startsWith('append')) return 'flight-entries';
   if (kind.startsWith('heartbeat')) return 'flight-heartbeat';

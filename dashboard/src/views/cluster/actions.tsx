@@ -8,9 +8,9 @@ import { applyAction } from '../../state/commands.js';
 import {
   frame,
   isPresenting,
-  kind,
+  sourceKind,
   nodeName,
-  selected,
+  selectedNode,
   showToast,
   source,
 } from '../../state/store.js';
@@ -20,8 +20,8 @@ import { Conditions } from './conditions.js';
 import { Calls, KeyForm } from './requests.js';
 
 export function Actions() {
-  const readOnly = source.value?.readOnly ?? null;
-  const member = frame.value?.status.members.find(({ node }) => node === selected.value);
+  const readOnlyReason = source.value?.readOnlyReason ?? null;
+  const member = frame.value?.status.members.find(({ node }) => node === selectedNode.value);
   return (
     <section class="actions" aria-label={t('actions')}>
       <h2>
@@ -29,10 +29,14 @@ export function Actions() {
           ? t('Requests through the proxy')
           : t('Requests to {name}', { name: member.name })}
       </h2>
-      {readOnly !== null && <p class="note">{readOnly}</p>}
-      <fieldset disabled={readOnly !== null}>
+      {readOnlyReason !== null && <p class="note">{readOnlyReason}</p>}
+      <fieldset disabled={readOnlyReason !== null}>
         <KeyForm via={member?.node ?? 'proxy'} />
-        {member === undefined ? readOnly === null && <Hint /> : <NodeActions member={member} />}
+        {member === undefined ? (
+          readOnlyReason === null && <Hint />
+        ) : (
+          <NodeActions member={member} />
+        )}
         <ClusterActions member={member} />
         {!isPresenting.value && <Conditions />}
       </fieldset>
@@ -50,15 +54,15 @@ function Hint() {
 }
 
 /** `title` is the tooltip. It begins with the keyboard shortcut, if there is one. */
-type Button = readonly [label: Text, action: Action, title?: Text];
+type ButtonSpec = readonly [label: Text, action: Action, title?: Text];
 
 function NodeActions({ member }: { member: MemberStatus }) {
   const { node } = member;
-  const isPlayground = kind.value === 'playground';
+  const isPlayground = sourceKind.value === 'playground';
   const role = displayRole(member);
   const isDown = role === 'down';
   const isPaused = role === 'paused';
-  const buttons: readonly Button[] = isDown
+  const buttons: readonly ButtonSpec[] = isDown
     ? [
         ['start', { type: 'start', node }, 's'],
         ...(isPlayground ? ([['wipe disk', { type: 'wipe', node }]] as const) : []),
@@ -117,13 +121,13 @@ function ClusterActions({ member }: { member: MemberStatus | undefined }) {
         ...(member === undefined
           ? []
           : ([['remove {name}', { type: 'remove-node', node: member.node }]] as const)),
-        ...(kind.value === 'playground' ? [align] : []),
+        ...(sourceKind.value === 'playground' ? [align] : []),
       ]}
     />
   );
 }
 
-function Buttons({ buttons }: { buttons: readonly Button[] }) {
+function Buttons({ buttons }: { buttons: readonly ButtonSpec[] }) {
   return (
     <span class="buttons">
       {buttons.map(([label, action, title]) => (
@@ -133,14 +137,14 @@ function Buttons({ buttons }: { buttons: readonly Button[] }) {
           title={title && t(title)}
           onClick={() => void confirmAndApply(action)}
         >
-          {t(label, { name: nodeName(selected.value) })}
+          {t(label, { name: nodeName(selectedNode.value) })}
         </button>
       ))}
     </span>
   );
 }
 
-const DISABLING_ACTIONS: ReadonlySet<Action['type']> = new Set([
+const NODE_DISABLING_ACTIONS: ReadonlySet<Action['type']> = new Set([
   'kill',
   'stop',
   'lose-power',
@@ -151,12 +155,12 @@ const DISABLING_ACTIONS: ReadonlySet<Action['type']> = new Set([
 
 /** Asks the user first if the action makes a running cluster lose its quorum. */
 export async function confirmAndApply(action: Action): Promise<void> {
-  const changesLive = kind.value === 'live' && source.value?.readOnly === null;
+  const affectsRealCluster = sourceKind.value === 'live' && source.value?.readOnlyReason === null;
   if (
-    changesLive &&
-    DISABLING_ACTIONS.has(action.type) &&
+    affectsRealCluster &&
+    NODE_DISABLING_ACTIONS.has(action.type) &&
     'node' in action &&
-    losesQuorum(action.node)
+    losesQuorumWithout(action.node)
   ) {
     const question = t('Without {name} there is no majority, so writes stop. Continue?', {
       name: nodeName(action.node),
@@ -169,7 +173,7 @@ export async function confirmAndApply(action: Action): Promise<void> {
   await applyAction(action);
 }
 
-function losesQuorum(node: number): boolean {
+function losesQuorumWithout(node: number): boolean {
   const members = frame.value?.status.members ?? [];
   const voters = members.find(({ status }) => status !== undefined)?.status?.voters ?? [];
   const remaining = members.filter(

@@ -10,43 +10,43 @@ import { frame } from '../../state/store.js';
 import { t, translate, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
 
-type Name = keyof SimulatedConditions;
+type ConditionName = keyof SimulatedConditions;
 
 interface Slider {
-  readonly name: Name;
+  readonly name: ConditionName;
   readonly label: Text;
   readonly max: number;
   readonly step: number;
-  readonly text: (value: number) => string;
+  readonly format: (value: number) => string;
 }
 
-const percent = (part: number): string => `${(part * 100).toFixed(0)} %`;
+const formatPercent = (fraction: number): string => `${(fraction * 100).toFixed(0)} %`;
 
-const NETWORK: readonly Slider[] = [
-  { name: 'linkMs', label: 'delay', max: 1_500, step: 10, text: formatMs },
-  { name: 'jitter', label: 'jitter', max: 1, step: 0.05, text: percent },
-  { name: 'loss', label: 'loss', max: 0.9, step: 0.05, text: percent },
+const NETWORK_SLIDERS: readonly Slider[] = [
+  { name: 'linkMs', label: 'delay', max: 1_500, step: 10, format: formatMs },
+  { name: 'jitter', label: 'jitter', max: 1, step: 0.05, format: formatPercent },
+  { name: 'loss', label: 'loss', max: 0.9, step: 0.05, format: formatPercent },
 ];
-const TIMERS: readonly Slider[] = [
-  { name: 'heartbeatMs', label: 'heartbeat', max: 1_000, step: 20, text: formatMs },
-  { name: 'electionMs', label: 'election timeout', max: 4_000, step: 50, text: formatMs },
+const TIMER_SLIDERS: readonly Slider[] = [
+  { name: 'heartbeatMs', label: 'heartbeat', max: 1_000, step: 20, format: formatMs },
+  { name: 'electionMs', label: 'election timeout', max: 4_000, step: 50, format: formatMs },
 ];
 
 export function Conditions() {
-  /** The values of the slider that the user is moving. */
+  /** The slider values that the user has changed, but that are not applied yet. */
   const [draft, setDraft] = useState<Partial<SimulatedConditions>>({});
   const current = frame.value?.status.conditions;
   if (current === undefined) return null;
-  const chosen = { ...current, ...draft };
-  const warning = checkConditions(chosen);
-  const apply = async (isTimer: boolean): Promise<void> => {
+  const conditions = { ...current, ...draft };
+  const warning = checkConditions(conditions);
+  const apply = async (needsRestart: boolean): Promise<void> => {
     if (warning?.isRefused === true) return;
-    const { linkMs, jitter, loss } = chosen;
-    if (isTimer) await restartWith(chosen);
+    const { linkMs, jitter, loss } = conditions;
+    if (needsRestart) await restartWith(conditions);
     else await applyAction({ type: 'network', linkMs, jitter, loss });
     setDraft({});
   };
-  const renderSlider = (isTimer: boolean) => (slider: Slider) => (
+  const renderSlider = (needsRestart: boolean) => (slider: Slider) => (
     <label key={slider.name}>
       <span>{t(slider.label)}</span>
       <input
@@ -54,14 +54,14 @@ export function Conditions() {
         min={slider.name === 'jitter' || slider.name === 'loss' ? 0 : slider.step}
         max={slider.max}
         step={slider.step}
-        value={chosen[slider.name]}
-        aria-valuetext={slider.text(chosen[slider.name])}
+        value={conditions[slider.name]}
+        aria-valuetext={slider.format(conditions[slider.name])}
         onInput={({ currentTarget }) =>
           setDraft({ ...draft, [slider.name]: Number(currentTarget.value) })
         }
-        onChange={() => void apply(isTimer)}
+        onChange={() => void apply(needsRestart)}
       />
-      <output>{slider.text(chosen[slider.name])}</output>
+      <output>{slider.format(conditions[slider.name])}</output>
     </label>
   );
   return (
@@ -70,9 +70,9 @@ export function Conditions() {
       <p class="warning" role="status">
         {warning && translate(warning.reason)}
       </p>
-      <div>{NETWORK.map(renderSlider(false))}</div>
+      <div>{NETWORK_SLIDERS.map(renderSlider(false))}</div>
       <div>
-        {TIMERS.map(renderSlider(true))}
+        {TIMER_SLIDERS.map(renderSlider(true))}
         <p class="note">{t('A change of a timer starts a new playground.')}</p>
       </div>
     </details>

@@ -14,8 +14,7 @@ import { t } from '../../texts/translations.js';
 import { formatEvent, formatTime } from '../formats.js';
 
 const LINES_MAX = 80;
-/** The minimum time between two announcements to screen readers, ms. */
-const SPEAK_EVERY_MS = 2_000;
+const ANNOUNCE_INTERVAL_MS = 2_000;
 
 const isOneOf =
   (...kinds: readonly string[]) =>
@@ -33,7 +32,7 @@ const FILTERS = {
 
 const filter = signal<keyof typeof FILTERS>('important');
 
-/** Includes removed nodes, because old events still name them. */
+/** All node names seen so far, by id. Removed nodes stay, because old events still refer to them. */
 let knownNames: ReadonlyMap<number, string> = new Map();
 const allNames = computed(() => (knownNames = new Map([...knownNames, ...names.value])));
 
@@ -57,13 +56,13 @@ export function Feed() {
         </span>
       </div>
       <ol tabIndex={0} class="card" aria-label={t('events, newest first')}>
-        {newest.map((line, at) => (
-          <li key={`${line.atMs}-${newest.length - at}`} class={line.kind}>
+        {newest.map((line, index) => (
+          <li key={`${line.atMs}-${newest.length - index}`} class={line.kind}>
             <button type="button" title={t('show this moment')} onClick={() => seek(line.atMs)}>
               {formatTime(line.atMs)}
             </button>
             <p onClick={() => seek(line.atMs)}>
-              <Event line={line} />
+              <EventText line={line} />
             </p>
           </li>
         ))}
@@ -73,7 +72,7 @@ export function Feed() {
   );
 }
 
-function Event({ line }: { line: FeedLine }) {
+function EventText({ line }: { line: FeedLine }) {
   const { node } = line;
   return (
     <>
@@ -85,36 +84,36 @@ function Event({ line }: { line: FeedLine }) {
 
 const LINES_PRESENTED = 3;
 
-/** The last events, for a lecture hall: the newest one is large. */
+/** The short feed of presentation mode. The newest event is shown large. */
 export function NewestEvents() {
   const newest = visibleLines.value.filter(FILTERS.important).slice(-LINES_PRESENTED).reverse();
   return (
     <section class="newest-events" aria-label={t('What happens')}>
-      {newest.map((line, at) => (
-        <p key={`${line.atMs}-${newest.length - at}`} class={line.kind}>
-          <Event line={line} />
+      {newest.map((line, index) => (
+        <p key={`${line.atMs}-${newest.length - index}`} class={line.kind}>
+          <EventText line={line} />
         </p>
       ))}
     </section>
   );
 }
 
-/** Announces the newest important event to screen readers. */
+/** Announces the newest role change, fault or safety violation (`broken`) to screen readers. */
 function Announcer() {
   const [text, setText] = useState('');
-  const spokenAt = useRef(0);
+  const announcedAt = useRef(0);
   const newest = visibleLines.value.findLast(
     ({ kind }) => kind === 'role' || kind === 'fault' || kind === 'broken',
   );
   useEffect(() => {
     if (newest === undefined) return;
-    const wait = Math.max(0, spokenAt.current + SPEAK_EVERY_MS - performance.now());
+    const waitMs = Math.max(0, announcedAt.current + ANNOUNCE_INTERVAL_MS - performance.now());
     const timer = setTimeout(() => {
-      spokenAt.current = performance.now();
+      announcedAt.current = performance.now();
       setText(
         `${newest.node === NO_NODE ? '' : nodeName(newest.node)} ${named(formatEvent(newest), names.value)}`,
       );
-    }, wait);
+    }, waitMs);
     return () => clearTimeout(timer);
   }, [newest]);
   return (

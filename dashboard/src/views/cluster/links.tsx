@@ -8,7 +8,7 @@ import { applyAction } from '../../state/commands.js';
 import { frame, frames, source } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 
-/** A link is in use if it had traffic in this many frames (statuses). One frame could fall between two heartbeats. */
+/** A link is in use if it had traffic in the last few frames (statuses). A single frame may miss the heartbeats. */
 const RECENT_FRAMES = 15;
 
 const STATES = {
@@ -22,7 +22,7 @@ const linkKey = ({ from, to }: { readonly from: number; readonly to: number }): 
   `${from}-${to}`;
 
 /** Running clusters report how many messages were sent; the playground reports the messages in flight. */
-const used = computed<ReadonlySet<string>>(() => {
+const linksInUse = computed<ReadonlySet<string>>(() => {
   const frameMs = frame.value?.status.atMs ?? 0;
   const end = frames.value.findLastIndex(({ status }) => status.atMs <= frameMs) + 1;
   const recent = frames.value.slice(Math.max(0, end - RECENT_FRAMES), end);
@@ -56,7 +56,7 @@ export function Links() {
             <th scope="row">{from.name}</th>
             {members.map((to) => (
               <td key={to.node}>
-                <Direction
+                <LinkButton
                   from={from}
                   to={to}
                   link={byKey.get(linkKey({ from: from.node, to: to.node }))}
@@ -70,7 +70,7 @@ export function Links() {
   );
 }
 
-function Direction({
+function LinkButton({
   from,
   to,
   link,
@@ -82,8 +82,8 @@ function Direction({
   if (link === undefined) return null;
   const state = linkState(link);
   const [symbol, description] = STATES[state];
-  const isReadOnly = source.value?.readOnly !== null;
-  const change = link.cut ? 'mend' : 'cut';
+  const isReadOnly = source.value?.readOnlyReason !== null;
+  const actionType = link.cut ? 'mend' : 'cut';
   const hint = link.cut ? t('(click: restore it)') : t('(click: cut it)');
   const label =
     t('from {from} to {to}: {state}', { from: from.name, to: to.name, state: t(description) }) +
@@ -95,7 +95,7 @@ function Direction({
       disabled={isReadOnly}
       aria-label={label}
       title={label}
-      onClick={() => void applyAction({ type: change, from: link.from, to: link.to })}
+      onClick={() => void applyAction({ type: actionType, from: link.from, to: link.to })}
     >
       {symbol}
     </button>
@@ -103,7 +103,7 @@ function Direction({
 }
 
 /** A link to a stopped node is closed, even if the last status says that it was open. */
-export function isOpen({ from, to, open }: LinkStatus): boolean {
+export function isLinkOpen({ from, to, open }: LinkStatus): boolean {
   const isDown = ({ node, state }: MemberStatus): boolean =>
     (node === from || node === to) && state === 'down';
   return open && frame.value?.status.members.some(isDown) === false;
@@ -111,6 +111,6 @@ export function isOpen({ from, to, open }: LinkStatus): boolean {
 
 function linkState(link: LinkStatus): keyof typeof STATES {
   if (link.cut) return 'cut';
-  if (!isOpen(link)) return 'closed';
-  return used.value.has(linkKey(link)) ? 'used' : 'open';
+  if (!isLinkOpen(link)) return 'closed';
+  return linksInUse.value.has(linkKey(link)) ? 'used' : 'open';
 }

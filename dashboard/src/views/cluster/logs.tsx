@@ -14,17 +14,16 @@ const COLUMNS_MAX = 24;
 const LABEL_LENGTH_MAX = 10;
 /** Widths in px, as in the style sheet: a character, a folded cell, a cell's padding, and a row's fixed columns. */
 const SIZES = { character: 7.3, folded: 10, cell: 15, row: 150 } as const;
-/** A lecture hall needs larger letters. */
+/** Presentation mode uses a larger font. */
 const PRESENTATION_SIZES = { character: 9.7, folded: 10, cell: 17, row: 165 } as const;
 
-/** The newest columns that fit into this width, and their labels. */
 function fitColumns(members: readonly MemberStatus[], width: number) {
   const sizes = isPresenting.value ? PRESENTATION_SIZES : SIZES;
-  const all = selectColumns(members, COLUMNS_MAX, COLUMNS_MAX);
-  const toLabel = createLabeller(cellsIn(members, all), LABEL_LENGTH_MAX);
+  const candidates = selectColumns(members, COLUMNS_MAX, COLUMNS_MAX);
+  const toLabel = createLabeller(cellsIn(members, candidates), LABEL_LENGTH_MAX);
   const columns: Column[] = [];
   let freeWidth = width - sizes.row;
-  for (const column of all.toReversed()) {
+  for (const column of candidates.toReversed()) {
     const labels = [String(column.index), ...cellsIn(members, [column]).map(toLabel)];
     const characters = Math.max(3, ...labels.map(({ length }) => length));
     freeWidth -= column.isFolded ? sizes.folded : sizes.cell + characters * sizes.character;
@@ -35,13 +34,13 @@ function fitColumns(members: readonly MemberStatus[], width: number) {
 }
 
 export function Logs() {
-  const [box, width] = useWidth<HTMLDivElement>();
+  const [container, width] = useWidth<HTMLDivElement>();
   const members = frame.value?.status.members ?? [];
   const { columns, toLabel } = fitColumns(members, width);
-  const divergesAt = firstDifference(members, columns);
+  const divergesAt = findDivergence(members, columns);
   const leader = members.find(({ state, status }) => state === 'up' && status?.role === 'leader');
   return (
-    <div class="newest" ref={box}>
+    <div class="newest" ref={container}>
       <table class="logs">
         <caption>
           {divergesAt === null
@@ -133,7 +132,7 @@ function describeEntry({ index, term, text }: LogCell, isCommitted: boolean): st
 }
 
 /** Returns the lowest visible index at which two logs have entries of different terms, or null. */
-function firstDifference(
+function findDivergence(
   members: readonly MemberStatus[],
   columns: readonly Column[],
 ): number | null {

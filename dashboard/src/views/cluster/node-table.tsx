@@ -9,7 +9,14 @@ import type {
   TimerStatus,
 } from '../../../../proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '../../sources/source.js';
-import { frame, isDisconnected, isOverEtcd, kind, nodeName, selected } from '../../state/store.js';
+import {
+  frame,
+  isDisconnected,
+  isOverEtcd,
+  sourceKind,
+  nodeName,
+  selectedNode,
+} from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
 import { displayRole, roleIcon, termClass } from '../labels.js';
@@ -19,37 +26,37 @@ interface Column {
   readonly name: Text;
   /** The CSS class. A column of the class `detail` is left out on a narrow screen. */
   readonly class?: string;
-  /** Members of etcd report it too. */
+  /** Set if the column is also shown when the backend is etcd, which reports fewer values. */
   readonly inEtcd?: true;
-  cell(status: NodeStatus, member: MemberStatus, atMs: number): ComponentChild;
+  render(status: NodeStatus, member: MemberStatus, atMs: number): ComponentChild;
 }
 
 const COLUMNS: readonly Column[] = [
   {
     name: 'term',
     inEtcd: true,
-    cell: ({ term }) => <span class={`chip ${termClass(term)}`}>{term}</span>,
+    render: ({ term }) => <span class={`chip ${termClass(term)}`}>{term}</span>,
   },
   {
     name: 'voted for',
     class: 'detail',
-    cell: ({ votedFor }) => (votedFor === NO_NODE ? '–' : nodeName(votedFor)),
+    render: ({ votedFor }) => (votedFor === NO_NODE ? '–' : nodeName(votedFor)),
   },
-  { name: 'votes', class: 'detail', cell: (_status, member) => formatVotes(member) },
-  { name: 'log', cell: ({ lastIndex }) => lastIndex },
-  { name: 'durable', class: 'detail', cell: ({ durableIndex }) => durableIndex },
-  { name: 'committed', inEtcd: true, cell: ({ commitIndex }) => commitIndex },
-  { name: 'applied', class: 'detail', inEtcd: true, cell: ({ appliedIndex }) => appliedIndex },
-  { name: 'snapshot', class: 'detail', cell: ({ snapshot }) => snapshot?.index ?? '–' },
+  { name: 'votes', class: 'detail', render: (_status, member) => formatVotes(member) },
+  { name: 'log', render: ({ lastIndex }) => lastIndex },
+  { name: 'durable', class: 'detail', render: ({ durableIndex }) => durableIndex },
+  { name: 'committed', inEtcd: true, render: ({ commitIndex }) => commitIndex },
+  { name: 'applied', class: 'detail', inEtcd: true, render: ({ appliedIndex }) => appliedIndex },
+  { name: 'snapshot', class: 'detail', render: ({ snapshot }) => snapshot?.index ?? '–' },
   {
     name: 'timers',
     class: 'timers-cell detail',
-    cell: (_status, member, atMs) =>
+    render: (_status, member, atMs) =>
       member.state === 'up' ? <Timers member={member} atMs={atMs} /> : '–',
   },
 ];
 
-const columns = (): readonly Column[] =>
+const visibleColumns = (): readonly Column[] =>
   COLUMNS.filter(({ inEtcd }) => inEtcd ?? !isOverEtcd.value);
 
 export function NodeTable() {
@@ -63,7 +70,7 @@ export function NodeTable() {
           <tr>
             <th scope="col">{t('node')}</th>
             <th scope="col">{t('role')}</th>
-            {columns().map(({ name, class: className }) => (
+            {visibleColumns().map(({ name, class: className }) => (
               <th key={name} scope="col" class={className}>
                 {t(name)}
               </th>
@@ -78,7 +85,7 @@ export function NodeTable() {
       </table>
       {current.status.members.map(
         ({ node, name, state, problem }) =>
-          kind.value === 'live' &&
+          sourceKind.value === 'live' &&
           state !== 'down' &&
           problem !== '' &&
           !isDisconnected.value && (
@@ -94,18 +101,18 @@ export function NodeTable() {
 function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const { status, node, name } = member;
   const role = displayRole(member);
-  const isSelected = selected.value === node;
+  const isSelected = selectedNode.value === node;
   return (
     <tr
       class={`${role} ${isSelected ? 'selected' : ''}`}
-      onClick={() => (selected.value = isSelected ? NO_NODE : node)}
+      onClick={() => (selectedNode.value = isSelected ? NO_NODE : node)}
     >
       <th scope="row">
         <b>{name}</b> <small>{member.address}</small>
       </th>
       <td class="role-cell">
         <span aria-hidden="true">{roleIcon(role)}</span> {t(role)}
-        {kind.value === 'live' && member.state === 'up' && member.problem !== '' && (
+        {sourceKind.value === 'live' && member.state === 'up' && member.problem !== '' && (
           <b class="ill" title={member.problem}>
             {' '}
             {t('unhealthy')}
@@ -113,13 +120,13 @@ function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
         )}
       </td>
       {status === undefined ? (
-        <td colSpan={columns().length} class="quiet">
+        <td colSpan={visibleColumns().length} class="quiet">
           {t('no report yet')}
         </td>
       ) : (
-        columns().map((column) => (
+        visibleColumns().map((column) => (
           <td key={column.name} class={column.class}>
-            {column.cell(status, member, atMs)}
+            {column.render(status, member, atMs)}
           </td>
         ))
       )}
@@ -129,9 +136,9 @@ function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
 
 function formatVotes({ status }: MemberStatus): string {
   if (status?.election === undefined) return '–';
-  const needed = Math.floor(status.voters.length / 2) + 1;
+  const quorum = Math.floor(status.voters.length / 2) + 1;
   const prefix = status.election.preVote ? 'pre' : '';
-  return `${prefix} ${status.election.granted.length}/${needed}`.trim();
+  return `${prefix} ${status.election.granted.length}/${quorum}`.trim();
 }
 
 const TIMER_STEP_MS = 20;
@@ -144,15 +151,15 @@ const TIMER_NAMES: readonly Text[] = [
   'read-index-retry',
 ];
 
-/** Rounds the remaining time, so that people can read it. */
+/** Lists a node's timers. The remaining time is rounded up, so that it does not flicker. */
 function Timers({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const formatTimer = (timer: TimerStatus): string => {
     const name = t(TIMER_NAMES.find((each) => each === timer.name) ?? 'timer');
     const values = { name, time: formatMs(timer.spanMs) };
     if (hidesCountdown(timer))
       return t(timer.name === 'heartbeat' ? '{name} every {time}' : '{name} after {time}', values);
-    const left = leftMs(timer, member, atMs);
-    return `${name} ${left === null ? '?' : formatMs(Math.ceil(left / TIMER_STEP_MS) * TIMER_STEP_MS)}`;
+    const remainingMs = leftMs(timer, member, atMs);
+    return `${name} ${remainingMs === null ? '?' : formatMs(Math.ceil(remainingMs / TIMER_STEP_MS) * TIMER_STEP_MS)}`;
   };
   return (
     <>

@@ -12,8 +12,7 @@ import { frame, nodeName } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { formatBytes, formatKeyCount, formatMs, formatTime } from '../formats.js';
 
-/** The size tile warns when the data reaches this fraction of the quota. */
-const NEARLY_FULL = 0.8;
+const QUOTA_WARNING_FRACTION = 0.8;
 
 const CAUSES: Readonly<Record<string, Text>> = {
   silence: '{old} fell silent, {next} won term {term}',
@@ -21,20 +20,22 @@ const CAUSES: Readonly<Record<string, Text>> = {
   handover: '{old} handed over, {next} won term {term}',
 };
 
-export type Tone = '' | 'good' | 'warning' | 'bad';
+export type Severity = '' | 'good' | 'warning' | 'bad';
 
-/** `fixedMsMin` is 0 if a node has no fixed election timeout, and adapts it to the network instead. */
+/** The value of `fixedMsMin` for a node that adapts its election timeout to the network. */
+const ADAPTIVE = 0;
 export const hasAdaptiveTimeouts = (): boolean =>
-  frame.value?.status.members.some(({ status }) => status?.timeout?.fixedMsMin === 0) ?? false;
+  frame.value?.status.members.some(({ status }) => status?.timeout?.fixedMsMin === ADAPTIVE) ??
+  false;
 
 export function Overview() {
   const status = frame.value?.status;
   if (status === undefined) return null;
-  const { tone, summary, meaning } = summariseHealth(status);
+  const { severity, summary, detail } = summariseHealth(status);
   return (
     <dl class="overview">
-      <Tile title={t('Health')} tone={tone} value={summary}>
-        {meaning}
+      <Tile title={t('Health')} severity={severity} value={summary}>
+        {detail}
       </Tile>
       <LeaderTile status={status} />
       <SizeTile status={status} />
@@ -52,14 +53,14 @@ export function FailoverOverview() {
 interface TileProps {
   readonly title: string;
   readonly value: string;
-  readonly tone?: Tone;
+  readonly severity?: Severity;
   readonly isWide?: true;
   readonly children?: ComponentChildren;
 }
 
-function Tile({ title, value, tone = '', isWide, children }: TileProps) {
+function Tile({ title, value, severity = '', isWide, children }: TileProps) {
   return (
-    <div class={`card tile ${tone} ${isWide ? 'wide' : ''}`}>
+    <div class={`card tile ${severity} ${isWide ? 'wide' : ''}`}>
       <dt>{title}</dt>
       <dd class="figure">{value}</dd>
       <dd class="note">{children}</dd>
@@ -74,35 +75,36 @@ const findLeader = ({ members }: ClusterStatus): MemberStatus | undefined =>
 
 /** For a running cluster, this is the health that `relevo cluster` reports. */
 export function summariseHealth(status: ClusterStatus): {
-  tone: Tone;
+  severity: Severity;
   summary: string;
-  meaning: string;
+  detail: string;
 } {
   const { health, members, conditions } = status;
   // Only a simulated cluster has `conditions`.
   if (conditions !== undefined) {
     const up = members.filter(({ state }) => state === 'up').length;
-    const degraded = 2 * up > members.length ? 'warning' : 'bad';
-    const tone = up === members.length ? 'good' : degraded;
-    const meaning = t('a majority is {count}', { count: Math.floor(members.length / 2) + 1 });
-    return { tone, summary: t('{up} of {all} running', { up, all: members.length }), meaning };
+    const degradedSeverity = 2 * up > members.length ? 'warning' : 'bad';
+    const severity = up === members.length ? 'good' : degradedSeverity;
+    const detail = t('a majority is {count}', { count: Math.floor(members.length / 2) + 1 });
+    return { severity, summary: t('{up} of {all} running', { up, all: members.length }), detail };
   }
-  if (health === undefined) return { tone: 'bad', summary: t('state unknown'), meaning: '' };
+  if (health === undefined) return { severity: 'bad', summary: t('state unknown'), detail: '' };
   const { serves, voters, votersCounted, failuresTolerated: count } = health;
   const summary = t('{up} of {all} healthy', { up: votersCounted, all: voters });
-  if (!serves) return { tone: 'bad', summary, meaning: t('no writes possible') };
-  const tone = members.some(({ problem }) => problem !== '') ? 'warning' : 'good';
-  if (count === 0) return { tone, summary, meaning: t('one more failure stops writes') };
+  if (!serves) return { severity: 'bad', summary, detail: t('no writes possible') };
+  const severity = members.some(({ problem }) => problem !== '') ? 'warning' : 'good';
+  if (count === 0) return { severity, summary, detail: t('one more failure stops writes') };
   return {
-    tone,
+    severity,
     summary,
-    meaning: count === 1 ? t('one node may fail') : t('{count} nodes may fail', { count }),
+    detail: count === 1 ? t('one node may fail') : t('{count} nodes may fail', { count }),
   };
 }
 
 function LeaderTile({ status }: { status: ClusterStatus }) {
   const leader = findLeader(status);
-  if (leader === undefined) return <Tile title={t('Leader')} tone="warning" value={t('none')} />;
+  if (leader === undefined)
+    return <Tile title={t('Leader')} severity="warning" value={t('none')} />;
   return (
     <Tile title={t('Leader')} value={leader.name}>
       {t('term {term}', { term: leader.status?.term ?? 0 })}
@@ -117,7 +119,7 @@ function SizeTile({ status }: { status: ClusterStatus }) {
   const keys = count === undefined ? '' : formatKeyCount(count);
   if (dataBytes === undefined) return <Tile title={t('Size')} value={keys || '–'} />;
   const usage = quotaBytes === 0 ? 0 : dataBytes / quotaBytes;
-  const belowQuota = usage >= NEARLY_FULL ? 'warning' : '';
+  const warning = usage >= QUOTA_WARNING_FRACTION ? 'warning' : '';
   const quota =
     quotaBytes === 0
       ? t('quota unknown')
@@ -126,7 +128,7 @@ function SizeTile({ status }: { status: ClusterStatus }) {
           quota: formatBytes(quotaBytes),
         });
   return (
-    <Tile title={t('Size')} value={formatBytes(dataBytes)} tone={usage >= 1 ? 'bad' : belowQuota}>
+    <Tile title={t('Size')} value={formatBytes(dataBytes)} severity={usage >= 1 ? 'bad' : warning}>
       {quotaBytes > 0 && (
         <progress max={quotaBytes} value={dataBytes} aria-label={t('used part of the quota')} />
       )}
@@ -176,17 +178,19 @@ function LastFailover({ failover, atMs }: { failover: Failover; atMs: number }) 
   );
 }
 
-/** An election needs a majority that suspects the leader. So this shows the follower with the longest timeout. */
+/** Shows the longest election timeout among the followers, because it can delay the next election. */
 function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
   const timeouts = members.flatMap(({ name, state, status }) =>
     state === 'up' && status?.timeout
-      ? [{ ...status.timeout, name, leads: status.role === 'leader' }]
+      ? [{ ...status.timeout, name, isLeader: status.role === 'leader' }]
       : [],
   );
-  const [slowest] = timeouts.toSorted((a, b) => Number(a.leads) - Number(b.leads) || b.ms - a.ms);
+  const [slowest] = timeouts.toSorted(
+    (a, b) => Number(a.isLeader) - Number(b.isLeader) || b.ms - a.ms,
+  );
   if (slowest === undefined) return null;
   const { name, ms, fixedMsMin, heartbeatMs, roundTripUs, longestDelayMs } = slowest;
-  if (fixedMsMin !== 0) {
+  if (fixedMsMin !== ADAPTIVE) {
     const shortestMs = Math.min(...timeouts.map((each) => each.fixedMsMin || Infinity));
     return (
       <Tile
@@ -198,9 +202,9 @@ function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
       </Tile>
     );
   }
-  // Every follower counts the same pause of the leader, so take the maximum and not the sum.
+  // A wrong suspicion is a timeout while the leader was alive. All followers count it, so take the maximum.
   const wrong = Math.max(...timeouts.map(({ wrongSuspicions }) => wrongSuspicions));
-  const reasons = {
+  const measurements = {
     heartbeat: formatMs(heartbeatMs),
     trip: `${(roundTripUs / 1_000).toFixed(1)} ms`,
     delay: formatMs(longestDelayMs),
@@ -209,7 +213,7 @@ function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
     <Tile title={t('Timeout')} value={formatMs(ms)} isWide>
       {t('at {name}, adapts to the network; wrong suspicions: {wrong}', { name, wrong })}
       <br />
-      {t('heartbeat {heartbeat}, round trip {trip}, longest delay {delay}', reasons)}
+      {t('heartbeat {heartbeat}, round trip {trip}, longest delay {delay}', measurements)}
     </Tile>
   );
 }

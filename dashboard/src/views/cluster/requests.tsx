@@ -10,7 +10,7 @@ import {
 } from '../../../../simulator/playground/index.js';
 import type { ActionAnswer } from '../../sources/source.js';
 import { applyAction } from '../../state/commands.js';
-import { calls, kind, nodeName } from '../../state/store.js';
+import { calls, sourceKind, nodeName } from '../../state/store.js';
 import { t, translate } from '../../texts/translations.js';
 
 const CALLS_LISTED = 6;
@@ -19,22 +19,22 @@ export function KeyForm({ via }: { via: 'proxy' | number }) {
   const [key, setKey] = useState('x');
   const [value, setValue] = useState('1');
   const [answer, setAnswer] = useState('');
-  const lastRequest = useRef(0);
-  // `once` writes without a session. Opening one needs a log entry, which an isolated leader could not commit.
+  const lastRequestNumber = useRef(0);
+  // `once` skips the client session, whose opening needs a log entry that an isolated leader could not commit.
   const once = via !== 'proxy';
-  const run = async (action: Action): Promise<void> => {
-    lastRequest.current += 1;
-    const requestNumber = lastRequest.current;
+  const send = async (action: Action): Promise<void> => {
+    lastRequestNumber.current += 1;
+    const requestNumber = lastRequestNumber.current;
     setAnswer(t('waiting …'));
     const text = describeAnswer(action, await applyAction(action));
-    if (requestNumber === lastRequest.current) setAnswer(text);
+    if (requestNumber === lastRequestNumber.current) setAnswer(text);
   };
   return (
     <form
       class="key-form"
       onSubmit={(event) => {
         event.preventDefault();
-        void run({ type: 'set', key, value, via, once });
+        void send({ type: 'set', key, value, via, once });
       }}
     >
       <label>
@@ -63,7 +63,7 @@ export function KeyForm({ via }: { via: 'proxy' | number }) {
           key={type}
           type="button"
           disabled={key === ''}
-          onClick={() => void run({ type, key, via, ...(type === 'delete' && { once }) })}
+          onClick={() => void send({ type, key, via, ...(type === 'delete' && { once }) })}
         >
           {t(type)}
         </button>
@@ -96,7 +96,7 @@ function describeResult(type: Action['type'], { value, revision, succeeded }: Re
 
 export function Calls() {
   const latest = calls.value.slice(-CALLS_LISTED).reverse();
-  if (kind.value !== 'playground' || latest.length === 0) return null;
+  if (sourceKind.value !== 'playground' || latest.length === 0) return null;
   return (
     <ul class="calls" aria-label={t('requests')}>
       {latest.map((call) => (

@@ -4,7 +4,7 @@
  */
 import type { MemberStatus, TimerStatus } from '../../../../proto/generated/relevo/v1/status.js';
 import { drawnMs } from '../../state/clock.js';
-import { kind } from '../../state/store.js';
+import { sourceKind } from '../../state/store.js';
 
 /** A running node reports at least every second. Nothing is known about the timers of an older report. */
 const REPORT_AGE_MS_MAX = 1_600;
@@ -24,5 +24,5 @@ export function leftMs(
  * would look random, so the dashboard shows only their full duration.
  */
 export function hidesCountdown({ name }: TimerStatus): boolean {
-  return (name === 'heartbeat' || name === 'suspicion') && kind.value !== 'playground';
+  return (name === 'heartbeat' || name === 'suspicion') && sourceKind.value !== 'playground';
 }

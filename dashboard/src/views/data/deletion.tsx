@@ -1,12 +1,12 @@
 /**
  * The dialogs in which the user confirms the deletion of a key, or of all keys with a prefix. Nothing is deleted if one
- * of the keys was written after the dialog has shown it.
+ * of the keys was written after the dialog loaded it.
  */
 import { useState } from 'preact/hooks';
 import { formatShortKey, type Bytes } from '../../data/bytes.js';
 import type { Etcd } from '../../data/etcd.js';
 import type { Pair } from '../../data/key-store.js';
-import { changesMade } from '../../state/data.js';
+import { writeCount } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatKeyCount } from '../formats.js';
@@ -33,40 +33,40 @@ export function DeleteKey({ etcd, original, onClose }: Props & { original: Pair 
 }
 
 export function DeleteFolder({ etcd, prefix, onClose }: Props & { prefix: Bytes }) {
-  const changes = changesMade.value;
+  const writes = writeCount.value;
   // The count is not polled, so that it cannot change just before the click. Each attempt to delete reloads it.
-  const counting = usePolled(
-    async () => ({ ...(await etcd.count(prefix)), changes }),
-    [changes],
+  const keyCount = usePolled(
+    async () => ({ ...(await etcd.count(prefix)), writes }),
+    [writes],
     NO_REFRESH,
   );
-  const { count = null, revision = 0 } = counting.value ?? {};
+  const { count = null, revision = 0 } = keyCount.value ?? {};
   const { run, error, isRunning } = useDeletion(
     () => etcd.deletePrefix(prefix, revision),
     count ?? 0,
     onClose,
   );
-  const isReady = counting.value?.changes === changes && !isRunning;
+  const isReady = keyCount.value?.writes === writes && !isRunning;
   return (
     <Confirmation
       name={prefix}
       count={count}
-      error={error ?? counting.error}
+      error={error ?? keyCount.error}
       onDelete={isReady ? run : null}
       onClose={onClose}
     />
   );
 }
 
-/** Runs a deletion and keeps its state. `remove` resolves with false if a key was written meanwhile. */
-function useDeletion(remove: () => Promise<boolean>, count: number, onClose: () => void) {
+/** Runs a deletion and keeps its state. `deleteKeys` resolves with false if a key was written meanwhile. */
+function useDeletion(deleteKeys: () => Promise<boolean>, count: number, onClose: () => void) {
   const [error, setError] = useState<unknown>(null);
   const [isRunning, setIsRunning] = useState(false);
   const run = (): void => {
     setIsRunning(true);
-    void remove()
-      .then((isDone) => {
-        if (!isDone)
+    void deleteKeys()
+      .then((wasDeleted) => {
+        if (!wasDeleted)
           throw new Error(t('Nothing was deleted, because somebody has written here meanwhile.'));
         showToast(t('{keys} deleted', { keys: formatKeyCount(count) }));
         onClose();
@@ -74,7 +74,7 @@ function useDeletion(remove: () => Promise<boolean>, count: number, onClose: () 
       .catch(setError)
       .then(() => {
         setIsRunning(false);
-        changesMade.value += 1;
+        writeCount.value += 1;
       });
   };
   return { run, error, isRunning };

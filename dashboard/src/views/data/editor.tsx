@@ -18,14 +18,14 @@ import {
 import type { Etcd } from '../../data/etcd.js';
 import type { Pair } from '../../data/key-store.js';
 import { detectFormats, indentJson, isJson } from '../../data/value-format.js';
-import { changesMade, hasDraft, showKey } from '../../state/data.js';
+import { writeCount, hasDraft, showKey } from '../../state/data.js';
 import { showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes } from '../formats.js';
 import { ErrorNotice } from './login.js';
-import { formatName } from './value.js';
+import { formatLabel } from './value.js';
 
-/** More than etcd accepts by default. */
+/** The limit for an uploaded value. It is above the request size that etcd accepts by default. */
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 /** Browsers take seconds for each key press in a larger text field. */
 const FIELD_BYTES_MAX = 128 * 1024;
@@ -47,7 +47,7 @@ interface Draft {
   readonly text: string;
 }
 
-/** Asks before a click outside the editor, or leaving the page, discards a value that is not saved. */
+/** Asks for confirmation before the user discards an unsaved value, by opening another view, key or page. */
 export function guardDraft(): void {
   const confirmDiscard = (event: MouseEvent): void => {
     const target = event.target instanceof Element ? event.target : null;
@@ -73,7 +73,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
     return () => void (hasDraft.value = false);
   }, [value]);
   // While saving, the new revision may come from this very write, so it is not a conflict.
-  const isOutdated =
+  const hasConflict =
     original !== null && current?.modRevision !== original.modRevision && !isSaving;
   const save = async (expected: Pair | null): Promise<void> => {
     if (value === null) return;
@@ -94,7 +94,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
       setError(failure);
     }
     setIsSaving(false);
-    changesMade.value += 1;
+    writeCount.value += 1;
   };
   const canSave = key !== '' && value !== null && !isSaving;
   return (
@@ -122,7 +122,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
         </h2>
       )}
       <DraftField draft={draft} value={value} onChange={setDraft} onError={setError} />
-      {isOutdated && (
+      {hasConflict && (
         <p class="notice warning" role="alert">
           {current === null
             ? t('Somebody has deleted this key since you began.')
@@ -134,7 +134,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
       )}
       <ErrorNotice error={error} />
       <p class="buttons">
-        <button type="submit" class="accent" disabled={!canSave || isOutdated}>
+        <button type="submit" class="accent" disabled={!canSave || hasConflict}>
           {t('save')}
         </button>
         <button type="button" onClick={onClose}>
@@ -145,7 +145,7 @@ export function Editor({ etcd, name, original, current = null, onClose }: Props)
   );
 }
 
-/** A text field would turn each carriage return into a line feed. */
+/** Values with carriage returns are edited as hex, because a text field would turn them into line feeds. */
 const isEditableText = (value: Bytes): boolean =>
   detectFormats(value)[0] !== 'hex' && !value.includes('\r');
 
@@ -172,7 +172,7 @@ interface FieldProps {
 function DraftField({ draft, value, onChange, onError }: FieldProps) {
   const looksLikeJson = draft.format === 'text' && /^\s*[[{]/.test(draft.text);
   const isValidJson = useMemo(() => looksLikeJson && isJson(draft.text), [draft]);
-  const load = async (file: File | undefined): Promise<void> => {
+  const loadFile = async (file: File | undefined): Promise<void> => {
     if (file === undefined) return;
     if (file.size > FILE_BYTES_MAX) onError(t('The file is too large for a value.'));
     else onChange(toDraft(fromArray(new Uint8Array(await file.arrayBuffer()))));
@@ -194,7 +194,7 @@ function DraftField({ draft, value, onChange, onError }: FieldProps) {
               }
               onClick={() => value === null || onChange(toDraft(value, format))}
             >
-              {formatName(format)}
+              {formatLabel(format)}
             </button>
           ))}
         </span>
@@ -216,7 +216,7 @@ function DraftField({ draft, value, onChange, onError }: FieldProps) {
           <input
             class="unseen"
             type="file"
-            onChange={(event) => void load(event.currentTarget.files?.[0]).catch(onError)}
+            onChange={(event) => void loadFile(event.currentTarget.files?.[0]).catch(onError)}
           />
         </label>
       </div>

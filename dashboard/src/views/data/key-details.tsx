@@ -7,7 +7,7 @@ import { formatShortKey, TITLE_KEY_BYTES, type Bytes } from '../../data/bytes.js
 import { hexId, type Etcd } from '../../data/etcd.js';
 import { readHistory, type History, type Version } from '../../data/history.js';
 import { NO_LEASE, readLatest, singleKey, type KeyStore, type Pair } from '../../data/key-store.js';
-import { changesMade, live, showKey, writer } from '../../state/data.js';
+import { writeCount, live, showKey, writer } from '../../state/data.js';
 import { t } from '../../texts/translations.js';
 import { NO_REFRESH, usePolled } from '../widgets/hooks.js';
 import { Icon } from '../widgets/icon.js';
@@ -17,16 +17,17 @@ import { LeaseTime } from './lists.js';
 import { ErrorNotice } from './login.js';
 import { Value } from './value.js';
 
-const VERSIONS_AT_ONCE = 10;
+const VERSIONS_PER_PAGE = 10;
 const FIRST_REVISION = 1;
 
 interface Props {
   readonly store: KeyStore;
+  /** The key. Preact reserves the prop name `key`. */
   readonly name: Bytes;
 }
 
-/** The key at the revision at which its last change was noticed. */
-interface Current {
+/** The key's state at `revision`: the store's revision when the key was last loaded. */
+interface KeyState {
   readonly revision: number;
   /** The key with its value, or null if it does not exist. */
   readonly pair: Pair | null;
@@ -35,20 +36,20 @@ interface Current {
 }
 
 export function KeyDetails({ store, name }: Props) {
-  const { value: current, error } = usePolled<Current>(
-    (known) => readCurrent(store, name, known),
-    [store, changesMade.value],
+  const { value: current, error } = usePolled<KeyState>(
+    (previous) => readCurrent(store, name, previous),
+    [store, writeCount.value],
   );
   const [chosen, setChosen] = useState<Version | null>(null);
-  const [change, setChange] = useState<{ kind: 'edit' | 'delete'; original: Pair } | null>(null);
+  const [form, setForm] = useState<{ kind: 'edit' | 'delete'; original: Pair } | null>(null);
   const [etcd, pair = null] = [writer.value, current?.pair];
-  const end = (): void => setChange(null);
-  if (etcd !== null && change?.kind === 'edit') {
+  const close = (): void => setForm(null);
+  if (etcd !== null && form?.kind === 'edit') {
     return (
-      <Editor etcd={etcd} name={name} original={change.original} current={pair} onClose={end} />
+      <Editor etcd={etcd} name={name} original={form.original} current={pair} onClose={close} />
     );
   }
-  const old = chosen?.modRevision === pair?.modRevision ? null : chosen;
+  const past = chosen?.modRevision === pair?.modRevision ? null : chosen;
   return (
     <>
       <div class="toolbar">
@@ -63,43 +64,43 @@ export function KeyDetails({ store, name }: Props) {
         <h2 class="key-name">
           <bdi>{formatShortKey(name, TITLE_KEY_BYTES)}</bdi>
         </h2>
-        {etcd !== null && pair !== null && old === null && (
+        {etcd !== null && pair !== null && past === null && (
           <span class="buttons">
-            <button type="button" onClick={() => setChange({ kind: 'edit', original: pair })}>
+            <button type="button" onClick={() => setForm({ kind: 'edit', original: pair })}>
               {t('edit')}
             </button>
-            <button type="button" onClick={() => setChange({ kind: 'delete', original: pair })}>
+            <button type="button" onClick={() => setForm({ kind: 'delete', original: pair })}>
               {t('delete')}
             </button>
           </span>
         )}
       </div>
       <ErrorNotice error={error} />
-      {old !== null && (
+      {past !== null && (
         <OldValue
-          key={old.modRevision}
+          key={past.modRevision}
           store={store}
           name={name}
-          version={old}
+          version={past}
           onClose={() => setChosen(null)}
         />
       )}
-      {old === null && pair === null && (
+      {past === null && pair === null && (
         <p class="empty">
           {current === undefined ? t('loading …') : t('This key does not exist.')}
         </p>
       )}
-      {old === null && pair !== null && (
+      {past === null && pair !== null && (
         <>
           <Metadata pair={pair} etcd={live.value?.store} />
           <Value name={name} value={pair.value} />
         </>
       )}
       {current && (
-        <Versions store={store} name={name} current={current} chosen={old} onChoose={setChosen} />
+        <Versions store={store} name={name} current={current} chosen={past} onChoose={setChosen} />
       )}
-      {etcd !== null && change?.kind === 'delete' && (
-        <DeleteKey etcd={etcd} original={change.original} onClose={end} />
+      {etcd !== null && form?.kind === 'delete' && (
+        <DeleteKey etcd={etcd} original={form.original} onClose={close} />
       )}
     </>
   );
@@ -109,22 +110,22 @@ export function KeyDetails({ store, name }: Props) {
 async function readCurrent(
   store: KeyStore,
   key: Bytes,
-  known: Current | undefined,
-): Promise<Current> {
+  previous: KeyState | undefined,
+): Promise<KeyState> {
   const query = { ...singleKey(key), limit: 1 };
-  if (known !== undefined) {
-    const [head] = (await readLatest(store, query)).pairs;
-    if (head?.modRevision === known.pair?.modRevision) return known;
+  if (previous !== undefined) {
+    const [metadata] = (await readLatest(store, query)).pairs;
+    if (metadata?.modRevision === previous.pair?.modRevision) return previous;
   }
   const {
     revision,
     pairs: [pair = null],
   } = await readLatest(store, { ...query, withValues: true });
-  const wasDeleted = known?.pair && known.pair.createRevision !== pair?.createRevision;
+  const wasDeleted = previous?.pair && previous.pair.createRevision !== pair?.createRevision;
   return {
     revision,
     pair,
-    deletedAfter: known?.deletedAfter ?? (wasDeleted ? known.revision : null),
+    deletedAfter: previous?.deletedAfter ?? (wasDeleted ? previous.revision : null),
   };
 }
 
@@ -187,13 +188,13 @@ function OldValue({
 }
 
 interface VersionsProps extends Props {
-  readonly current: Current;
+  readonly current: KeyState;
   readonly chosen: Version | null;
   readonly onChoose: (version: Version) => void;
 }
 
 function Versions({ store, name, current, chosen, onChoose }: VersionsProps) {
-  const [versionsMax, setVersionsMax] = useState(VERSIONS_AT_ONCE);
+  const [versionsMax, setVersionsMax] = useState(VERSIONS_PER_PAGE);
   const [searchesDeletions, setSearchesDeletions] = useState(false);
   const deletions = useDeletions(
     store,
@@ -230,7 +231,7 @@ function Versions({ store, name, current, chosen, onChoose }: VersionsProps) {
         <button
           type="button"
           class="text"
-          onClick={() => setVersionsMax(versionsMax + VERSIONS_AT_ONCE)}
+          onClick={() => setVersionsMax(versionsMax + VERSIONS_PER_PAGE)}
         >
           {t('show older changes')}
         </button>
@@ -253,22 +254,22 @@ function describeChange({ pair }: Version): string {
   return pair.version === 1 ? t('created') : t('changed');
 }
 
-/** Watches the key's deletions from revision `from`. Null turns this off, because it scans the history of all keys. */
+/** Watches the key's deletions from revision `from`. This is costly for the server, so null turns it off. */
 function useDeletions(
   store: KeyStore,
   key: Bytes,
   from: number | null,
-  { pair }: Current,
+  { pair }: KeyState,
 ): readonly number[] {
   const [deletions, setDeletions] = useState<readonly number[]>([]);
   useEffect(() => {
     if (from === null) return;
-    const end = new AbortController();
+    const controller = new AbortController();
     const add = (more: readonly number[]): void =>
-      setDeletions((known) => [...new Set([...known, ...more])]);
+      setDeletions((previous) => [...new Set([...previous, ...more])]);
     // Errors are ignored: the proxy ends an idle watch, and the polling of the key shows any other failure.
-    store.followDeletions(key, from, add, end.signal).catch(() => undefined);
-    return () => end.abort();
+    store.followDeletions(key, from, add, controller.signal).catch(() => undefined);
+    return () => controller.abort();
   }, [from, pair?.createRevision]);
   return deletions;
 }

@@ -8,11 +8,11 @@ import { NO_LEASE, type KeyStore, type Pair } from '../../data/key-store.js';
 import { readRows, type Row, type Rows } from '../../data/rows.js';
 import { NEW_SEARCH, searchKeys } from '../../data/tree.js';
 import {
-  changesMade,
+  writeCount,
   expansion,
   live,
-  newKey,
-  openKey,
+  newKeyPrefix,
+  selectedKey,
   searchInput,
   showKey,
   writer,
@@ -28,45 +28,44 @@ import { KeyDetails } from './key-details.js';
 import { ErrorNotice, LoginGate } from './login.js';
 
 const ROW_HEIGHT = 32;
-/** A search begins when the user has stopped typing for this time. */
 const DEBOUNCE_MS = 200;
-/** Deeper rows would have no room for their names. */
+/** Indentation stops at this depth, to leave room for the names. */
 const INDENTS_MAX = 8;
 
 export function Keys({ store }: { store: KeyStore }) {
   const searchText = useDebounced(searchInput.value);
-  const changes = changesMade.value;
-  const [substring, setSubstring] = useState<string | null>(null);
-  const { value: tree, error } = usePolled<Rows & { searchText: string; changes: number }>(
+  const writes = writeCount.value;
+  const [substringQuery, setSubstringQuery] = useState<string | null>(null);
+  const { value: tree, error } = usePolled<Rows & { searchText: string; writes: number }>(
     async (known, isRefresh) => {
-      const reuse = { known, isRefresh: isRefresh || known?.changes !== changes };
+      const reuse = { known, isRefresh: isRefresh || known?.writes !== writes };
       return {
         ...(await readRows(store, parseKey(searchText), expansion.value, reuse)),
         searchText,
-        changes,
+        writes,
       };
     },
-    [store, searchText, changes, expansion.value],
+    [store, searchText, writes, expansion.value],
   );
-  const isSearch =
+  const isSubstringSearch =
     tree !== undefined &&
     tree.searchText !== '' &&
-    (tree.count === 0 || substring === tree.searchText);
-  const isOpen = openKey.value !== null || newKey.value !== null;
+    (tree.count === 0 || substringQuery === tree.searchText);
+  const hasDetails = selectedKey.value !== null || newKeyPrefix.value !== null;
   return (
     <LoginGate error={error}>
-      <div class={`browser ${isOpen ? 'has-details' : ''}`}>
+      <div class={`browser ${hasDetails ? 'has-details' : ''}`}>
         <section class="card key-list" aria-label={t('Keys')}>
           <Toolbar />
           {tree === undefined && error === null && <p class="empty">{t('loading …')}</p>}
-          {isSearch ? (
+          {isSubstringSearch ? (
             <Search key={tree.searchText} store={store} searchText={tree.searchText} />
           ) : (
             tree && (
               <Tree
                 tree={tree}
                 searchText={tree.searchText}
-                onSearch={() => setSubstring(tree.searchText)}
+                onSearch={() => setSubstringQuery(tree.searchText)}
               />
             )
           )}
@@ -89,7 +88,7 @@ function useDebounced(text: string): string {
 }
 
 function Toolbar() {
-  const key = openKey.value ?? '';
+  const key = selectedKey.value ?? '';
   return (
     <div class="toolbar">
       <input
@@ -105,7 +104,7 @@ function Toolbar() {
         <button
           type="button"
           class="accent"
-          onClick={() => (newKey.value = key.slice(0, key.lastIndexOf('/') + 1))}
+          onClick={() => (newKeyPrefix.value = key.slice(0, key.lastIndexOf('/') + 1))}
         >
           {t('new key')}
         </button>
@@ -115,14 +114,14 @@ function Toolbar() {
 }
 
 function Details({ store }: { store: KeyStore }) {
-  const [key, etcd] = [openKey.value, writer.value];
-  if (newKey.value !== null && etcd !== null) {
+  const [key, etcd] = [selectedKey.value, writer.value];
+  if (newKeyPrefix.value !== null && etcd !== null) {
     return (
       <Editor
         etcd={etcd}
-        name={newKey.value}
+        name={newKeyPrefix.value}
         original={null}
-        onClose={() => (newKey.value = null)}
+        onClose={() => (newKeyPrefix.value = null)}
       />
     );
   }
@@ -130,7 +129,7 @@ function Details({ store }: { store: KeyStore }) {
   const readOnlyReason =
     live.value === null
       ? t('To write a key in the playground, use the Cluster view.')
-      : live.value.dataReadOnly;
+      : live.value.dataReadOnlyReason;
   return (
     <div class="empty">
       <p>{t('Choose a key to see its value and its history.')}</p>
@@ -150,8 +149,8 @@ function Tree({
 }) {
   const [prefixToDelete, setPrefixToDelete] = useState<Bytes | null>(null);
   const etcd = writer.value;
-  const getKey = (at: number): string => {
-    const row = rows[at];
+  const getKey = (i: number): string => {
+    const row = rows[i];
     return row?.kind === 'pages' ? `pages ${row.parent}` : `${row?.kind ?? ''} ${row?.key ?? ''}`;
   };
   return (
@@ -173,7 +172,7 @@ function Tree({
         label={t('tree of keys')}
         getKey={getKey}
       >
-        {(at) => rows[at] && <TreeRow row={rows[at]} onDelete={etcd && setPrefixToDelete} />}
+        {(i) => rows[i] && <TreeRow row={rows[i]} onDelete={etcd && setPrefixToDelete} />}
       </LongList>
       {prefixToDelete !== null && etcd !== null && (
         <DeleteFolder etcd={etcd} prefix={prefixToDelete} onClose={() => setPrefixToDelete(null)} />
@@ -184,14 +183,14 @@ function Tree({
 
 function TreeRow({ row, onDelete }: { row: Row; onDelete: ((prefix: Bytes) => void) | null }) {
   const style = { '--depth': Math.min(row.depth, INDENTS_MAX) };
-  if (row.kind === 'pages') return <Pages row={row} style={style} />;
+  if (row.kind === 'pages') return <Pager row={row} style={style} />;
   const name = formatShortKey(row.key.slice(row.depth === 0 ? 0 : row.parent.length) || row.key);
   if (row.kind === 'key') return <KeyRow pair={row.pair} name={name} style={style} />;
   const toggle = (): void => {
     const { isOpen, starts } = expansion.value;
     expansion.value = { starts, isOpen: new Map(isOpen).set(row.key, !row.isOpen) };
   };
-  const deletion = t('delete all keys in {folder}', { folder: name });
+  const deleteLabel = t('delete all keys in {folder}', { folder: name });
   return (
     <div class="tree-row folder" style={style}>
       <button type="button" aria-expanded={row.isOpen} onClick={toggle}>
@@ -202,8 +201,8 @@ function TreeRow({ row, onDelete }: { row: Row; onDelete: ((prefix: Bytes) => vo
         <button
           type="button"
           class="side"
-          aria-label={deletion}
-          title={deletion}
+          aria-label={deleteLabel}
+          title={deleteLabel}
           onClick={() => onDelete(row.key)}
         >
           <Icon name="bin" />
@@ -220,7 +219,7 @@ function KeyRow({ pair, name, style = {} }: { pair: Pair; name: string; style?: 
     <div class="tree-row key" style={style}>
       <button
         type="button"
-        aria-current={openKey.value === pair.key ? 'true' : undefined}
+        aria-current={selectedKey.value === pair.key ? 'true' : undefined}
         onClick={() => showKey(pair.key)}
       >
         <bdi>{name}</bdi>
@@ -234,17 +233,17 @@ function KeyRow({ pair, name, style = {} }: { pair: Pair; name: string; style?: 
   );
 }
 
-function Pages({
+function Pager({
   row: { parent, starts, next },
   style,
 }: {
   row: Row & { kind: 'pages' };
   style: Style;
 }) {
-  const turnPage = (to: readonly Bytes[]): void => {
+  const turnPage = (pageStarts: readonly Bytes[]): void => {
     expansion.value = {
       ...expansion.value,
-      starts: new Map(expansion.value.starts).set(parent, to),
+      starts: new Map(expansion.value.starts).set(parent, pageStarts),
     };
   };
   return (
@@ -270,13 +269,13 @@ function Pages({
   );
 }
 
-/** etcd has no search, so the dashboard reads the keys. It pauses from time to time, because there may be millions. */
+/** etcd has no substring search, so this scans the keys. There may be millions, so it scans only a part per click. */
 function Search({ store, searchText }: { store: KeyStore; searchText: string }) {
   const [start, setStart] = useState(NEW_SEARCH);
   const [{ search, isRunning }, setState] = useState({ search: start, isRunning: true });
   const [error, setError] = useState<unknown>(null);
   // The copy is a new object, so the effect below runs again, and the search restarts after each write.
-  useEffect(() => setStart({ ...NEW_SEARCH }), [changesMade.value]);
+  useEffect(() => setStart({ ...NEW_SEARCH }), [writeCount.value]);
   useEffect(() => {
     const controller = new AbortController();
     const run = async (): Promise<void> => {
@@ -305,9 +304,7 @@ function Search({ store, searchText }: { store: KeyStore; searchText: string }) 
       </p>
       <ErrorNotice error={error} />
       <LongList count={matches.length} rowHeight={ROW_HEIGHT} label={t('keys that were found')}>
-        {(at) =>
-          matches[at] && <KeyRow pair={matches[at]} name={formatShortKey(matches[at].key)} />
-        }
+        {(i) => matches[i] && <KeyRow pair={matches[i]} name={formatShortKey(matches[i].key)} />}
       </LongList>
     </>
   );

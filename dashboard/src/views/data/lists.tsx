@@ -16,6 +16,7 @@ import { ErrorNotice, LoginGate } from './login.js';
 const REFRESH_MS = 3_000;
 const ROLES_REFRESH_MS = 15_000;
 const ROW_HEIGHT = 45;
+const NONE_EXPANDED = '';
 const LEASE_KEYS_SHOWN = 20;
 
 interface Props {
@@ -23,7 +24,9 @@ interface Props {
 }
 
 /** Users choose names and addresses, so they are escaped like keys. */
-const Name = ({ of }: { of: string }) => <bdi class="mono">{formatShortKey(fromText(of))}</bdi>;
+const EscapedText = ({ text }: { text: string }) => (
+  <bdi class="mono">{formatShortKey(fromText(text))}</bdi>
+);
 
 interface ListProps<Item> {
   readonly title: string;
@@ -40,7 +43,7 @@ function List<Item>({
   getKey,
   children,
 }: ListProps<Item>) {
-  const at = (index: number): Item => value?.[index] as Item;
+  const itemAt = (index: number): Item => value?.[index] as Item;
   return (
     <LoginGate error={error}>
       {value !== undefined && (
@@ -53,9 +56,9 @@ function List<Item>({
             count={value.length}
             rowHeight={ROW_HEIGHT}
             label={title}
-            getKey={(index) => getKey(at(index))}
+            getKey={(index) => getKey(itemAt(index))}
           >
-            {(index) => <div class="record">{children(at(index))}</div>}
+            {(index) => <div class="record">{children(itemAt(index))}</div>}
           </LongList>
         </section>
       )}
@@ -65,7 +68,7 @@ function List<Item>({
 
 export function Leases({ etcd }: Props) {
   const leases = usePolled(() => etcd.leases(), [etcd], REFRESH_MS);
-  const [open, setOpen] = useState('');
+  const [expandedId, setExpandedId] = useState(NONE_EXPANDED);
   return (
     <List title={t('Leases')} emptyText={t('There are no leases.')} items={leases} getKey={String}>
       {(id) => (
@@ -75,12 +78,12 @@ export function Leases({ etcd }: Props) {
           <button
             type="button"
             class="text"
-            aria-expanded={open === id}
-            onClick={() => setOpen(open === id ? '' : id)}
+            aria-expanded={expandedId === id}
+            onClick={() => setExpandedId(expandedId === id ? NONE_EXPANDED : id)}
           >
             {t('its keys')}
           </button>
-          {open === id && <LeaseKeys etcd={etcd} id={id} />}
+          {expandedId === id && <LeaseKeys etcd={etcd} id={id} />}
         </>
       )}
     </List>
@@ -125,7 +128,7 @@ export function Members({ etcd }: Props) {
     <List title={t('Members')} emptyText="" items={members} getKey={({ ID }) => ID}>
       {({ ID, name = '', isLearner, clientURLs = [], peerURLs = [] }) => (
         <>
-          <b>{name === '' ? t('not started') : <Name of={name} />}</b>
+          <b>{name === '' ? t('not started') : <EscapedText text={name} />}</b>
           <dl class="facts">
             {(
               [
@@ -139,7 +142,7 @@ export function Members({ etcd }: Props) {
                 <dt>{label}</dt>
                 {texts.map((text) => (
                   <dd key={text}>
-                    <Name of={text} />
+                    <EscapedText text={text} />
                   </dd>
                 ))}
               </div>
@@ -163,7 +166,7 @@ export function Users({ etcd }: Props) {
       {(user) => (
         <>
           <b>
-            <Name of={user} />
+            <EscapedText text={user} />
           </b>
           <Roles etcd={etcd} user={user} />
         </>
@@ -186,11 +189,11 @@ function Roles({ etcd, user }: Props & { user: string }) {
       {roles.map(({ role, permissions }) => (
         <div key={role}>
           <dt>
-            {t('role')} <Name of={role} />
+            {t('role')} <EscapedText text={role} />
           </dt>
           {permissions.length === 0 && <dd>{t('no permissions')}</dd>}
-          {permissions.map((permission, at) => (
-            <dd key={at}>{describePermission(permission)}</dd>
+          {permissions.map((permission, index) => (
+            <dd key={index}>{describePermission(permission)}</dd>
           ))}
         </div>
       ))}
@@ -201,6 +204,7 @@ function Roles({ etcd, user }: Props & { user: string }) {
 function describePermission({ type, from, to }: Permission): string {
   const access = { READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[type];
   const key = formatShortKey(from);
+  // The cases are: all keys, a single key, a prefix, and any other range.
   if (to === null && from <= '\0') return `${access}: ${t('all keys')}`;
   if (to === `${from}\0`) return `${access}: ${key}`;
   if (to === endOfPrefix(from)) return `${access}: ${key}…`;
@@ -209,7 +213,7 @@ function describePermission({ type, from, to }: Permission): string {
 
 export function Alarms({ etcd }: Props) {
   const alarms = usePolled(() => etcd.alarms(), [etcd], REFRESH_MS);
-  const meanings: Readonly<Record<string, string>> = {
+  const explanations: Readonly<Record<string, string>> = {
     NOSPACE: t('The data has reached its quota. Delete keys and compact the history.'),
     CORRUPT: t('The data differs between nodes.'),
   };
@@ -223,7 +227,7 @@ export function Alarms({ etcd }: Props) {
       {({ alarm = '', memberID = '0' }) => (
         <>
           <b class="ill">{alarm}</b>
-          <span>{meanings[alarm]}</span>
+          <span>{explanations[alarm]}</span>
           <span class="note">{t('member {id}', { id: hexId(memberID) })}</span>
         </>
       )}

@@ -30,20 +30,20 @@ export function Replicas() {
       .peek()
       .at(-1)
       ?.status.members.some((each) => each.node === node && each.state === 'up');
-  const read = (node: number) =>
+  const readKeysOrNull = (node: number) =>
     isUp(node) ? (source.value?.keys(node, prefix).catch(() => null) ?? null) : null;
   const { value: replicas } = usePolled<readonly (ReplicaKeys | null)[]>(
-    () => Promise.all(nodes.map(async ([node]) => read(node))),
+    () => Promise.all(nodes.map(async ([node]) => readKeysOrNull(node))),
     [prefix, nodesJson.value],
   );
   if (replicas === undefined) return <p class="empty">{t('loading …')}</p>;
   const answered = replicas.filter((each) => each !== null);
-  // A list that has reached its limit says nothing about later keys, so the table ends there.
-  const ends = answered.flatMap(({ count, pairs }) =>
+  // A node's list may be truncated. The table ends there, because later keys would wrongly appear to be missing.
+  const truncatedAt = answered.flatMap(({ count, pairs }) =>
     count > pairs.length ? (pairs.at(-1)?.key ?? []) : [],
   );
   const keys = [...new Set(answered.flatMap(({ pairs }) => pairs.map(({ key }) => key)))]
-    .filter((key) => ends.every((end) => key <= end))
+    .filter((key) => truncatedAt.every((end) => key <= end))
     .sort();
   const revisionIn = (replica: ReplicaKeys, key: string) =>
     replica.pairs.find((pair) => pair.key === key)?.modRevision;
@@ -90,8 +90,8 @@ export function Replicas() {
                     <bdi>{formatShortKey(key)}</bdi>
                   </button>
                 </th>
-                {replicas.map((each, at) => (
-                  <td key={at}>{each === null ? '?' : (revisionIn(each, key) ?? '–')}</td>
+                {replicas.map((each, index) => (
+                  <td key={index}>{each === null ? '?' : (revisionIn(each, key) ?? '–')}</td>
                 ))}
               </tr>
             ))}
@@ -144,7 +144,7 @@ export function Files() {
           </select>
         </div>
         <LongList class="code" count={lines.length} rowHeight={LINE_HEIGHT} label={t('contents')}>
-          {(at) => escapeInvisible(lines[at] ?? '')}
+          {(index) => escapeInvisible(lines[index] ?? '')}
         </LongList>
       </section>
     </LoginGate>
@@ -155,7 +155,7 @@ async function readFiles(node: number, chosenPath: string): Promise<FileListing>
   const from = source.value;
   if (from === null || node === NO_NODE) return { files: [], path: '', text: '' };
   const files = await from.files(node);
-  // Simulated nodes have no keys.txt.
+  // The default is keys.txt. Simulated nodes have none, so fall back to the newest log file.
   const file =
     files.find(({ path }) => path === chosenPath) ??
     files.find(({ path }) => path === 'keys.txt') ??

@@ -16,10 +16,10 @@ const FILE_NAME_LENGTH_MAX = 80;
 export const LINE_HEIGHT = 19;
 /** A dump with 16 bytes in a line needs this width, px. */
 const WIDE_DUMP_PX = 620;
-/** A name with its colon, a string, or another value. */
+/** Matches a property name with its colon, a string, or a literal such as a number. */
 const JSON_TOKEN = /("(?:[^"\\]|\\.)*":?|[\w.+-]+)/;
 
-export const formatName = (format: Format): string =>
+export const formatLabel = (format: Format): string =>
   ({ json: 'JSON', text: t('text'), hex: t('hex') })[format];
 
 export function Value({ name, value }: { name: Bytes; value: Bytes }) {
@@ -31,11 +31,11 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
     const text = toText(value) ?? '';
     return splitLines(format === 'json' ? indentJson(text) : text);
   }, [value, format]);
-  const [box, width] = useWidth<HTMLDivElement>();
+  const [container, width] = useWidth<HTMLDivElement>();
   const bytesPerRow = width >= WIDE_DUMP_PX ? 16 : 8;
-  const count = lines?.length ?? Math.ceil(value.length / bytesPerRow);
+  const rowCount = lines?.length ?? Math.ceil(value.length / bytesPerRow);
   return (
-    <div class="value" ref={box}>
+    <div class="value" ref={container}>
       <div class="toolbar">
         <span class="choice" role="group" aria-label={t('format')}>
           {formats.map((each) => (
@@ -45,7 +45,7 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
               aria-pressed={each === format}
               onClick={() => setChosen(each)}
             >
-              {formatName(each)}
+              {formatLabel(each)}
             </button>
           ))}
         </span>
@@ -62,13 +62,13 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
       <LongList
         key={format}
         class={`code ${format}`}
-        count={count}
+        count={rowCount}
         rowHeight={LINE_HEIGHT}
         label={t('value')}
       >
-        {(at) => {
-          if (lines === null) return dumpLine(value, at, bytesPerRow);
-          const line = escapeInvisible(lines[at] ?? '');
+        {(index) => {
+          if (lines === null) return dumpLine(value, index, bytesPerRow);
+          const line = escapeInvisible(lines[index] ?? '');
           return format === 'json' ? highlightJson(line) : line;
         }}
       </LongList>
@@ -77,11 +77,11 @@ export function Value({ name, value }: { name: Bytes; value: Bytes }) {
 }
 
 function highlightJson(line: string) {
-  return line.split(JSON_TOKEN).map((part, at) => {
+  return line.split(JSON_TOKEN).map((part, index) => {
     // `split` puts the captured tokens at the odd indexes.
-    if (at % 2 === 0) return part;
+    if (index % 2 === 0) return part;
     return (
-      <span key={at} class={tokenClass(part)}>
+      <span key={index} class={tokenClass(part)}>
         {part}
       </span>
     );
@@ -101,8 +101,8 @@ function copy(value: Bytes, format: Format): void {
 }
 
 function download(name: Bytes, value: Bytes): void {
-  // A key must not choose an extension that makes the file a program.
+  // Always use the extension .bin, so that a malicious key cannot make the download an executable.
   const stem = name.slice(name.lastIndexOf('/') + 1).replace(/[^\w-]/g, '_');
-  const file = `${stem.slice(-FILE_NAME_LENGTH_MAX) || 'value'}.bin`;
-  saveFile(file, toArray(value), 'application/octet-stream');
+  const fileName = `${stem.slice(-FILE_NAME_LENGTH_MAX) || 'value'}.bin`;
+  saveFile(fileName, toArray(value), 'application/octet-stream');
 }

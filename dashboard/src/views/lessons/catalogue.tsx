@@ -26,16 +26,16 @@ export function Catalogue() {
   );
 }
 
-export function OpenTrace() {
+export function TraceViewer() {
   const trace = currentTrace.value;
   if (trace === null) return null;
   const { bug, head, steps } = trace;
-  const last = steps.length - 1;
-  const at = Math.min(traceStep.value, last);
+  const lastStep = steps.length - 1;
+  const step = Math.min(traceStep.value, lastStep);
   const goToStep = (to: number): void => {
-    traceStep.value = Math.max(0, Math.min(last, to));
+    traceStep.value = Math.max(0, Math.min(lastStep, to));
   };
-  const from = Math.max(0, at - STEPS_BEFORE);
+  const firstShown = Math.max(0, step - STEPS_BEFORE);
   return (
     <section class="trace" aria-label={`counter-example of ${bug.name}`}>
       <div>
@@ -46,38 +46,41 @@ export function OpenTrace() {
         <button type="button" onClick={() => (currentTrace.value = null)}>
           all bugs
         </button>
-        <button type="button" disabled={at === 0} onClick={() => goToStep(at - 1)}>
+        <button type="button" disabled={step === 0} onClick={() => goToStep(step - 1)}>
           previous step
         </button>
         <button
           type="button"
           class="accent"
-          disabled={at === last}
-          onClick={() => goToStep(at + 1)}
+          disabled={step === lastStep}
+          onClick={() => goToStep(step + 1)}
         >
           next step
         </button>
-        <button type="button" disabled={at === last} onClick={() => goToStep(last)}>
+        <button type="button" disabled={step === lastStep} onClick={() => goToStep(lastStep)}>
           last step
         </button>
         <input
           type="range"
           aria-label="step"
           min={0}
-          max={last}
-          value={at}
+          max={lastStep}
+          value={step}
           onInput={({ currentTarget }) => goToStep(Number(currentTarget.value))}
         />
-        <output>{`${at + 1} of ${steps.length}`}</output>
+        <output>{`${step + 1} of ${steps.length}`}</output>
         <button type="button" onClick={() => tryInPlayground(bug.name)}>
           try this bug in the playground
         </button>
       </p>
-      {from === 0 && head.length > 0 && <pre class="quiet">{head.join('\n')}</pre>}
-      <ol start={from + 1}>
-        {steps.slice(from, at + STEPS_AFTER + 1).map((lines, index) => (
-          <li key={from + index} {...(from + index === at && { 'aria-current': 'step' })}>
-            <pre class={from + index > at ? 'quiet' : ''}>{lines.join('\n')}</pre>
+      {firstShown === 0 && head.length > 0 && <pre class="quiet">{head.join('\n')}</pre>}
+      <ol start={firstShown + 1}>
+        {steps.slice(firstShown, step + STEPS_AFTER + 1).map((lines, index) => (
+          <li
+            key={firstShown + index}
+            {...(firstShown + index === step && { 'aria-current': 'step' })}
+          >
+            <pre class={firstShown + index > step ? 'quiet' : ''}>{lines.join('\n')}</pre>
           </li>
         ))}
       </ol>

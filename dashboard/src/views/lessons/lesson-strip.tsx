@@ -5,7 +5,7 @@
 import { useEffect } from 'preact/hooks';
 import type { LessonPosition, LessonStep } from '../../sources/messages.js';
 import { openLesson, showStep } from '../../state/commands.js';
-import { lessonUrl } from '../../state/demo.js';
+import { lessonUrl } from '../../state/lesson-sharing.js';
 import { lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
 import { frame, isDemo, lesson, showToast } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
@@ -45,8 +45,8 @@ function Progress({
   return (
     <p class="progress">
       <span role="img" aria-label={label} title={label}>
-        {statements.map((each, at) => (
-          <i key={at} class={reached.includes(each) ? verdictClass(each.held) : 'awaited'} />
+        {statements.map((each, index) => (
+          <i key={index} class={reached.includes(each) ? verdictClass(each.held) : 'awaited'} />
         ))}
       </span>
       {failed && (
@@ -61,13 +61,13 @@ function Progress({
 }
 
 export function LessonStrip() {
-  const open = lesson.value;
+  const active = lesson.value;
   useEffect(() => void loadLessons(), []);
-  const source = lessons.value.find(({ name }) => name === open?.name);
-  if (open === null || source === undefined) return null;
-  const texts = source.texts[language.value];
-  const step = open.steps[open.at];
-  const position = step === undefined ? '…' : `${open.at + 1}/${open.steps.length}`;
+  const definition = lessons.value.find(({ name }) => name === active?.name);
+  if (active === null || definition === undefined) return null;
+  const texts = definition.texts[language.value];
+  const step = active.steps[active.stepIndex];
+  const position = step === undefined ? '…' : `${active.stepIndex + 1}/${active.steps.length}`;
   const stepTexts = step === undefined ? undefined : texts.steps[step.id];
   return (
     <section class="lesson" aria-label={t('lesson')} lang={language.value}>
@@ -77,38 +77,42 @@ export function LessonStrip() {
         </h2>
         <p>{stepTexts?.happens}</p>
         <p class="proves">{stepTexts?.proves}</p>
-        {step && <Progress step={step} isUserLesson={source.file !== undefined} />}
+        {step && <Progress step={step} isUserLesson={definition.file !== undefined} />}
       </div>
       <div class="lesson-buttons">
-        {source.rule !== null && (
+        {definition.rule !== null && (
           <span class="choice" role="group" aria-label={t('rule')}>
             <button
               type="button"
-              aria-pressed={open.ruleOff}
-              onClick={() => openLesson(source.name, source.text, true)}
+              aria-pressed={active.ruleOff}
+              onClick={() => openLesson(definition.name, definition.text, true)}
             >
               {t('rule off')}
             </button>
             <button
               type="button"
-              aria-pressed={!open.ruleOff}
-              onClick={() => openLesson(source.name, source.text, false)}
+              aria-pressed={!active.ruleOff}
+              onClick={() => openLesson(definition.name, definition.text, false)}
             >
               {t('rule on')}
             </button>
           </span>
         )}
-        <button type="button" disabled={open.at <= 0} onClick={() => showStep(open.at - 1)}>
+        <button
+          type="button"
+          disabled={active.stepIndex <= 0}
+          onClick={() => showStep(active.stepIndex - 1)}
+        >
           {t('previous')}
         </button>
-        <button type="button" onClick={() => showStep(open.at)}>
+        <button type="button" onClick={() => showStep(active.stepIndex)}>
           {t('again')}
         </button>
         <button
           type="button"
           class="accent"
-          disabled={open.at + 1 >= open.steps.length}
-          onClick={() => showStep(open.at + 1)}
+          disabled={active.stepIndex + 1 >= active.steps.length}
+          onClick={() => showStep(active.stepIndex + 1)}
         >
           {t('next step')}
         </button>
@@ -116,7 +120,7 @@ export function LessonStrip() {
           type="button"
           aria-label={t('link to this lesson')}
           title={t('link to this lesson')}
-          onClick={() => void share(source)}
+          onClick={() => void share(definition)}
         >
           {t('link')}
         </button>

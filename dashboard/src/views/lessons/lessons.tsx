@@ -1,6 +1,6 @@
 /**
  * The Lessons view, in which the user chooses a language and a lesson, or starts an empty playground. The lessons are
- * the scenarios that also run as tests. lesson-strip.tsx guides through the chosen one.
+ * the scenarios that also run as tests. lesson-strip.tsx guides the user through the chosen one.
  */
 import { useEffect } from 'preact/hooks';
 import { COURSE, LANGUAGES } from '../../../../simulator/scenarios/index.js';
@@ -10,7 +10,7 @@ import { openLesson, openPlayground } from '../../state/commands.js';
 import { lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
 import { STANDARD_START, view } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
-import { Catalogue, OpenTrace } from './catalogue.js';
+import { Catalogue, TraceViewer } from './catalogue.js';
 
 const CLUSTER_SIZES = [1, 3, 4, 5, 7];
 const LANGUAGE_NAMES = { en: 'English', es: 'Español', fr: 'Français' } as const;
@@ -22,7 +22,7 @@ export function Lessons() {
     view.value = 'cluster';
   };
   const userLessons = lessons.value.filter(({ file }) => file !== undefined);
-  if (currentTrace.value !== null) return <OpenTrace />;
+  if (currentTrace.value !== null) return <TraceViewer />;
   return (
     <div class="lessons" lang={language.value}>
       {loadError.value !== null && (
@@ -39,12 +39,12 @@ export function Lessons() {
           </button>
         ))}
       </p>
-      {COURSE.map(({ title, names }, at) => (
+      {COURSE.map(({ title, names }, index) => (
         <section key={title}>
           <h2>
-            <span class="quiet">{at + 1}</span> {t(title)}
+            <span class="quiet">{index + 1}</span> {t(title)}
           </h2>
-          <List
+          <LessonList
             items={names.flatMap((name) =>
               lessons.value.filter((each) => each.name === name && each.file === undefined),
             )}
@@ -54,7 +54,7 @@ export function Lessons() {
       <section>
         <h2>{t('Your own lessons')}</h2>
         <p class="note">{t('A lesson is a text file. Drop it on this page to open it.')}</p>
-        <List items={userLessons} />
+        <LessonList items={userLessons} />
       </section>
       <section>
         <h2>{t('Planted bugs, and how the tests find them')}</h2>
@@ -86,7 +86,7 @@ function Languages() {
   );
 }
 
-function List({ items }: { items: readonly LessonSource[] }) {
+function LessonList({ items }: { items: readonly LessonSource[] }) {
   return (
     <ul class="lesson-list">
       {items.map(({ name, text, rule, texts }) => (

@@ -9,8 +9,7 @@ const HEIGHT = 150;
 /** The vertical axis ends a little above the highest value. */
 const HEADROOM = 1.1;
 const FONT = '11px system-ui, sans-serif';
-/** Steps of the time axis, ms. */
-const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60].map((seconds) => 1_000 * seconds);
+const TIME_TICK_STEPS_MS = [1, 2, 5, 10, 15, 30, 60].map((seconds) => 1_000 * seconds);
 const INTEGER_STEPS = Array.from({ length: 10 }, (_, power) =>
   [1, 2, 5].map((step) => step * 10 ** power),
 ).flat();
@@ -22,16 +21,16 @@ interface Props {
   readonly unit: string;
   readonly label: string;
   /** Is called with the index of the value under the pointer, or with null when the pointer leaves. */
-  readonly onPoint: (index: number | null) => void;
+  readonly onHover: (index: number | null) => void;
 }
 
-export function Chart({ times, values, unit, label, onPoint }: Props) {
+export function Chart({ times, values, unit, label, onHover }: Props) {
   const [box, width] = useWidth<HTMLDivElement>();
   const plot = useRef<uPlot | null>(null);
   useEffect(() => {
     if (box.current === null || width === 0) return;
     const chart = new uPlot(
-      createOptions(box.current, width, unit, onPoint),
+      createOptions(box.current, width, unit, onHover),
       [[...times], [...values]],
       box.current,
     );
@@ -42,12 +41,15 @@ export function Chart({ times, values, unit, label, onPoint }: Props) {
   return <div class="chart" ref={box} role="img" aria-label={label} />;
 }
 
-/** CSS does not apply inside a canvas. So each drawing reads its colours from the box's CSS, and follows dark mode. */
+/**
+ * CSS does not apply inside a canvas. So the style sheet puts the colours into spare properties of `box`, such
+ * as `outline-color`. Each redraw reads them, so the chart follows dark mode.
+ */
 function createOptions(
   box: HTMLElement,
   width: number,
   unit: string,
-  onPoint: Props['onPoint'],
+  onHover: Props['onHover'],
 ): uPlot.Options {
   const colour = (property: string) => () => getComputedStyle(box).getPropertyValue(property);
   const lines = { stroke: colour('border-top-color'), width: 1 };
@@ -58,13 +60,13 @@ function createOptions(
     padding: [8, 24, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
-    hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
+    hooks: { setCursor: [({ cursor }) => onHover(cursor.idx ?? null)] },
     scales: {
       x: { time: false },
-      y: { range: (_plot, _least, highest) => [0, Math.max(1, HEADROOM * highest)] },
+      y: { range: (_plot, _lowest, highest) => [0, Math.max(1, HEADROOM * highest)] },
     },
     series: [
-      {},
+      {}, // The first series in uPlot is the x axis.
       {
         stroke: colour('text-decoration-color'),
         fill: colour('outline-color'),
@@ -77,7 +79,7 @@ function createOptions(
         ...axis,
         size: 26,
         space: 80,
-        incrs: TIME_STEPS,
+        incrs: TIME_TICK_STEPS_MS,
         values: (_plot, ticks) => ticks.map((ms) => formatTime(ms, 0)),
       },
       {

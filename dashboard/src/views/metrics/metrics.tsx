@@ -11,10 +11,9 @@ import { formatTime } from '../formats.js';
 import { Chart } from './chart.js';
 
 const WINDOW_MS = 60_000;
-/** One point for each period of this length. */
-const POINT_MS = 500;
+const SAMPLE_PERIOD_MS = 500;
 
-/** Members of etcd do not report these times. */
+/** The series that members of etcd do not report. */
 const NOT_IN_ETCD: ReadonlySet<string> = new Set(['commit time', 'sync time']);
 
 interface Series {
@@ -25,38 +24,38 @@ interface Series {
 }
 
 export function Metrics() {
-  const end = cursor.value ?? frames.value.at(-1)?.status.atMs ?? 0;
+  const endMs = cursor.value ?? frames.value.at(-1)?.status.atMs ?? 0;
   const { series, times } = useMemo(() => {
-    const samples = sampleFrames(end);
+    const samples = sampleFrames(endMs);
     return {
       series: computeSeries(samples),
       times: samples.slice(1).map(({ status }) => status.atMs),
     };
-  }, [toPeriod(end)]);
+  }, [toPeriod(endMs)]);
   const available = series.filter(({ name }) => !(isOverEtcd.value && NOT_IN_ETCD.has(name)));
   return (
     <div class="metrics">
       {available.map((each) => (
-        <Plot key={each.name} series={each} times={times} />
+        <ChartCard key={each.name} series={each} times={times} />
       ))}
     </div>
   );
 }
 
-const toPeriod = (ms: number): number => Math.floor(ms / POINT_MS);
+const toPeriod = (ms: number): number => Math.floor(ms / SAMPLE_PERIOD_MS);
 
 /** The first frame of each period, so that a point keeps its value while the chart moves. */
-function sampleFrames(end: number): readonly Frame[] {
+function sampleFrames(endMs: number): readonly Frame[] {
   return frames.value
     .filter(
-      ({ status }, at, all) => toPeriod(status.atMs) !== toPeriod(all[at - 1]?.status.atMs ?? -1),
+      ({ status }, i, all) => toPeriod(status.atMs) !== toPeriod(all[i - 1]?.status.atMs ?? -1),
     )
-    .filter(({ status }) => status.atMs <= end && status.atMs >= end - WINDOW_MS);
+    .filter(({ status }) => status.atMs <= endMs && status.atMs >= endMs - WINDOW_MS);
 }
 
 function computeSeries(samples: readonly Frame[]): readonly Series[] {
   const perSample = (value: (frame: Frame, before: Frame) => number): number[] =>
-    samples.slice(1).map((frame, at) => value(frame, samples[at] ?? frame));
+    samples.slice(1).map((frame, i) => value(frame, samples[i] ?? frame));
   const commitIndex = (frame: Frame): number =>
     Math.max(0, ...frame.status.members.map(({ status }) => status?.commitIndex ?? 0));
   // The increase per second. A restart resets a counter, so a decrease counts as 0.
@@ -70,7 +69,7 @@ function computeSeries(samples: readonly Frame[]): readonly Series[] {
       );
   const proxy = (frame: Frame) => frame.status.proxies[0];
   // Only the playground (the simulated cluster) has `conditions`, and only it knows the messages in flight.
-  const seesFlights = samples.some(({ status }) => status.conditions !== undefined);
+  const isPlayground = samples.some(({ status }) => status.conditions !== undefined);
   return [
     {
       name: 'committed',
@@ -122,7 +121,7 @@ function computeSeries(samples: readonly Frame[]): readonly Series[] {
         Math.max(0, ...frame.status.members.map(({ counters }) => counters?.syncMs ?? 0)),
       ),
     },
-    ...(seesFlights
+    ...(isPlayground
       ? [
           {
             name: 'in flight',
@@ -137,17 +136,17 @@ function computeSeries(samples: readonly Frame[]): readonly Series[] {
 
 /** The average commit time between two frames. If there was no commit, the last value stays. */
 function commitTimes(all: readonly Frame[]): number[] {
-  let last = 0;
-  return all.slice(1).map((frame, at) => {
-    const before = new Map(all[at]?.status.members.map(({ node, counters }) => [node, counters]));
+  let averageMs = 0;
+  return all.slice(1).map((frame, i) => {
+    const before = new Map(all[i]?.status.members.map(({ node, counters }) => [node, counters]));
     const deltas = frame.status.members.flatMap(({ node, counters }) => {
       const commits = (counters?.commits ?? 0) - (before.get(node)?.commits ?? 0);
       const ms = (counters?.commitMs ?? 0) - (before.get(node)?.commitMs ?? 0);
       return commits > 0 ? [{ commits, ms }] : [];
     });
     const commits = deltas.reduce((sum, delta) => sum + delta.commits, 0);
-    if (commits > 0) last = deltas.reduce((sum, delta) => sum + delta.ms, 0) / commits;
-    return last;
+    if (commits > 0) averageMs = deltas.reduce((sum, delta) => sum + delta.ms, 0) / commits;
+    return averageMs;
   });
 }
 
@@ -155,11 +154,11 @@ function computeLag({ status }: Frame): number {
   const running = status.members
     .filter(({ state }) => state === 'up')
     .flatMap(({ status: report }) => report ?? []);
-  const newest = Math.max(0, ...running.map(({ commitIndex }) => commitIndex));
-  return Math.max(0, ...running.map(({ appliedIndex }) => newest - appliedIndex));
+  const highestCommitIndex = Math.max(0, ...running.map(({ commitIndex }) => commitIndex));
+  return Math.max(0, ...running.map(({ appliedIndex }) => highestCommitIndex - appliedIndex));
 }
 
-function Plot({
+function ChartCard({
   series: { name, unit, description, values },
   times,
 }: {
@@ -167,15 +166,15 @@ function Plot({
   times: readonly number[];
 }) {
   const [hovered, setHovered] = useState<number | null>(null);
-  const at = hovered ?? values.length - 1;
-  const value = values[at] ?? 0;
+  const i = hovered ?? values.length - 1;
+  const value = values[i] ?? 0;
   const caption = `${formatNumber(Number(value.toFixed(value >= 100 ? 0 : 1)))} ${t(unit)}`;
   return (
     <figure class="card">
       <figcaption>
         <b>{t(name)}</b>
         <span class="figure">
-          {hovered === null ? caption : `${formatTime(times[at] ?? 0, 0)} · ${caption}`}
+          {hovered === null ? caption : `${formatTime(times[i] ?? 0, 0)} · ${caption}`}
         </span>
         <small>{t(description)}</small>
       </figcaption>
@@ -184,7 +183,7 @@ function Plot({
         values={values}
         unit={t(unit)}
         label={`${t(name)}: ${caption}`}
-        onPoint={setHovered}
+        onHover={setHovered}
       />
     </figure>
   );

@@ -11,7 +11,7 @@ import {
   frame,
   isDisconnected,
   isPresenting,
-  kind,
+  sourceKind,
   names,
   silentMs,
   source,
@@ -44,7 +44,7 @@ export function Banner() {
         <p class="banner warning" role="status">
           <b>{t('faults are active')}</b>
           <span>{faults.map((fault) => named(translate(fault), names.value)).join(' · ')}</span>
-          {source.value?.readOnly === null && (
+          {source.value?.readOnlyReason === null && (
             <button type="button" onClick={() => void applyAction({ type: 'heal' })}>
               {t('remove all faults')}
             </button>
@@ -93,20 +93,20 @@ export function DisconnectedWarning() {
   );
 }
 
-/** What is wrong with a running cluster, for the views that do not show it anyway. */
+/** Warns of an unhealthy running cluster, unless the overview of the Cluster view already shows its health. */
 function HealthWarning() {
   const status = frame.value?.status;
-  if (kind.value !== 'live' || status === undefined || isDisconnected.value) return null;
-  const { tone, summary, meaning } = summariseHealth(status);
-  if (tone === 'good' || (view.value === 'cluster' && !isPresenting.value)) return null;
+  if (sourceKind.value !== 'live' || status === undefined || isDisconnected.value) return null;
+  const { severity, summary, detail } = summariseHealth(status);
+  if (severity === 'good' || (view.value === 'cluster' && !isPresenting.value)) return null;
   return (
-    <p class={`banner ${tone}`} role="status">
-      {`${summary}: ${meaning}`}
+    <p class={`banner ${severity}`} role="status">
+      {`${summary}: ${detail}`}
     </p>
   );
 }
 
-/** Whether all checked properties hold. A banner names the broken one. */
+/** The indicator in the header that shows whether Raft's safety properties hold. It is hidden until the first check. */
 export function SafetyLight() {
   const status = frame.value?.status;
   if (

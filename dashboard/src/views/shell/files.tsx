@@ -4,8 +4,8 @@
  */
 import { errorMessage } from '../../sources/messages.js';
 import { exportRecording, showRecording } from '../../state/commands.js';
-import { openLessonFile } from '../../state/demo.js';
-import { frames, kind, showToast } from '../../state/store.js';
+import { openLessonFile } from '../../state/lesson-sharing.js';
+import { frames, sourceKind, showToast } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { saveFile } from '../sharing.js';
 
@@ -34,7 +34,7 @@ export function acceptFiles(): void {
 export function FileButtons() {
   return (
     <>
-      {kind.value !== 'recording' && frames.value.length > 0 && (
+      {sourceKind.value !== 'recording' && frames.value.length > 0 && (
         <button
           type="button"
           class="save"

@@ -11,7 +11,7 @@ import {
   isHelpOpen,
   isOverEtcd,
   isPresenting,
-  kind,
+  sourceKind,
   seesCluster,
   showToast,
   source,
@@ -34,24 +34,24 @@ const VIEWS = Object.keys(TITLES) as readonly View[];
 const PRESENTATION_VIEWS: readonly View[] = ['cluster', 'lessons'];
 
 /** Without the role root, a user sees the data, and not the state of the nodes. */
-const isOffered = (name: View): boolean =>
+const isViewAllowed = (name: View): boolean =>
   seesCluster.value || name === 'data' || name === 'lessons';
-export const currentView = (): View => (isOffered(view.value) ? view.value : 'data');
+export const currentView = (): View => (isViewAllowed(view.value) ? view.value : 'data');
 
 export function Header() {
-  const live = source.value;
-  const clusterName =
-    live instanceof LiveSource ? [live.about.cluster, live.about.proxy].join(' ') : undefined;
+  const open = source.value;
+  const tooltip =
+    open instanceof LiveSource ? [open.about.cluster, open.about.proxy].join(' ') : undefined;
   return (
     <header>
-      <h1 title={clusterName}>
+      <h1 title={tooltip}>
         Relevo{' '}
         <span class="quiet">
-          {isOverEtcd.value ? t('in front of etcd') : kind.value && t(kind.value)}
+          {isOverEtcd.value ? t('in front of etcd') : sourceKind.value && t(sourceKind.value)}
         </span>
       </h1>
       <nav class="tabs" aria-label={t('views')}>
-        {(isPresenting.value ? PRESENTATION_VIEWS : VIEWS).filter(isOffered).map((name) => (
+        {(isPresenting.value ? PRESENTATION_VIEWS : VIEWS).filter(isViewAllowed).map((name) => (
           <button
             key={name}
             type="button"
@@ -63,7 +63,7 @@ export function Header() {
         ))}
       </nav>
       {!isOverEtcd.value && <SafetyLight />}
-      {!isPresenting.value && <Sources />}
+      {!isPresenting.value && <SourceButtons />}
       {!isPresenting.value && <LogOut />}
       <button
         type="button"
@@ -86,11 +86,11 @@ export function Header() {
   );
 }
 
-function Sources() {
-  const sourceKind = kind.value;
+function SourceButtons() {
+  const openKind = sourceKind.value;
   return (
     <div class="sources" role="group" aria-label={t('source')}>
-      {sourceKind !== 'live' && (
+      {openKind !== 'live' && (
         <button
           type="button"
           aria-pressed={isDemo.value}
@@ -102,7 +102,7 @@ function Sources() {
           {isDemo.value ? t('end demo') : t('demo')}
         </button>
       )}
-      {hasLive.value && sourceKind !== 'live' && (
+      {hasLive.value && openKind !== 'live' && (
         <button
           type="button"
           onClick={() =>
@@ -112,7 +112,7 @@ function Sources() {
           {t('live cluster')}
         </button>
       )}
-      {sourceKind === 'live' && !isOverEtcd.value && seesCluster.value && (
+      {openKind === 'live' && !isOverEtcd.value && seesCluster.value && (
         <button
           type="button"
           onClick={() => void forkLive()}
@@ -121,12 +121,12 @@ function Sources() {
           {t('copy into playground')}
         </button>
       )}
-      {sourceKind !== 'playground' && (
+      {openKind !== 'playground' && (
         <button type="button" onClick={() => openPlayground({ start: STANDARD_START })}>
           {t('playground')}
         </button>
       )}
-      {sourceKind === 'playground' && (
+      {openKind === 'playground' && (
         <button
           type="button"
           onClick={() => void share()}

@@ -3,29 +3,29 @@ import { isHelpOpen, isOverEtcd } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { Dialog } from '../widgets/dialog.js';
 
-const SHORTCUTS: readonly (readonly [string, Text])[] = [
+const SHORTCUTS: readonly (readonly [keys: string, description: Text])[] = [
   ['space', 'play or pause'],
   [
     '← →',
-    'step back or forward, also through elections; at the newest moment of the playground: run the next event',
+    'step back or forward in time; at the end of the timeline, the playground runs its next event',
   ],
-  ['⇧← ⇧→', 'go to the event before or after'],
-  ['[ ]', 'slower or faster'],
+  ['⇧← ⇧→', 'jump to the previous or next event'],
+  ['[ ]', 'decrease or increase the playback speed'],
   ['1 … 7', 'select a node'],
   ['s', 'start or stop the selected node'],
   ['k', 'kill the selected node'],
-  ['t', 'let its election timer expire'],
-  ['x', 'isolate it'],
-  ['d', 'drop the next message (to the selected node)'],
+  ['t', 'trigger an election timeout on the selected node'],
+  ['x', 'isolate the selected node from the other nodes'],
+  ['d', 'drop the next Raft message (if a node is selected, the next one to that node)'],
   ['a', 'align all election timers, to cause a split vote'],
   ['p', 'presentation mode: a simpler and larger view, for a lecture hall'],
   ['w', 'write a key'],
-  ['f', 'continue from the shown moment, or copy the live cluster into the playground'],
-  ['l', 'go to the newest moment'],
+  ['f', 'resume the playground from the selected time, or copy the live cluster into it'],
+  ['l', 'jump to the end of the timeline'],
   ['esc', 'close this help, or clear the selection'],
 ];
 
-/** These keys change or copy a cluster, which is not possible with etcd. */
+/** These shortcuts change or copy the cluster. They are hidden if the proxy's backend is etcd (`isOverEtcd`). */
 const ACTION_KEYS: ReadonlySet<string> = new Set(['s', 'k', 't', 'x', 'd', 'a', 'w', 'f']);
 
 export function Help() {
@@ -46,12 +46,8 @@ export function Help() {
         )}
       </dl>
       <h2>{t('Symbols')}</h2>
-      <p>{t('Log entries: dashed means missing, and thin means that no user wrote it.')}</p>
-      <p>
-        {t(
-          '✓ and ✗ are answers to a candidate. A dashed edge means a pre-vote, which is not binding.',
-        )}
-      </p>
+      <p>{t('Logs: a dashed cell is a missing entry. A narrow cell is an internal entry.')}</p>
+      <p>{t('Votes: ✓ granted, ✗ rejected. A dashed outline marks a pre-vote (a trial vote).')}</p>
       <p>{t('Links: ● in use, ○ connected, – not connected, ✂ cut.')}</p>
       <p class="buttons">
         <button type="button" class="accent" onClick={close}>

@@ -11,7 +11,7 @@ import {
   isDisconnected,
   isPlaying,
   isPresenting,
-  kind,
+  sourceKind,
   marks,
   nodeName,
   periods,
@@ -37,10 +37,10 @@ const range = computed(() => {
 
 export function TimeSlider() {
   const { from, to } = range.value;
-  const at = cursor.value ?? to;
-  const isLive = cursor.value === null && !isDisconnected.value;
+  const shownMs = cursor.value ?? to;
+  const followsNewest = cursor.value === null && !isDisconnected.value;
   const liveLabel = isDisconnected.value ? t('no answer') : `● ${t('live')}`;
-  const percent = (ms: number): number =>
+  const toPercent = (ms: number): number =>
     ((Math.max(from, Math.min(to, ms)) - from) / (to - from)) * 100;
   return (
     <footer class="time" aria-label={t('time')}>
@@ -48,8 +48,8 @@ export function TimeSlider() {
       <div class="track">
         <svg viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
           {periods.value.map(({ fromMs, term, leader }, index) => {
-            const start = percent(fromMs);
-            const end = percent(periods.value[index + 1]?.fromMs ?? to);
+            const start = toPercent(fromMs);
+            const end = toPercent(periods.value[index + 1]?.fromMs ?? to);
             return (
               <rect
                 key={index}
@@ -69,7 +69,7 @@ export function TimeSlider() {
             <rect
               key={index}
               class={markKind}
-              x={percent(atMs) - MARK_WIDTH / 2}
+              x={toPercent(atMs) - MARK_WIDTH / 2}
               width={MARK_WIDTH}
               y={0}
               height={10}
@@ -79,11 +79,11 @@ export function TimeSlider() {
         <input
           type="range"
           aria-label={t('shown moment')}
-          aria-valuetext={formatTime(at)}
+          aria-valuetext={formatTime(shownMs)}
           min={from}
           max={to}
           step={1}
-          value={at}
+          value={shownMs}
           onInput={(event) => {
             const ms = Number(event.currentTarget.value);
             // The slider moves in whole ms, so it may not reach `to` exactly.
@@ -92,17 +92,17 @@ export function TimeSlider() {
           }}
         />
       </div>
-      <output class="moment">{formatTime(at)}</output>
+      <output class="moment">{formatTime(shownMs)}</output>
       <button
         type="button"
-        class={`live ${isLive ? 'on' : ''}`}
+        class={`live ${followsNewest ? 'on' : ''}`}
         onClick={goLive}
-        aria-pressed={isLive}
+        aria-pressed={followsNewest}
         title="l"
       >
-        {kind.value === 'live' ? liveLabel : t('newest')}
+        {sourceKind.value === 'live' ? liveLabel : t('newest')}
       </button>
-      {kind.value === 'playground' && !isLive && (
+      {sourceKind.value === 'playground' && !followsNewest && (
         <button
           type="button"
           class="accent"

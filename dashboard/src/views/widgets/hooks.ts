@@ -3,7 +3,7 @@ import type { RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Refusal } from '../../sources/proxy-api.js';
 
-/** After a slow answer, the next request waits this many times as long, so that a dashboard adds little load. */
+/** The pause after a request is at least its duration times this factor, so that polling adds little load. */
 const BACKOFF_FACTOR = 4;
 const REFRESH_MS = 1_000;
 export const NO_REFRESH = Infinity;
@@ -17,36 +17,37 @@ export interface PollResult<Value> {
 }
 
 /**
- * Loads a value now and when `inputs` change, and refreshes it every `everyMs` while the tab is visible. With
+ * Loads a value now and when `dependencies` change, and refreshes it every `everyMs` while the tab is visible. With
  * `NO_REFRESH` it only retries after an error. `load` gets the last value, and may return it if nothing has changed.
  */
 export function usePolled<Value>(
-  load: (known: Value | undefined, isRefresh: boolean) => Promise<Value>,
-  inputs: readonly unknown[],
+  load: (lastValue: Value | undefined, isRefresh: boolean) => Promise<Value>,
+  dependencies: readonly unknown[],
   everyMs = REFRESH_MS,
 ): PollResult<Value> {
   const [polled, setPolled] = useState<PollResult<Value>>({ value: undefined, error: null });
-  const known = useRef<Value | undefined>(undefined);
+  const lastValue = useRef<Value | undefined>(undefined);
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isCancelled = false;
     const poll = async (isRefresh: boolean): Promise<void> => {
       const startedAt = performance.now();
-      // `next` is null if the refresh is skipped, because the tab is hidden.
-      const next = await (isRefresh && document.hidden
+      // `result` is null if the refresh is skipped, because the tab is hidden.
+      const result = await (isRefresh && document.hidden
         ? Promise.resolve(null)
-        : load(known.current, isRefresh).then(
+        : load(lastValue.current, isRefresh).then(
             (value) => ({ value, error: null }),
-            (error: unknown) => ({ value: known.current, error: error as Error }),
+            (error: unknown) => ({ value: lastValue.current, error: error as Error }),
           ));
       if (isCancelled) return;
-      if (next !== null) {
-        known.current = next.value;
-        setPolled(next);
+      if (result !== null) {
+        lastValue.current = result.value;
+        setPolled(result);
       }
-      const retryMs = next?.error instanceof Refusal ? REFUSAL_RETRY_MS : REFRESH_MS;
-      const pauseMs = next?.error === null ? everyMs : retryMs;
-      const backoffMs = next?.error === null ? BACKOFF_FACTOR * (performance.now() - startedAt) : 0;
+      const retryMs = result?.error instanceof Refusal ? REFUSAL_RETRY_MS : REFRESH_MS;
+      const pauseMs = result?.error === null ? everyMs : retryMs;
+      const backoffMs =
+        result?.error === null ? BACKOFF_FACTOR * (performance.now() - startedAt) : 0;
       if (pauseMs < Infinity)
         timer = setTimeout(() => void poll(true), Math.max(pauseMs, backoffMs));
     };
@@ -55,13 +56,13 @@ export function usePolled<Value>(
       isCancelled = true;
       clearTimeout(timer);
     };
-  }, inputs);
+  }, dependencies);
   return polled;
 }
 
 /** Returns a ref for an element, and the width of its content in px. The width is 0 until it is drawn. */
-export function useWidth<Kind extends Element>(): readonly [RefObject<Kind | null>, number] {
-  const element = useRef<Kind>(null);
+export function useWidth<Target extends Element>(): readonly [RefObject<Target | null>, number] {
+  const element = useRef<Target>(null);
   const [width, setWidth] = useState(0);
   useLayoutEffect(() => {
     if (element.current === null) return;

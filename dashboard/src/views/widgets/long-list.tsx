@@ -13,7 +13,7 @@ const EXTRA_ROWS = 6;
 
 interface Props {
   readonly count: number;
-  /** The usual height of a row, px. */
+  /** The estimated height of a row, in px. */
   readonly rowHeight: number;
   readonly label: string;
   readonly class?: string;
@@ -26,7 +26,7 @@ export function LongList({
   count,
   rowHeight,
   label,
-  class: name = '',
+  class: css = '',
   getKey = String,
   children,
 }: Props) {
@@ -45,17 +45,17 @@ export function LongList({
     useAnimationFrameWithResizeObserver: true,
     onChange: () => redraw({}),
   };
-  const [list] = useState(() => new Virtualizer<HTMLDivElement, HTMLLIElement>(options));
-  list.setOptions(options);
+  const [virtualizer] = useState(() => new Virtualizer<HTMLDivElement, HTMLLIElement>(options));
+  virtualizer.setOptions(options);
   // The library has no adapter for Preact. Its adapter for React makes the same two calls.
-  useLayoutEffect(() => list._didMount(), [list]);
-  useLayoutEffect(() => list._willUpdate());
-  const rows = list.getVirtualItems();
+  useLayoutEffect(() => virtualizer._didMount(), [virtualizer]);
+  useLayoutEffect(() => virtualizer._willUpdate());
+  const rows = virtualizer.getVirtualItems();
   return (
-    <div ref={scroller} class={`long-list ${name}`} tabIndex={0} role="region" aria-label={label}>
+    <div ref={scroller} class={`long-list ${css}`} tabIndex={0} role="region" aria-label={label}>
       <ul
         style={{
-          height: `${list.getTotalSize()}px`,
+          height: `${virtualizer.getTotalSize()}px`,
           paddingTop: `${rows[0]?.start ?? 0}px`,
         }}
       >
@@ -63,7 +63,7 @@ export function LongList({
           <li
             key={key}
             data-index={index}
-            ref={list.measureElement}
+            ref={virtualizer.measureElement}
             aria-setsize={count}
             aria-posinset={index + 1}
           >

@@ -33,7 +33,7 @@ export const HEALTH: readonly SourceBug[] = [
     file: 'dashboard/src/sources/proxy-api.ts',
     edits: [
       {
-        text: 'throw new Error(t(changes ? UNKNOWN : UNANSWERED), { cause });',
+        text: 'throw new Error(t(changes ? OUTCOME_UNKNOWN_TEXT : NO_ANSWER_TEXT), { cause });',
         replacement: 'throw cause;',
       },
     ],

@@ -5,9 +5,9 @@
 import type { FlightStatus } from '../../../../../proto/generated/relevo/v1/status.js';
 import { drawnMs } from '../../../state/clock.js';
 import { applyAction } from '../../../state/commands.js';
-import { kind } from '../../../state/store.js';
+import { sourceKind } from '../../../state/store.js';
 import { language, t } from '../../../texts/translations.js';
-import { flightClass, mayBeLost, MESSAGE_NAMES } from '../../labels.js';
+import { flightClass, isDroppable, MESSAGE_NAMES } from '../../labels.js';
 import {
   CENTRE,
   CLIENTS_POSITION,
@@ -49,26 +49,26 @@ export function Flights({
     <g class="flights">
       {flights.map((flight) => {
         const [from, to] = [locate(flight.from, flight.fromName), locate(flight.to, flight.toName)];
-        const span = flight.dueMs - flight.sentMs || 1;
-        const fraction = reducedMotion.matches
+        const travelMs = flight.dueMs - flight.sentMs || 1;
+        const timeFraction = reducedMotion.matches
           ? 0.5
-          : Math.max(0, Math.min(1, (now - flight.sentMs) / span));
-        const progress = flight.lost ? Math.min(0.5, fraction) : fraction;
+          : Math.max(0, Math.min(1, (now - flight.sentMs) / travelMs));
+        const progress = flight.lost ? Math.min(0.5, timeFraction) : timeFraction;
         // The path is an arc, so that the messages of both directions pass each other.
-        const side = perpendicular(from, to, LANE_OFFSET + BEND * Math.sin(Math.PI * progress));
-        const x = from.x + (to.x - from.x) * progress + side.x;
-        const y = from.y + (to.y - from.y) * progress + side.y;
+        const offset = perpendicular(from, to, LANE_OFFSET + BEND * Math.sin(Math.PI * progress));
+        const x = from.x + (to.x - from.x) * progress + offset.x;
+        const y = from.y + (to.y - from.y) * progress + offset.y;
         const length = Math.hypot(to.x - from.x, to.y - from.y);
         // The slope of the arc, so that the tail points along the path.
-        const turn = Math.atan((BEND * Math.PI * Math.cos(Math.PI * progress)) / length);
-        const angle = ((Math.atan2(to.y - from.y, to.x - from.x) + turn) * 180) / Math.PI;
-        const canDrop = kind.value === 'playground' && mayBeLost(flight);
-        const size = flight.kind.startsWith('heartbeat') ? HEARTBEAT_RADIUS : MESSAGE_RADIUS;
+        const slope = Math.atan((BEND * Math.PI * Math.cos(Math.PI * progress)) / length);
+        const angle = ((Math.atan2(to.y - from.y, to.x - from.x) + slope) * 180) / Math.PI;
+        const canDrop = sourceKind.value === 'playground' && isDroppable(flight);
+        const radius = flight.kind.startsWith('heartbeat') ? HEARTBEAT_RADIUS : MESSAGE_RADIUS;
         // A lost message stops half way, and is then drawn as a circle that grows and fades.
-        const isFading = flight.lost && fraction > 0.5;
-        // Only a moving message has a tail. One that is overdue waits at a cut link.
-        const tail =
-          isFading || fraction === 1 ? 0 : Math.min(fraction * length, size * TAIL_RADII);
+        const isFading = flight.lost && timeFraction > 0.5;
+        // Only a moving message has a tail. A message that is past its arrival time is waiting at a cut link.
+        const tailLength =
+          isFading || timeFraction === 1 ? 0 : Math.min(timeFraction * length, radius * TAIL_RADII);
         return (
           <g
             key={flight.flight}
@@ -79,20 +79,20 @@ export function Flights({
             }}
           >
             <title>{describeFlight(flight, canDrop)}</title>
-            <circle class="reach" r={size * CLICK_RADII} />
+            <circle class="reach" r={radius * CLICK_RADII} />
             {/* The empty segment `h0` widens the bounding box, which centres the gradient on the dot. */}
             <path
               class="tail"
-              d={`M${tail.toFixed(1)} 0h0M0 ${-size}L${(-tail).toFixed(1)} 0L0 ${size}Z`}
+              d={`M${tailLength.toFixed(1)} 0h0M0 ${-radius}L${(-tailLength).toFixed(1)} 0L0 ${radius}Z`}
             />
             {isFading ? (
               <circle
                 class="ring-out"
-                r={HEARTBEAT_RADIUS + fraction * FADE_RADIUS_GROWTH}
-                opacity={2 - 2 * fraction}
+                r={HEARTBEAT_RADIUS + timeFraction * FADE_RADIUS_GROWTH}
+                opacity={2 - 2 * timeFraction}
               />
             ) : (
-              <circle class="dot" r={size} />
+              <circle class="dot" r={radius} />
             )}
           </g>
         );

@@ -9,7 +9,7 @@ export const HEIGHT = 440;
 export const CENTRE = { x: WIDTH / 2, y: HEIGHT / 2 + 4 };
 const RADIUS = 128;
 /** The ring is an ellipse, this many times as wide as high. */
-const WIDENING = 1.32;
+const ASPECT_RATIO = 1.32;
 /** The distance of each direction of a link from the straight line. */
 export const LANE_OFFSET = 5;
 export const NODE_RADIUS = 32;
@@ -34,16 +34,16 @@ export function spaceBelow(nodes: number): number {
 /** Places the nodes clockwise at equal angles, with the first at the top. */
 export function placeNodes(members: readonly MemberStatus[]): Positions {
   return new Map(
-    members.map(({ node }, at) => {
-      const angle = -Math.PI / 2 + (2 * Math.PI * at) / members.length;
-      const x = CENTRE.x + RADIUS * WIDENING * Math.cos(angle);
+    members.map(({ node }, index) => {
+      const angle = -Math.PI / 2 + (2 * Math.PI * index) / members.length;
+      const x = CENTRE.x + RADIUS * ASPECT_RATIO * Math.cos(angle);
       return [node, { x, y: CENTRE.y + RADIUS * Math.sin(angle) }];
     }),
   );
 }
 
-/** Returns a vector of length `by` that points to the right of the way from `from` to `to`. */
-export function perpendicular(from: Point, to: Point, by: number): Point {
+/** Returns a vector of length `distance` that points to the right of the line from `from` to `to`. */
+export function perpendicular(from: Point, to: Point, distance: number): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
-  return { x: (-(to.y - from.y) / length) * by, y: ((to.x - from.x) / length) * by };
+  return { x: (-(to.y - from.y) / length) * distance, y: ((to.x - from.x) / length) * distance };
 }

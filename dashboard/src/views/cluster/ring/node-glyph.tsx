@@ -6,14 +6,14 @@ import type { MemberStatus } from '../../../../../proto/generated/relevo/v1/stat
 import { NO_NODE } from '../../../sources/source.js';
 import { cellsIn, findCell, selectColumns } from '../../../state/log-columns.js';
 import { createLabeller } from '../../../state/log-labels.js';
-import { frame, selected } from '../../../state/store.js';
+import { frame, selectedNode } from '../../../state/store.js';
 import { t } from '../../../texts/translations.js';
 import { displayRole, roleIcon, termClass } from '../../labels.js';
 import { hidesCountdown, leftMs } from '../timers.js';
 import { CENTRE, NODE_RADIUS, TIMER_RADIUS, type Point } from './geometry.js';
 
 /** With more nodes there is no room for their entries. */
-const NODES_WITH_ENTRIES = 5;
+const NODES_WITH_ENTRIES_MAX = 5;
 
 /** The vertical distances of a node's name and entries from its centre. */
 const LABEL_ABOVE = { name: -54, entries: -89 };
@@ -22,20 +22,22 @@ const UPPER_PART_Y = CENTRE.y - 60;
 const VOTE_DOT = { radius: 4, spacing: 11, distance: NODE_RADIUS + 20 };
 
 /** The label of a node at the top is above it, so that no link runs through it. */
-const isLabelAbove = (at: Point): boolean => at.y < UPPER_PART_Y;
+const isLabelAbove = (centre: Point): boolean => centre.y < UPPER_PART_Y;
 
-export function NodeGlyph({ member, at, atMs }: { member: MemberStatus; at: Point; atMs: number }) {
+type Props = { member: MemberStatus; centre: Point; atMs: number };
+
+export function NodeGlyph({ member, centre, atMs }: Props) {
   const role = displayRole(member);
   const { status, node, name } = member;
-  const isSelected = selected.value === node;
+  const isSelected = selectedNode.value === node;
   const isRunning = member.state === 'up' && status !== undefined;
-  const offsets = isLabelAbove(at) ? LABEL_ABOVE : LABEL_BELOW;
+  const offsets = isLabelAbove(centre) ? LABEL_ABOVE : LABEL_BELOW;
   const isCampaigning = status?.election !== undefined;
   return (
     <g
       class={`node ${role} ${isRunning ? termClass(status.term) : 'term-none'} ${isSelected ? 'selected' : ''}`}
-      transform={`translate(${at.x} ${at.y})`}
-      onClick={() => (selected.value = isSelected ? NO_NODE : node)}
+      transform={`translate(${centre.x} ${centre.y})`}
+      onClick={() => (selectedNode.value = isSelected ? NO_NODE : node)}
     >
       <circle class="halo" />
       <circle class="wave" />
@@ -57,7 +59,7 @@ export function NodeGlyph({ member, at, atMs }: { member: MemberStatus; at: Poin
         <Votes
           granted={status.election?.granted.length ?? 0}
           voters={status.voters.length}
-          isBelow={isLabelAbove(at)}
+          isBelow={isLabelAbove(centre)}
         />
       )}
     </g>
@@ -69,20 +71,20 @@ const ENTRY = { width: 46, height: 17, gap: 3, shown: 3, characters: 6 } as cons
 /** The newest entries that users wrote, at the same indexes on all nodes. */
 function Entries({ member, top }: { member: MemberStatus; top: number }) {
   const members = frame.value?.status.members ?? [];
-  if (members.length > NODES_WITH_ENTRIES) return null;
+  if (members.length > NODES_WITH_ENTRIES_MAX) return null;
   const columns = selectColumns(members, ENTRY.shown, Infinity).filter(({ isFolded }) => !isFolded);
   const toLabel = createLabeller(cellsIn(members, columns), ENTRY.characters);
   const step = ENTRY.width + ENTRY.gap;
   const left = -(columns.length * step - ENTRY.gap) / 2;
   return (
     <g class="entries" aria-hidden="true">
-      {columns.map(({ index }, at) => {
+      {columns.map(({ index }, slot) => {
         const { cell, state } = findCell(member, index);
         return (
           <g
             key={index}
             class={`${state} ${cell === undefined ? '' : termClass(cell.term)}`}
-            style={{ transform: `translate(${left + at * step}px, ${top}px)` }}
+            style={{ transform: `translate(${left + slot * step}px, ${top}px)` }}
           >
             <rect width={ENTRY.width} height={ENTRY.height} rx={3} />
             <text x={ENTRY.width / 2} y={ENTRY.height / 2} dy="0.34em">
@@ -95,21 +97,21 @@ function Entries({ member, top }: { member: MemberStatus; top: number }) {
   );
 }
 
-/** The remaining time until the next heartbeat or campaign. A lost connection to the leader makes it shorter. */
+/** Draws the time until the next heartbeat or election. Losing the connection to the leader starts a shorter timer. */
 function TimerArc({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const timers = member.status?.timers ?? [];
   const timer = timers.find(({ spanMs }) => spanMs > 0);
-  const next = timers.find(({ name }) => name === 'lost-leader') ?? timer;
-  const left = next === undefined ? null : leftMs(next, member, atMs);
-  if (timer === undefined || left === null) return null;
-  const fraction = hidesCountdown(timer) ? 1 : Math.min(1, left / timer.spanMs);
-  const length = 2 * Math.PI * TIMER_RADIUS;
+  const nextToExpire = timers.find(({ name }) => name === 'lost-leader') ?? timer;
+  const remainingMs = nextToExpire === undefined ? null : leftMs(nextToExpire, member, atMs);
+  if (timer === undefined || remainingMs === null) return null;
+  const fraction = hidesCountdown(timer) ? 1 : Math.min(1, remainingMs / timer.spanMs);
+  const circumference = 2 * Math.PI * TIMER_RADIUS;
   return (
     <circle
       class={`timer ${timer.name}`}
       r={TIMER_RADIUS}
       transform="rotate(-90)"
-      stroke-dasharray={`${fraction * length} ${length}`}
+      stroke-dasharray={`${fraction * circumference} ${circumference}`}
     />
   );
 }
@@ -124,15 +126,15 @@ function Votes({
   voters: number;
   isBelow: boolean;
 }) {
-  const needed = Math.floor(voters / 2) + 1;
-  const missingClass = (at: number): string => (at < needed ? 'need' : 'spare');
+  const quorum = Math.floor(voters / 2) + 1;
+  const missingClass = (slot: number): string => (slot < quorum ? 'need' : 'spare');
   return (
     <g class="votes">
-      {Array.from({ length: voters }, (_, at) => (
+      {Array.from({ length: voters }, (_, slot) => (
         <circle
-          key={at}
-          class={at < granted ? 'have' : missingClass(at)}
-          cx={(at - (voters - 1) / 2) * VOTE_DOT.spacing}
+          key={slot}
+          class={slot < granted ? 'have' : missingClass(slot)}
+          cx={(slot - (voters - 1) / 2) * VOTE_DOT.spacing}
           cy={(isBelow ? 1 : -1) * VOTE_DOT.distance}
           r={VOTE_DOT.radius}
         />

@@ -10,11 +10,11 @@ import type {
 import { named } from '../../../../../simulator/playground/index.js';
 import { applyAction } from '../../../state/commands.js';
 import { voteRepliesAt } from '../../../state/elections.js';
-import { cursor, frame, kind, names, nodeName, visibleLines } from '../../../state/store.js';
+import { cursor, frame, sourceKind, names, nodeName, visibleLines } from '../../../state/store.js';
 import { t } from '../../../texts/translations.js';
 import { formatEvent } from '../../formats.js';
 import { displayRole, flightClass, TERM_COLOURS, termClass } from '../../labels.js';
-import { isOpen } from '../links.js';
+import { isLinkOpen } from '../links.js';
 import { Flights } from './flights.js';
 import {
   CENTRE,
@@ -32,9 +32,9 @@ import {
 import { NodeGlyph } from './node-glyph.js';
 
 /** The position of the scissors on a cut link, as a fraction of its length. */
-const CUT_MARK_AT = 0.36;
-/** The groups of messages, the most important first. */
-const GROUPS = [
+const CUT_MARK_FRACTION = 0.36;
+/** The CSS classes of messages, the most important first. */
+const MESSAGE_CLASSES = [
   'flight-vote',
   'flight-entries',
   'flight-snapshot',
@@ -80,7 +80,7 @@ export function Ring() {
         <NodeGlyph
           key={member.node}
           member={member}
-          at={positions.get(member.node) ?? CENTRE}
+          centre={positions.get(member.node) ?? CENTRE}
           atMs={current.status.atMs}
         />
       ))}
@@ -91,10 +91,13 @@ export function Ring() {
 
 /** Defines a gradient for each colour of a term or a message. The style sheet refers to them by these names. */
 function Gradients() {
-  const all = [...Array.from({ length: TERM_COLOURS }, (_, at) => termClass(at)), ...GROUPS];
+  const classNames = [
+    ...Array.from({ length: TERM_COLOURS }, (_, term) => termClass(term)),
+    ...MESSAGE_CLASSES,
+  ];
   return (
     <defs>
-      {all.map((name) => (
+      {classNames.map((name) => (
         <radialGradient key={name} id={name} class={name}>
           <stop />
           <stop offset="0.4" />
@@ -107,8 +110,8 @@ function Gradients() {
 
 /** The description for screen readers. The table has the details. */
 function describeCluster(members: readonly MemberStatus[]): string {
-  const all = members.map((member) => `${member.name} ${t(displayRole(member))}`);
-  return `${t('the cluster')}: ${all.join(', ')}`;
+  const roles = members.map((member) => `${member.name} ${t(displayRole(member))}`);
+  return `${t('the cluster')}: ${roles.join(', ')}`;
 }
 
 function Link({ link, positions }: { link: LinkStatus; positions: Positions }) {
@@ -117,20 +120,20 @@ function Link({ link, positions }: { link: LinkStatus; positions: Positions }) {
   // Draw each direction as a separate line, a little to the right.
   const { x, y } = perpendicular(from, to, LANE_OFFSET);
   const line = { x1: from.x + x, y1: from.y + y, x2: to.x + x, y2: to.y + y };
-  const connection = isOpen(link) ? 'open' : 'closed';
+  const connection = isLinkOpen(link) ? 'open' : 'closed';
   const state = link.cut ? 'cut' : connection;
-  const sent = state === 'open' ? mainTraffic(link) : null;
+  const kind = state === 'open' ? mostImportantMessageKind(link) : null;
   // The mark is near the sender, because in the middle the marks of both directions would overlap.
-  const place = {
-    x: from.x + (to.x - from.x) * CUT_MARK_AT + x,
-    y: from.y + (to.y - from.y) * CUT_MARK_AT + y,
+  const cutMark = {
+    x: from.x + (to.x - from.x) * CUT_MARK_FRACTION + x,
+    y: from.y + (to.y - from.y) * CUT_MARK_FRACTION + y,
   };
   return (
     <g class={`link ${state}`}>
       <line {...line} />
-      {sent !== null && <line class={`comet ${flightClass(sent)}`} pathLength={100} {...line} />}
+      {kind !== null && <line class={`comet ${flightClass(kind)}`} pathLength={100} {...line} />}
       {link.cut && (
-        <text x={place.x} y={place.y} dy="0.35em">
+        <text x={cutMark.x} y={cutMark.y} dy="0.35em">
           ✂
         </text>
       )}
@@ -138,9 +141,9 @@ function Link({ link, positions }: { link: LinkStatus; positions: Positions }) {
   );
 }
 
-/** The most important kind among the messages that a running cluster has sent over a link. */
-function mainTraffic({ sent }: LinkStatus): string | null {
-  const rank = (kind: string): number => GROUPS.indexOf(flightClass(kind));
+/** Only a running cluster reports `sent`. Returns null if the link had no traffic. */
+function mostImportantMessageKind({ sent }: LinkStatus): string | null {
+  const rank = (kind: string): number => MESSAGE_CLASSES.indexOf(flightClass(kind));
   const [first = null] = sent.map(({ kind }) => kind).sort((one, other) => rank(one) - rank(other));
   return first;
 }
@@ -160,12 +163,12 @@ function LinkClickArea({
   );
   const cuts = directions.filter(({ cut }) => cut);
   const isCut = cuts.length > 0;
-  const change = async (): Promise<void> => {
+  const toggleCut = async (): Promise<void> => {
     for (const link of isCut ? cuts : directions) {
       await applyAction({ type: isCut ? 'mend' : 'cut', from: link.from, to: link.to });
     }
   };
-  const between = t('the link between {one} and {other}', {
+  const linkName = t('the link between {one} and {other}', {
     one: nodeName(ends[0]),
     other: nodeName(ends[1]),
   });
@@ -176,9 +179,9 @@ function LinkClickArea({
       y1={from.y}
       x2={to.x}
       y2={to.y}
-      onClick={() => void change()}
+      onClick={() => void toggleCut()}
     >
-      <title>{`${between} ${isCut ? t('(click: restore it)') : t('(click: cut it)')}`}</title>
+      <title>{`${linkName} ${isCut ? t('(click: restore it)') : t('(click: cut it)')}`}</title>
     </line>
   );
 }
@@ -189,7 +192,11 @@ const VOTE_REPLY_MS = { live: 2_500, recording: 2_500, playground: 250 } as cons
 /** Draws each vote reply beside its voter, on the side that faces the candidate. */
 function VoteReplies({ positions }: { positions: Positions }) {
   const atMs = cursor.value ?? frame.value?.status.atMs ?? 0;
-  const replies = voteRepliesAt(visibleLines.value, atMs, VOTE_REPLY_MS[kind.value ?? 'live']);
+  const replies = voteRepliesAt(
+    visibleLines.value,
+    atMs,
+    VOTE_REPLY_MS[sourceKind.value ?? 'live'],
+  );
   return (
     <g class="answers">
       {replies.map((line) => (

@@ -7,7 +7,7 @@ import { nodeId, type Raft } from '../../core/raft/index.js';
 import type { ReplicaEvent, Report } from '../node/core/ports.js';
 import { toEnglish } from '../../core/events/phrase.js';
 
-/** A leader gives up a transfer after an election timeout. One slow sync of the transferee can take longer. */
+/** Raft aborts an attempt after an election timeout. One slow disk sync on the target can cause that. */
 const ATTEMPTS_MAX = 3;
 /** Writes wait during an attempt. This pause before the next one lets them finish. */
 const RETRY_MS = 200;
@@ -24,11 +24,11 @@ export type TransferOutcome =
 interface PendingTransfer {
   /** The id of the node that should lead, or `ANY_FOLLOWER`. */
   readonly to: number;
-  /** The term in which this node led at the request. */
+  /** The term in which this node led when the transfer was requested. */
   readonly startTerm: number;
   readonly onEnd: (outcome: TransferOutcome) => void;
   attempts: number;
-  readonly timer: NodeJS.Timeout;
+  readonly timeoutTimer: NodeJS.Timeout;
   /** The timer of the next attempt, or undefined during an attempt. */
   retryTimer?: NodeJS.Timeout | undefined;
 }
@@ -39,12 +39,12 @@ interface TransferReplica {
 
 export class LeadershipTransfers {
   readonly #replica: TransferReplica;
-  readonly #handle: (event: ReplicaEvent) => void;
-  readonly #running = new Set<PendingTransfer>();
+  readonly #sendToReplica: (event: ReplicaEvent) => void;
+  readonly #pending = new Set<PendingTransfer>();
 
-  constructor(replica: TransferReplica, handle: (event: ReplicaEvent) => void) {
+  constructor(replica: TransferReplica, sendToReplica: (event: ReplicaEvent) => void) {
     this.#replica = replica;
-    this.#handle = handle;
+    this.#sendToReplica = sendToReplica;
   }
 
   /**
@@ -53,9 +53,9 @@ export class LeadershipTransfers {
    */
   begin(to: number, timeoutMs: number, onEnd: (outcome: TransferOutcome) => void): void {
     const startTerm = this.#replica.raft.term;
-    const timer = setTimeout(() => this.#end(transfer, this.#outcomeAtTimeout()), timeoutMs);
-    const transfer: PendingTransfer = { to, startTerm, onEnd, timer, attempts: 0 };
-    this.#running.add(transfer);
+    const timeoutTimer = setTimeout(() => this.#end(transfer, this.#outcomeOfAbort()), timeoutMs);
+    const transfer: PendingTransfer = { to, startTerm, onEnd, timeoutTimer, attempts: 0 };
+    this.#pending.add(transfer);
     this.#attempt(transfer);
   }
 
@@ -63,11 +63,11 @@ export class LeadershipTransfers {
     const { to } = transfer;
     transfer.retryTimer = undefined;
     transfer.attempts += 1;
-    this.#handle({ type: 'transfer', to: to === ANY_FOLLOWER ? null : nodeId(to) });
+    this.#sendToReplica({ type: 'transfer', to: to === ANY_FOLLOWER ? null : nodeId(to) });
   }
 
-  /** Plans another attempt if one is allowed, and returns whether one follows. */
-  #planRetry(transfer: PendingTransfer): boolean {
+  /** Schedules another attempt if one is allowed. Returns true if an attempt is now scheduled. */
+  #scheduleRetry(transfer: PendingTransfer): boolean {
     if (transfer.retryTimer !== undefined) return true;
     if (transfer.to !== ANY_FOLLOWER || transfer.attempts === ATTEMPTS_MAX) return false;
     transfer.retryTimer = setTimeout(() => this.#attempt(transfer), RETRY_MS);
@@ -76,19 +76,19 @@ export class LeadershipTransfers {
 
   /** Ends or retries the transfers whose attempt is over. Call it for each report of the replica. */
   report(report: Report): void {
-    if (this.#running.size === 0) return;
+    if (this.#pending.size === 0) return;
     if (report.type !== 'role' && report.type !== 'decision') return;
+    // A `decision` report explains a step of Raft, for example why it aborted the transfer.
     const reason = report.type === 'decision' ? toEnglish(report.phrase) : '';
-    for (const transfer of [...this.#running]) {
+    for (const transfer of [...this.#pending]) {
       const outcome = this.#findOutcome(transfer, reason);
-      if (outcome === null || (outcome.type === 'kept' && this.#planRetry(transfer))) continue;
+      if (outcome === null || (outcome.type === 'kept' && this.#scheduleRetry(transfer))) continue;
       this.#end(transfer, outcome);
     }
   }
 
-  /** Ends all transfers, because the node stops. */
   close(): void {
-    for (const transfer of [...this.#running]) this.#end(transfer, this.#outcomeAtTimeout());
+    for (const transfer of [...this.#pending]) this.#end(transfer, this.#outcomeOfAbort());
   }
 
   /** Returns how the transfer ended, or null if it is still running. */
@@ -104,15 +104,15 @@ export class LeadershipTransfers {
       : { type: 'kept', reason: `it was asked to hand over to node ${transferTarget} instead` };
   }
 
-  #outcomeAtTimeout(): TransferOutcome {
+  #outcomeOfAbort(): TransferOutcome {
     return this.#replica.raft.role === 'leader'
       ? { type: 'kept', reason: 'the transfer timed out' }
       : { type: 'lost' };
   }
 
   #end(transfer: PendingTransfer, outcome: TransferOutcome): void {
-    if (!this.#running.delete(transfer)) return;
-    clearTimeout(transfer.timer);
+    if (!this.#pending.delete(transfer)) return;
+    clearTimeout(transfer.timeoutTimer);
     clearTimeout(transfer.retryTimer);
     transfer.onEnd(outcome);
   }

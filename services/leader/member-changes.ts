@@ -70,7 +70,7 @@ const REFUSAL_CODES = {
 /** The URLs of a member are limited, because every list of the members contains them. */
 const URL_BYTES_MAX = 8 * 1024;
 const POLL_MS = 5;
-/** A voter counts as silent after this many heartbeat intervals, but not before the minimum: processes have pauses. */
+/** A voter counts as silent after this many heartbeat intervals, or after `SILENCE_MS_MIN` if that is longer. */
 const SILENCE_HEARTBEATS = 5;
 const SILENCE_MS_MIN = 500;
 
@@ -88,10 +88,7 @@ export class MemberChanges {
     this.#dependencies = dependencies;
   }
 
-  /**
-   * Makes the change, and resolves with the member's id when it is applied. This node must lead. Rejects with
-   * `ChangeFailed`.
-   */
+  /** Resolves with the member's id once the change is applied, or rejects with `ChangeFailed`. Leader only. */
   change(request: MemberChange, timeoutMs: number): Promise<number> {
     const deadline = performance.now() + timeoutMs;
     const done = this.#previousChange.then(() =>
@@ -110,41 +107,43 @@ async function changeMember(
 ): Promise<number> {
   const { replica, handle } = dependencies;
   const { raft } = replica;
-  if (performance.now() >= deadline) throw notDone('timeout', 'an earlier change took too long');
+  if (performance.now() >= deadline)
+    throw retryableError('timeout', 'an earlier change took too long');
+  // In etcd's API the cluster chooses the id of a new member. In Relevo's API the operator does.
   const isNew = request.type === ADD && request.etcd !== undefined;
   const id = isNew ? nextMemberId(replica) : request.id;
   const change = toRaftChange({ ...request, id });
   const node = nodeId(id);
-  checkLeadership(replica, node);
+  assertLeaderReady(replica, node);
   if (request.type !== ADD && !isMember(raft.membership, node)) {
-    throw refused('member-not-found', `node ${id} is not a member`);
+    throw refusalError('member-not-found', `node ${id} is not a member`);
   }
   const member = createRecord(dependencies, node, request);
   const { term, membership } = raft;
   if (change !== null) {
-    checkChange(dependencies, change);
+    assertChangeAllowed(dependencies, change);
     handle({ type: 'change-membership', change });
-    // The event was queued, not handled: a process that was paused first verifies the lock of its data directory.
-    if (raft.membership === membership) throw unknownOutcome();
+    // No change means that the event is still queued: after a pause, the process first verifies its directory lock.
+    if (raft.membership === membership) throw unknownOutcomeError();
   }
   if (member !== null) handle({ type: 'record-member', node, member });
-  const last = raft.lastIndex;
-  while (replica.store.appliedIndex < last) {
-    if (raft.term !== term || performance.now() >= deadline) throw unknownOutcome();
+  const changeIndex = raft.lastIndex;
+  while (replica.store.appliedIndex < changeIndex) {
+    if (raft.term !== term || performance.now() >= deadline) throw unknownOutcomeError();
     await sleep(POLL_MS);
   }
   return id;
 }
 
-/** Throws while the leader can make no change at all. Proxies send a request with this code again. */
-function checkLeadership({ raft, caughtUp }: ClusterView, node: NodeId): void {
-  // This asks about a removal, whatever the request is, because only the general conditions can block a removal.
+/** Throws `leader-changed`, which proxies retry, while the leader can make no change at all. */
+function assertLeaderReady({ raft, caughtUp }: ClusterView, node: NodeId): void {
+  // A removal serves as the test for any request, because it is blocked only by what blocks every change.
   const reason = raft.changeBlockedReason({ type: 'remove', node });
   if (reason === null && caughtUp) return;
-  throw notDone('leader-changed', reason ?? 'the new leader is still applying its log');
+  throw retryableError('leader-changed', reason ?? 'the new leader is still applying its log');
 }
 
-/** Returns what the cluster records about the member, or null for nothing. Throws if the request is not valid. */
+/** Returns what the cluster records about the member, or null if there is nothing to record. Throws if invalid. */
 function createRecord(
   dependencies: ChangeDependencies,
   node: NodeId,
@@ -153,16 +152,16 @@ function createRecord(
   if (type !== ADD && type !== UPDATE) return null;
   if (etcd !== undefined) return createEtcdRecord(dependencies, node, type === ADD, etcd);
   if (type === ADD && name !== '' && nodeName.parse(name) === null) {
-    throw invalid(`invalid name; ${nodeName.expected}`);
+    throw invalidRequestError(`invalid name; ${nodeName.expected}`);
   }
   if (address === '' && type === ADD) return null;
-  if (address === '') throw invalid('expected the new address of the node');
+  if (address === '') throw invalidRequestError('expected the new address of the node');
   if (parseNodeAddress(address) === null) {
-    throw invalid(
+    throw invalidRequestError(
       `${address.slice(0, 80)} is not an address; expected host:port, or host:port/peerPort`,
     );
   }
-  // The new address replaces URLs that were given earlier.
+  // In an update, the empty name keeps the recorded name, and the empty list clears the old URLs.
   return type === ADD ? { name, address } : { name: '', address, peerUrls: [] };
 }
 
@@ -175,15 +174,15 @@ function createEtcdRecord(
 ): MemberRecord {
   const { raft } = replica;
   if (Buffer.byteLength(JSON.stringify(peerUrls)) > URL_BYTES_MAX) {
-    throw refused('bad-member-urls', `the URLs have more than ${URL_BYTES_MAX} bytes`);
+    throw refusalError('bad-member-urls', `the URLs have more than ${URL_BYTES_MAX} bytes`);
   }
   const members = replica.describeMembers(raft.membership);
   const others = members.filter(({ id }) => id !== node);
   if (others.some((other) => hasAnyUrl(other, peerUrls))) {
-    throw refused('peer-url-exists', 'another member has one of these URLs');
+    throw refusalError('peer-url-exists', 'another member has one of these URLs');
   }
   if (isNew && isLearner && others.some((other) => other.isLearner)) {
-    throw refused('too-many-learners', 'there is a learner; `relevo member add` adds another');
+    throw refusalError('too-many-learners', 'there is a learner; `relevo member add` adds another');
   }
   // An empty address keeps the recorded one. A connected node has reported its address itself.
   const isConnected = node === raft.leader || peers.connectedTo(node);
@@ -193,30 +192,31 @@ function createEtcdRecord(
 
 /** Returns the change for Raft, or null if only the address changes. */
 function toRaftChange({ type, id }: MemberChange): MembershipChange | null {
-  if (id === 0) throw invalid('expected the id of a node');
+  if (id === 0) throw invalidRequestError('expected the id of a node');
   if (type === UPDATE) return null;
   const change = RAFT_CHANGES[type];
-  if (change === undefined) throw invalid(`this release does not know a change of type ${type}`);
+  if (change === undefined)
+    throw invalidRequestError(`this release does not know a change of type ${type}`);
   return { type: change, node: nodeId(id) };
 }
 
 /** Throws if the change is not possible, or would stop the writes. */
-function checkChange(
+function assertChangeAllowed(
   { replica, config, peers }: ChangeDependencies,
   change: MembershipChange,
 ): void {
   const { raft } = replica;
   const problem = raft.problemWith(change);
-  if (problem !== null) throw refused(REFUSAL_CODES[change.type], problem);
+  if (problem !== null) throw refusalError(REFUSAL_CODES[change.type], problem);
   if (change.type === 'add-learner') return;
   const lagMessage = raft.changeBlockedReason(change);
-  if (lagMessage !== null) throw notDone('learner-not-ready', lagMessage);
+  if (lagMessage !== null) throw retryableError('learner-not-ready', lagMessage);
   const { node } = change;
   const others = raft.membership.voters.filter((voter) => voter !== node);
   const voters = change.type === 'promote' ? [...others, node] : others;
-  const since =
+  const contactCutoff =
     performance.now() - Math.max(SILENCE_MS_MIN, SILENCE_HEARTBEATS * config.heartbeatMs);
-  const active = raft.progress().filter(({ lastContactAt }) => lastContactAt >= since);
+  const active = raft.progress().filter(({ lastContactAt }) => lastContactAt >= contactCutoff);
   const isAnswering = (voter: NodeId): boolean =>
     peers.connectedTo(voter) && active.some((peer) => peer.node === voter);
   const answering = voters.filter((voter) => voter === raft.leader || isAnswering(voter));
@@ -226,23 +226,22 @@ function checkChange(
     const message =
       `only ${answering.length} of the ${voters.length} voters would answer then, and writes would stop; ` +
       `first start or remove the ones that do not answer: ${names.join(', ')}`;
-    throw refused('no-quorum-left', message);
+    throw refusalError('no-quorum-left', message);
   }
   if (change.type === 'remove' && node === raft.leader) {
-    throw refused('member-leads', 'it is the leader; run `relevo transfer` first');
+    throw refusalError('member-leads', 'it is the leader; run `relevo transfer` first');
   }
 }
 
-/** The same request may succeed in a moment. */
-const notDone = (code: ErrorCode, message: string): ChangeFailed =>
+const retryableError = (code: ErrorCode, message: string): ChangeFailed =>
   new ChangeFailed({ code, outcome: 'not-done', message });
 
-const refused = (code: ErrorCode, message: string): ChangeFailed =>
+const refusalError = (code: ErrorCode, message: string): ChangeFailed =>
   new ChangeFailed({ code, outcome: 'refused', message });
 
-const invalid = (message: string): ChangeFailed => refused('invalid', message);
+const invalidRequestError = (message: string): ChangeFailed => refusalError('invalid', message);
 
-const unknownOutcome = (): ChangeFailed =>
+const unknownOutcomeError = (): ChangeFailed =>
   new ChangeFailed({
     code: 'timeout',
     outcome: 'unknown',

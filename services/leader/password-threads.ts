@@ -1,7 +1,6 @@
 /**
- * Implements the port `Passwords` for the leader's `PasswordChecks`. It runs bcrypt in worker threads, because one
- * check would block the event loop for 0.1 s. A thread starts at its first use, so a node that never leads has
- * none.
+ * Implements `Passwords` for the leader's `PasswordChecks`. It runs bcrypt in worker threads, because one check would
+ * block the event loop for 0.1 s. A thread starts at its first use, so a node that never leads has none.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -20,18 +19,18 @@ const THREAD_SOURCE = `
 const THREADS_MAX = 4;
 const TOKEN_BYTES = 32;
 const HMAC_KEY_BYTES = 32;
-const VERIFIED_MAX = 10_000;
+const CACHE_SIZE = 10_000;
 
 export class PasswordThreads implements Passwords {
   /** One processor is left for the event loop. */
   readonly parallel = Math.max(1, Math.min(THREADS_MAX, availableParallelism() - 1));
   readonly #deliver: (result: PasswordResult) => void;
-  readonly #idle: Worker[] = [];
+  readonly #idleThreads: Worker[] = [];
   /**
-   * Keyed digests of the passwords that were right, with their verifiers, the oldest first. etcd's clients log in for each
-   * stream, and many clients share a user. Only the first of these logins needs bcrypt.
+   * An LRU cache of successful checks, as HMACs of the stored hash and the password, the oldest first. etcd's clients
+   * log in for each stream, and many clients share a user. Only the first of these logins needs bcrypt.
    */
-  readonly #verified = new Set<string>();
+  readonly #cache = new Set<string>();
   readonly #key = randomBytes(HMAC_KEY_BYTES);
   #isClosed = false;
 
@@ -53,14 +52,14 @@ export class PasswordThreads implements Passwords {
     const { id } = job;
     const verifier = job.kind === 'hash' ? this.#hash(job.password, BCRYPT_COST) : this.#check(job);
     verifier.then(
-      (found) => deliver({ id, verifier: found, failure: null }),
+      (hash) => deliver({ id, verifier: hash, failure: null }),
       (error: unknown) => deliver({ id, verifier: null, failure: String(error) }),
     );
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const thread of this.#idle.splice(0)) void thread.terminate();
+    for (const thread of this.#idleThreads.splice(0)) void thread.terminate();
   }
 
   /**
@@ -71,14 +70,15 @@ export class PasswordThreads implements Passwords {
     const { password, verifier, failureCost } = job;
     const cost = parseCost(verifier);
     if (cost === null) {
+      // The user does not exist, or has no password. This hash only spends the time of a real check.
       await this.#hash(password, failureCost);
       return null;
     }
     const digest = createHmac('sha256', this.#key).update(verifier).update(password).digest('hex');
     // Deleting a cached digest and adding it again makes it the newest.
-    if (this.#verified.delete(digest) || (await this.#call('compareSync', password, verifier))) {
-      const [oldest = digest] = this.#verified.add(digest);
-      if (this.#verified.size > VERIFIED_MAX) this.#verified.delete(oldest);
+    if (this.#cache.delete(digest) || (await this.#bcrypt('compareSync', password, verifier))) {
+      const [oldest = digest] = this.#cache.add(digest);
+      if (this.#cache.size > CACHE_SIZE) this.#cache.delete(oldest);
       return verifier;
     }
     // Each cost step doubles the work. So these hashes and the comparison add up to one hash of `failureCost`.
@@ -87,18 +87,18 @@ export class PasswordThreads implements Passwords {
   }
 
   #hash(password: string, cost: number): Promise<string> {
-    return this.#call('hashSync', password, cost);
+    return this.#bcrypt('hashSync', password, cost);
   }
 
-  async #call<Result = boolean>(...call: [string, string, string | number]): Promise<Result> {
-    const thread = this.#idle.pop() ?? startThread();
+  async #bcrypt<Result = boolean>(...call: [string, string, string | number]): Promise<Result> {
+    const thread = this.#idleThreads.pop() ?? startThread();
     thread.ref();
     thread.postMessage(call);
-    // It rejects if the thread fails. That thread has ended, and is not used again.
+    // `once` rejects if the thread crashes. The thread then does not return to the pool.
     const [result] = (await once(thread, 'message')) as [Result];
     thread.unref();
     if (this.#isClosed) void thread.terminate();
-    else this.#idle.push(thread);
+    else this.#idleThreads.push(thread);
     return result;
   }
 }

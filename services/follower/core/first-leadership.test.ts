@@ -20,15 +20,15 @@ function afterFirstRequest(): FirstLeadership {
 
 test('without a leader, it begins once, when it reaches a majority', () => {
   const leadership = new FirstLeadership(IDENTITY);
-  const begin = (...peers: number[]) =>
-    leadership.begin({ ...RAFT, leader: null }, 0, new Set(peers.map(nodeId)));
-  expect([begin(), begin(2), begin(2)]).toEqual([null, { ...IDENTITY, askedToLead: true }, null]);
+  const poll = (...peers: number[]) =>
+    leadership.poll({ ...RAFT, leader: null }, 0, new Set(peers.map(nodeId)));
+  expect([poll(), poll(2), poll(2)]).toEqual([null, { ...IDENTITY, askedToLead: true }, null]);
 });
 
 test('with a leader, it begins when it has caught up, and does not retry before its first request', () => {
   const leadership = new FirstLeadership(IDENTITY);
-  expect(leadership.begin(RAFT, 4, new Set())).toBeNull();
-  expect(leadership.begin(RAFT, 5, new Set())).not.toBeNull();
+  expect(leadership.poll(RAFT, 4, new Set())).toBeNull();
+  expect(leadership.poll(RAFT, 5, new Set())).not.toBeNull();
   expect(leadership.takeRetry(RAFT, 9_000)).toBe(false);
 });
 

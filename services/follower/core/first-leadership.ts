@@ -13,7 +13,7 @@ const RETRY_MS = 500;
 
 export class FirstLeadership {
   readonly #identity: Identity;
-  #hasBegun = false;
+  #isReady = false;
   #retriesLeft = 0;
   #retryAt = Infinity;
 
@@ -25,21 +25,21 @@ export class FirstLeadership {
    * Returns the identity to save, once, as soon as a request can succeed. Otherwise it returns null. Without a leader,
    * the node must reach a majority. With one, it must have applied all committed entries.
    */
-  begin(
+  poll(
     raft: Pick<Raft, 'role' | 'leader' | 'commitIndex' | 'membership'>,
     appliedIndex: number,
     reachablePeers: Pick<ReadonlySet<NodeId>, 'has'>,
   ): Identity | null {
-    if (this.#hasBegun) return null;
+    if (this.#isReady) return null;
     const { role, leader, commitIndex, membership } = raft;
     if (leader === null) {
       const { voters } = membership;
       const peers = voters.filter((id) => id !== this.#identity.nodeId && reachablePeers.has(id));
-      this.#hasBegun = isQuorum(peers.length + 1, voters.length);
+      this.#isReady = isQuorum(peers.length + 1, voters.length);
     } else {
-      this.#hasBegun = role === 'leader' || (commitIndex > 0 && appliedIndex >= commitIndex);
+      this.#isReady = role === 'leader' || (commitIndex > 0 && appliedIndex >= commitIndex);
     }
-    return this.#hasBegun ? { ...this.#identity, askedToLead: true } : null;
+    return this.#isReady ? { ...this.#identity, askedToLead: true } : null;
   }
 
   /** Call it when the identity is on disk, and the node sends its first request. */

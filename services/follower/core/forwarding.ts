@@ -14,16 +14,16 @@ import type { Origin, Replies } from '../../node/core/requests/replies.js';
 type ForwardingConfig = Pick<ReplicaConfig, 'name' | 'seed' | 'readTimeoutMs'>;
 
 interface ForwardedRequest {
+  /** The connection and the request id to which the reply goes. */
   readonly origin: Origin;
   /** The leader that got the request. Replies from other nodes are ignored. */
   readonly to: NodeId;
-  /** When the request times out, in ms. */
-  readonly dueAt: number;
+  readonly expiresAt: number;
 }
 
 /**
- * The first id of a process is its random 32-bit seed times this number, which stays below 2^53. So a late reply to an
- * earlier process of this node matches no request.
+ * Request ids start at the random 32-bit seed of the process times this number. So after a restart, a late reply to the
+ * previous process matches no request. The ids stay below 2^53.
  */
 const IDS_PER_SEED = 2 ** 20;
 
@@ -42,7 +42,6 @@ export class Forwarding {
     this.#nextId = (config.seed >>> 0) * IDS_PER_SEED + 1;
   }
 
-  /** The number of requests that wait for the leader's reply. */
   get size(): number {
     return this.#pending.size;
   }
@@ -66,8 +65,8 @@ export class Forwarding {
       this.#replies.notDone(origin, 'no-leader', message);
       return false;
     }
-    const dueAt = now + effectiveTimeoutMs(request, readTimeoutMs);
-    this.#pending.set(this.#nextId++, { origin, to: leader, dueAt });
+    const expiresAt = now + effectiveTimeoutMs(request, readTimeoutMs);
+    this.#pending.set(this.#nextId++, { origin, to: leader, expiresAt });
     return true;
   }
 
@@ -79,18 +78,18 @@ export class Forwarding {
     this.#replies.forwarded(request.origin, reply);
   }
 
-  /** Gives up the requests that have timed out. */
+  /** Answers the requests that have timed out with the outcome `unknown`. */
   expire(now: number): void {
-    this.#abandon(({ dueAt }) => dueAt <= now, 'the leader did not answer in time.');
+    this.#abandon(({ expiresAt }) => expiresAt <= now, 'the leader did not answer in time.');
   }
 
-  /** Gives up the requests to a peer whose stream broke, because they or their replies may be lost. */
+  /** Abandons the requests to a peer whose stream broke, because the requests or their replies may be lost. */
   onPeerBroken(peer: NodeId): void {
     const reason = `the connection to node ${peer} broke before the answer came.`;
     this.#abandon(({ to }) => to === peer, reason);
   }
 
-  /** Gives up all requests. `reason` is a sentence for their clients. */
+  /** `reason` is the error message for the clients. */
   abandonAll(reason: string): void {
     this.#abandon(() => true, reason);
   }

@@ -1,11 +1,11 @@
 /**
- * Tracks whether a follower is in contact with its leader, and how far it lags. `NodeHealth` publishes the result,
- * so that proxies send linearizable reads only to followers that can answer them.
+ * Tracks whether a follower is in contact with its leader, and how far it lags. `NodeHealth` publishes the result, so
+ * that proxies send linearizable reads only to followers that can answer them.
  *
- * Heartbeats prove only one direction. So the follower sends a probe: a ReadIndex request of its own (Raft
- * dissertation, section 6.4). It probes each new leader, and again while clients read or its log grows, so an idle
- * cluster has no extra traffic. The lag is the time from a probe until the returned index is applied. All times
- * are in ms.
+ * Heartbeats do not prove that the follower's messages reach the leader. So the follower sends a probe: a ReadIndex
+ * request of its own (Raft dissertation, section 6.4). It probes each new leader, and again while clients read or its
+ * log grows, so an idle cluster has no extra traffic. The lag is the time from a probe until the returned index is
+ * applied. All times are in ms.
  */
 import type { NodeId } from '../../../core/raft/index.js';
 
@@ -21,13 +21,13 @@ type ContactProblem = keyof typeof PROBLEM_TEXTS;
 /** The ReadIndex id of a probe. The ids for the reads of clients begin at 1. */
 export const PROBE_ID = 0;
 
-const RETRY_MS = 20;
+const PROBE_RETRY_MS = 20;
 /** While clients read, the follower probes at this interval. */
 const PROBE_EVERY_MS = 50;
-/** Without reads, it probes after this time, if its log has grown by this many entries. */
-const MEASURE_EVERY_MS = 1_000;
-const MEASURE_EVERY_ENTRIES = 16;
-/** A node is behind from this lag on, until its lag falls to half of it. Two thresholds prevent flapping. */
+/** Without reads, a probe only measures the lag. It is due when both this time and this log growth are reached. */
+const LAG_PROBE_EVERY_MS = 1_000;
+const LAG_PROBE_ENTRIES_MIN = 16;
+/** A node counts as behind above this lag, until the lag falls to half this value. The gap prevents flapping. */
 const LAG_MS_MAX = 2_000;
 
 export class LeaderContact {
@@ -42,12 +42,10 @@ export class LeaderContact {
   #readIndex: number | null = null;
   /** When the last probe was sent, and where the log ended then. */
   #lastProbe = { at: 0, lastIndex: 0 };
-  /** Whether a probe is due only to measure the lag. */
-  #mustMeasure = false;
+  #isLagProbeDue = false;
   #isLagging = false;
   /** The time since which reads have depended on an unfinished probe, or null. */
   #unansweredSince: number | null = null;
-  /** The earliest time of the next probe. */
   #nextProbeAt = 0;
   #problem: ContactProblem | null = 'no-leader';
 
@@ -55,7 +53,6 @@ export class LeaderContact {
     this.#self = self;
   }
 
-  /** The leader of the current term, or null if none is known. */
   get leader(): NodeId | null {
     return this.#leader;
   }
@@ -68,7 +65,7 @@ export class LeaderContact {
 
   /** Whether the leader is confirmed, and no probe is pending or due. */
   get isSettled(): boolean {
-    return this.#isConfirmed && !this.#isProbing && !this.#mustMeasure;
+    return this.#isConfirmed && !this.#isProbing && !this.#isLagProbeDue;
   }
 
   /** Whether this node leads, or has completed a probe of its current leader. */
@@ -76,7 +73,7 @@ export class LeaderContact {
     return this.#isConfirmed;
   }
 
-  /** When a follower without a confirmed leader sends its next probe. */
+  /** When to probe a leader that is not confirmed yet, or Infinity if no such probe is scheduled. */
   get deadline(): number {
     return this.#leader === null || this.#isProbing || this.#isConfirmed
       ? Infinity
@@ -95,7 +92,7 @@ export class LeaderContact {
     return true;
   }
 
-  /** Call it for each Raft message. Returns true if a problem may be over, so that the health should be checked. */
+  /** Call it for each Raft message. Returns true if the caller should check the health again. */
   onMessage(from: NodeId, now: number): boolean {
     if (from !== this.#leader) return false;
     this.#lastMessageAt = now;
@@ -107,7 +104,7 @@ export class LeaderContact {
   beginProbe(hasClientReads: boolean, lastIndex: number, now: number): boolean {
     const isFollower = this.#leader !== null && this.#leader !== this.#self;
     const isNeeded = hasClientReads || !this.#isConfirmed;
-    if (!isFollower || !(isNeeded || this.#mustMeasure) || now < this.#nextProbeAt) return false;
+    if (!isFollower || !(isNeeded || this.#isLagProbeDue) || now < this.#nextProbeAt) return false;
     if (isNeeded) this.#unansweredSince ??= now;
     if (this.#isProbing) return false;
     this.#isProbing = true;
@@ -116,7 +113,6 @@ export class LeaderContact {
     return true;
   }
 
-  /** Records the leader's reply to the probe. */
   onProbeReply(index: number): void {
     this.#readIndex = index;
   }
@@ -125,10 +121,10 @@ export class LeaderContact {
   onProbeFailed(now: number): void {
     this.#isProbing = false;
     this.#isConfirmed = false;
-    this.#nextProbeAt = now + RETRY_MS;
+    this.#nextProbeAt = now + PROBE_RETRY_MS;
   }
 
-  /** Completes the probe if its index is applied. Returns true if a problem may be over. */
+  /** Completes the probe if its index is applied. Returns true if the caller should check the health again. */
   completeProbe(appliedIndex: number, now: number): boolean {
     if (!this.#isProbing || this.#readIndex === null || appliedIndex < this.#readIndex)
       return false;
@@ -138,29 +134,30 @@ export class LeaderContact {
     return this.#problem !== null;
   }
 
-  /** Updates `problem`. The leader counts as silent if its last message or an unanswered probe is older than `since`. */
-  check(lastIndex: number, since: number, now: number): void {
+  /** Updates `problem`. The leader's last message and an unfinished probe must not be older than `silenceCutoff`. */
+  check(lastIndex: number, silenceCutoff: number, now: number): void {
     const elapsedMs = now - this.#lastProbe.at;
-    const hasGrown = lastIndex >= this.#lastProbe.lastIndex + MEASURE_EVERY_ENTRIES;
+    const hasGrown = lastIndex >= this.#lastProbe.lastIndex + LAG_PROBE_ENTRIES_MIN;
     if (this.#isProbing && elapsedMs > LAG_MS_MAX) this.#isLagging = true;
-    const isDue = this.#isLagging || (hasGrown && elapsedMs >= MEASURE_EVERY_MS);
-    this.#mustMeasure = isDue && this.#leader !== this.#self;
-    this.#problem = this.#findProblem(since);
+    const isDue = this.#isLagging || (hasGrown && elapsedMs >= LAG_PROBE_EVERY_MS);
+    this.#isLagProbeDue = isDue && this.#leader !== this.#self;
+    this.#problem = this.#findProblem(silenceCutoff);
   }
 
   #resetProbe(nextProbeAt: number): void {
     this.#isProbing = false;
     this.#readIndex = null;
     this.#unansweredSince = null;
-    this.#mustMeasure = false;
+    this.#isLagProbeDue = false;
     this.#nextProbeAt = nextProbeAt;
   }
 
-  #findProblem(since: number): ContactProblem | null {
+  #findProblem(silenceCutoff: number): ContactProblem | null {
     if (this.#leader === this.#self) return null;
     if (this.#leader === null) return 'no-leader';
-    if (this.#lastMessageAt < since) return 'leader-silent';
-    const isLate = !this.#isConfirmed || (this.#unansweredSince ?? Infinity) < since;
+    if (this.#lastMessageAt < silenceCutoff) return 'leader-silent';
+    const isLate = !this.#isConfirmed || (this.#unansweredSince ?? Infinity) < silenceCutoff;
+    // If the leader has replied, the probe is late only because this node has not applied the index yet.
     if (isLate) return this.#readIndex === null ? 'leader-silent' : 'behind';
     return this.#isLagging ? 'behind' : null;
   }

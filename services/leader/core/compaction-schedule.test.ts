@@ -20,7 +20,7 @@ function leader(limits: Partial<HistoryLimits>, quota = Infinity) {
     const room = quota - store.memory + bytes;
     const revisionLeaving = (left: number): number => store.sizes.revisionLeaving(left);
     const view = { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving };
-    const due = schedule.due(view, (now += 1_000));
+    const due = schedule.poll(view, (now += 1_000));
     if (due !== null) driver.compact(due);
   };
   /** Writes 1 kB each second. Returns the shortest and the longest history in the second half, in revisions. */

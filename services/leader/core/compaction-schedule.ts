@@ -1,7 +1,7 @@
 /**
  * Decides when the leader compacts the history of old versions by itself, so that it cannot fill the memory.
- * `LeaderDuties` proposes the compaction. Three limits apply: the number of revisions, their size, and the room
- * that the data leaves. docs/decisions/history.md has the reasons.
+ * `LeaderDuties` proposes the compaction. The history is limited by its number of revisions, by its size, and by the
+ * part of the memory quota that the current data leaves free. docs/decisions/history.md has the reasons.
  */
 import { RecentRevisions } from '../../node/core/recent-revisions.js';
 
@@ -24,13 +24,13 @@ export interface HistoryView {
   readonly bytes: number;
   /** The memory that the compacted revision still takes. The next compaction frees it. */
   readonly compactedBytes: number;
-  /** The memory that old versions and new data may take together. It is Infinity without a quota. */
+  /** The memory quota minus the memory in use, not counting old versions. It is Infinity without a quota. */
   readonly room: number;
-  /** The lowest revision whose compaction leaves at most this size of old versions. */
+  /** Returns the lowest revision whose compaction leaves at most `bytes` of old versions. */
   readonly revisionLeaving: (bytes: number) => number;
 }
 
-/** How far the history may exceed a limit before a compaction is worth a log entry. */
+/** The ratio of the history before a compaction to the history after it. It avoids many tiny compactions. */
 const SLACK = 1.25;
 
 export class CompactionSchedule {
@@ -46,8 +46,8 @@ export class CompactionSchedule {
     this.#exemptFromSize = new RecentRevisions(limits.recentMs);
   }
 
-  /** Returns the revision to compact now, or null. Call it regularly. */
-  due(history: HistoryView, now: number): number | null {
+  /** Returns the revision to compact now and records it as proposed, or returns null. Call it regularly. */
+  poll(history: HistoryView, now: number): number | null {
     const { revision, compactedRevision } = history;
     // Each limit gives the revision up to which it needs a compaction. 0 means that it needs none.
     const target = Math.max(
@@ -61,7 +61,7 @@ export class CompactionSchedule {
   }
 
   /** Call it when Raft has refused the proposal, so that the compaction is due again. */
-  refused(): void {
+  onRefused(): void {
     this.#proposedRevision = 0;
   }
 
@@ -80,5 +80,6 @@ export class CompactionSchedule {
 function targetForRoom(history: HistoryView): number {
   const { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving } = history;
   if (bytes + compactedBytes <= room / 2) return 0;
+  // Advancing by at least one revision frees `compactedBytes`.
   return Math.min(revision, Math.max(compactedRevision + 1, revisionLeaving(room / 2 / SLACK)));
 }

@@ -44,11 +44,10 @@ export function deriveLoginTimes({ loginTimeoutMs = LOGIN_TIMEOUT_MS }: LeaderCo
 
 /** The facts on which the leader bases its decisions. */
 export interface LeaderView {
-  /** The index of the last entry in the leader's log. */
   readonly lastIndex: number;
   readonly growth: LogGrowth;
   readonly history: HistoryView & {
-    /** The user that compacts; undefined while authentication is not enabled. */
+    /** The user in whose name the compaction runs, or undefined if authentication is disabled. */
     readonly user?: string | undefined;
   };
   /** The part of the replicated state that has the sessions, leases and logins. */
@@ -70,10 +69,10 @@ export class LeaderDuties {
   readonly sessions: Expiry<SessionTable, SessionView>;
   readonly leases: Expiry<LeaseTable, LeaseView>;
   readonly logins: Expiry<Logins, Login>;
-  #checkAt: number;
+  #nextCheckAt: number;
   readonly #snapshots: SnapshotSchedule;
   readonly #compactions: CompactionSchedule;
-  /** Whether the last check returned expiries. Then `onProposalsAccepted` or `onProposalsRefused` must follow. */
+  /** Whether the last check returned expiries: commands that end a session, a lease or a login. */
   #hasProposedExpiries = false;
   /** A log index at or after the last proposed expiry. */
   #lastExpiryIndex = 0;
@@ -90,12 +89,11 @@ export class LeaderDuties {
     this.leases = new Expiry(leaseExpiry(leaseLifetimeMs));
     this.logins = new Expiry(loginExpiry(deriveLoginTimes(config).lifetimeMs));
     this.#snapshots = new SnapshotSchedule(config.snapshot, now);
-    this.#checkAt = now + CHECK_EVERY_MS;
+    this.#nextCheckAt = now + CHECK_EVERY_MS;
   }
 
-  /** When the next check is due, in ms. */
   get deadline(): number {
-    return this.#checkAt;
+    return this.#nextCheckAt;
   }
 
   /**
@@ -103,22 +101,21 @@ export class LeaderDuties {
    * not expire. It never postpones twice in a row. Returns true if the caller must skip `check` this time.
    */
   postponeAfterPause(now: number): boolean {
-    this.#wasPostponed = !this.#wasPostponed && now > this.#checkAt + PAUSE_THRESHOLD_MS;
-    if (this.#wasPostponed) this.#checkAt = now + DELAY_AFTER_PAUSE_MS;
+    this.#wasPostponed = !this.#wasPostponed && now > this.#nextCheckAt + PAUSE_THRESHOLD_MS;
+    if (this.#wasPostponed) this.#nextCheckAt = now + DELAY_AFTER_PAUSE_MS;
     return this.#wasPostponed;
   }
 
   /** Returns what to propose now. Call it at `deadline`. */
   check(view: LeaderView, now: number): LeaderDecision {
-    this.#checkAt = now + CHECK_EVERY_MS;
+    this.#nextCheckAt = now + CHECK_EVERY_MS;
     const commands = [...this.#collectExpiries(view, now), ...this.#planCompaction(view, now)];
     const revisions = view.history.revision - view.history.compactedRevision;
-    const marker = this.#snapshots.due(view.growth, now, revisions);
-    if (marker) this.#snapshots.proposed(view.growth);
+    const marker = this.#snapshots.poll(view.growth, now, revisions);
+    if (marker) this.#snapshots.onProposed(view.growth);
     return { commands, marker };
   }
 
-  /** Call it when Raft has appended the proposals. */
   onProposalsAccepted(): void {
     if (!this.#hasProposedExpiries) return;
     this.sessions.onProposalsAccepted();
@@ -128,8 +125,8 @@ export class LeaderDuties {
 
   /** Call it when Raft has refused the proposals, so that they become due again. */
   onProposalsRefused(): void {
-    this.#snapshots.refused();
-    this.#compactions.refused();
+    this.#snapshots.onRefused();
+    this.#compactions.onRefused();
     this.sessions.onProposalsRefused();
     this.leases.onProposalsRefused();
     this.logins.onProposalsRefused();
@@ -140,22 +137,22 @@ export class LeaderDuties {
    * applied. Otherwise a slow cluster would get the same commands again and again, and become even slower.
    */
   #collectExpiries(view: LeaderView, now: number): Command[] {
-    // Raft appended the previous expiries after the last check, so only now the log's end is known to include them.
+    // Raft appended the previous expiries after the last check. Their indexes are unknown, but at most `lastIndex`.
     if (this.#hasProposedExpiries) this.#lastExpiryIndex = view.lastIndex;
     this.#hasProposedExpiries = false;
     if (view.growth.appliedIndex < this.#lastExpiryIndex) return [];
     const { expiring } = view;
     const commands = [
-      ...this.sessions.due(expiring, now),
-      ...this.leases.due(expiring, now),
-      ...this.logins.due(expiring, now),
+      ...this.sessions.poll(expiring, now),
+      ...this.leases.poll(expiring, now),
+      ...this.logins.poll(expiring, now),
     ];
     this.#hasProposedExpiries = commands.length > 0;
     return commands;
   }
 
   #planCompaction({ history }: LeaderView, now: number): Command[] {
-    const revision = this.#compactions.due(history, now);
+    const revision = this.#compactions.poll(history, now);
     return revision === null ? [] : [compaction(revision, history.user)];
   }
 }

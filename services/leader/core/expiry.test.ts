@@ -40,7 +40,7 @@ function dueAt(
   now: number,
 ): number[] {
   return sessions
-    .due(table, now)
+    .poll(table, now)
     .map((command) => (command.kind === 'expire-session' ? command.session : 0));
 }
 
@@ -79,24 +79,24 @@ test('a new leader grants everybody a full term, and looks at each session once,
   const table = tableOf(2_500);
   const sessions = new Expiry(sessionExpiry(TERM_MS));
   const read = [0, 50, 100, 150].map((now) => {
-    expect(sessions.due(table, now)).toEqual([]);
+    expect(sessions.poll(table, now)).toEqual([]);
     return table.read;
   });
   expect(read).toEqual([1_000, 2_000, 2_500, 2_500]);
-  expect(sessions.due(table, 999)).toEqual([]);
-  expect(sessions.due(table, 1_000)).toHaveLength(EXPIRIES_MAX);
+  expect(sessions.poll(table, 999)).toEqual([]);
+  expect(sessions.poll(table, 1_000)).toHaveLength(EXPIRIES_MAX);
 });
 
 test('of many that are idle, few end at a time; those that did something, or have ended, are left alone', () => {
   const table = tableOf(500);
   const sessions = new Expiry(sessionExpiry(TERM_MS));
-  sessions.due(table, 0);
+  sessions.poll(table, 0);
   for (let id = 1; id <= 100; id++) sessions.renew(id, TERM_MS, 500);
   for (let id = 101; id <= 150; id++) sessions.remove(id);
   for (let id = 151; id <= 200; id++) table.remove.add(id);
   const remove: number[] = [];
   for (let now = 1_000; now < 1_400; now += 50) {
-    const expiries = sessions.due(table, now);
+    const expiries = sessions.poll(table, now);
     expect(expiries.length).toBeLessThanOrEqual(EXPIRIES_MAX);
     for (const expiry of expiries) {
       expect(expiry).toMatchObject({ kind: 'expire-session', lastActivity: 7 });
@@ -122,32 +122,32 @@ describe('leases', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 }, { lease: 5, ttl: 20, granted: 4 });
     const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
     expect(leases.leftMs(7, 0)).toBeNull();
-    expect(leases.due(table, 0)).toEqual([]);
+    expect(leases.poll(table, 0)).toEqual([]);
     expect([leases.leftMs(7, 4_000), leases.leftMs(5, 4_000)]).toEqual([6_000, 16_000]);
     leases.renew(7, 10_000, 6_000);
-    expect(leases.due(table, 15_999)).toEqual([]);
-    expect(leases.due(table, 16_000)).toEqual([{ kind: 'expire-lease', lease: 7, granted: 3 }]);
+    expect(leases.poll(table, 15_999)).toEqual([]);
+    expect(leases.poll(table, 16_000)).toEqual([{ kind: 'expire-lease', lease: 7, granted: 3 }]);
     expect([leases.isEnding(7), leases.isEnding(5)]).toEqual([true, false]);
   });
 
   test('one whose end was rejected goes on, and its end is proposed again', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 });
     const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
-    leases.due(table, 0);
-    expect(leases.due(table, 10_000)).toHaveLength(1);
+    leases.poll(table, 0);
+    expect(leases.poll(table, 10_000)).toHaveLength(1);
     leases.onProposalsRefused();
     expect(leases.isEnding(7)).toBe(false);
-    expect(leases.due(table, 10_999)).toEqual([]);
-    expect(leases.due(table, 11_000)).toHaveLength(1);
+    expect(leases.poll(table, 10_999)).toEqual([]);
+    expect(leases.poll(table, 11_000)).toHaveLength(1);
   });
 
   test('one that is granted again under its old id gets a full term', () => {
     const table = leasesOf({ lease: 7, ttl: 10, granted: 3 });
     const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
-    leases.due(table, 0);
+    leases.poll(table, 0);
     table.leases_ = [{ lease: 7, ttl: 10, granted: 9 }];
-    expect(leases.due(table, 10_000)).toEqual([]);
-    expect(leases.due(table, 19_999)).toEqual([]);
-    expect(leases.due(table, 20_000)).toEqual([{ kind: 'expire-lease', lease: 7, granted: 9 }]);
+    expect(leases.poll(table, 10_000)).toEqual([]);
+    expect(leases.poll(table, 19_999)).toEqual([]);
+    expect(leases.poll(table, 20_000)).toEqual([{ kind: 'expire-lease', lease: 7, granted: 9 }]);
   });
 });

@@ -1,10 +1,10 @@
 /**
- * Finds the sessions, leases and logins that were not renewed in time, for `LeaderDuties`, which proposes their
- * end. One class serves all three kinds.
+ * Finds the sessions, leases and logins ("items") that were not renewed in time. `LeaderDuties` calls `poll`
+ * periodically (a "check"), and proposes the commands that end them. One class serves all three kinds.
  *
- * The deadlines are on the leader's monotonic clock, in ms, and are not replicated. So a new leader gives each
- * item its full lifetime again: after a failover it may expire late, but never early. A renewal only changes a
- * number, and each check does a limited amount of work, however many items there are.
+ * The deadlines are on the leader's monotonic clock, in ms, and are not replicated. So a new leader gives each item its
+ * full lifetime again: after a failover it may expire late, but never early. A renewal only changes a number, and each
+ * check does a limited amount of work, however many items there are.
  */
 import type {
   Command,
@@ -16,7 +16,7 @@ import type {
 } from '../../../core/kv/index.js';
 import { Heap, type HeapEntry } from '../../../core/collections/heap.js';
 
-/** The id of a session, a lease or a login. Only that of a lease can be a bigint. */
+/** The id of a session, a lease or a login. Only a lease id can be a bigint. */
 type Id = number | bigint;
 
 /** Describes one kind of item that expires, and how to find it in the replicated state. */
@@ -29,14 +29,13 @@ export interface ExpiryKind<State, Item> {
   end(state: State, item: Item): Command | null;
 }
 
-/** The part of the replicated state that contains the sessions. */
 export interface SessionTable {
   /** Returns at most `max` sessions that were opened after the entry `after`, in that order. */
   sessions(after: number, max: number): readonly SessionView[];
   sessionOf(session: number): SessionView | undefined;
 }
 
-/** The command has the session's last activity. The state ignores the command if the session has written since. */
+/** The command carries the session's last activity, so it has no effect if the session has written since. */
 export const sessionExpiry = (timeoutMs: number): ExpiryKind<SessionTable, SessionView> => ({
   idOf: ({ session }) => session,
   lifetimeMs: () => timeoutMs,
@@ -48,13 +47,12 @@ export const sessionExpiry = (timeoutMs: number): ExpiryKind<SessionTable, Sessi
   },
 });
 
-/** The part of the replicated state that contains the leases. */
 export interface LeaseTable {
   leases(after: LeaseView | undefined, max: number): readonly LeaseView[];
   leaseOf(lease: LeaseId): LeaseView | undefined;
 }
 
-/** Describes leases. An id can be granted again, so the command also has the index of the grant. */
+/** A lease id can be reused, so `granted`, the log index of the grant, identifies the lease. `ttl` is in seconds. */
 export const leaseExpiry = (
   lifetimeMs: (ttlMs: number, granted: number) => number,
 ): ExpiryKind<LeaseTable, LeaseView> => ({
@@ -62,12 +60,11 @@ export const leaseExpiry = (
   lifetimeMs: ({ ttl, granted }) => lifetimeMs(ttl * 1_000, granted),
   following: (table, last, max) => table.leases(last ?? undefined, max),
   end: (table, { lease, granted }) => {
-    const isSame = table.leaseOf(lease)?.granted === granted;
-    return isSame ? { kind: 'expire-lease', lease, granted } : null;
+    const isSameGrant = table.leaseOf(lease)?.granted === granted;
+    return isSameGrant ? { kind: 'expire-lease', lease, granted } : null;
   },
 });
 
-/** The part of the replicated state that contains the logins. */
 export interface Logins {
   readonly auth: { readonly logins: Pick<LoginTable, 'following' | 'withIndex'> };
 }
@@ -83,13 +80,14 @@ export const loginExpiry = (lifetimeMs: number): ExpiryKind<Logins, Login> => ({
 
 interface Timer<Item> {
   readonly item: Item;
-  endsAt: number;
+  expiresAt: number;
   /** Whether the leader has proposed the end of the item. */
   isEnding: boolean;
 }
 
-/** One check starts at most this many timers, and examines at most `EXPIRIES_MAX`: 20,000 and 4,000 per second. */
+/** One check starts at most this many timers. */
 const NEW_TIMERS_MAX = 1_000;
+/** One check examines at most this many due timers. */
 export const EXPIRIES_MAX = 200;
 /** An expiry is retried after a tenth of the lifetime, but after this time at most. */
 const RETRY_MS_MAX = 5_000;
@@ -97,21 +95,20 @@ const RETRY_MS_MAX = 5_000;
 export class Expiry<State, Item> {
   readonly #kind: ExpiryKind<State, Item>;
   readonly #timers = new Map<Id, HeapEntry<Timer<Item>>>();
-  /** The timers by their next check. To stay cheap, a renewal does not reorder this heap; the check does. */
-  readonly #checks = new Heap<Timer<Item>>();
+  /** A renewal does not reorder this heap. `poll` reschedules a renewed timer when its old time is reached. */
+  readonly #timersByCheckTime = new Heap<Timer<Item>>();
   /** The newest item that has a timer. It is null after an election, so all items get a new timer. */
-  #newest: Item | null = null;
-  /** The items whose end the last check has proposed, until the proposals are accepted or rejected. */
-  #ending: Timer<Item>[] = [];
+  #newestItem: Item | null = null;
+  /** The items whose end the last check has proposed, until the proposals are accepted or refused. */
+  #proposedTimers: Timer<Item>[] = [];
 
   constructor(kind: ExpiryKind<State, Item>) {
     this.#kind = kind;
   }
 
-  /** Restarts the timer of the item with this lifetime. */
   renew(id: Id, lifetimeMs: number, now: number): void {
     const entry = this.#timers.get(id);
-    if (entry !== undefined) entry.item.endsAt = now + lifetimeMs;
+    if (entry !== undefined) entry.item.expiresAt = now + lifetimeMs;
   }
 
   /** Whether the end of the item was proposed, so that it may end at any moment. */
@@ -122,62 +119,61 @@ export class Expiry<State, Item> {
   /** Returns the time until the item expires, or null if this leader has no timer for it yet. */
   leftMs(id: Id, now: number): number | null {
     const entry = this.#timers.get(id);
-    return entry === undefined ? null : Math.max(0, entry.item.endsAt - now);
+    return entry === undefined ? null : Math.max(0, entry.item.expiresAt - now);
   }
 
-  /** Stops the timer of an item that no longer exists. */
   remove(id: Id): void {
     const entry = this.#timers.get(id);
     if (entry === undefined) return;
-    this.#checks.remove(entry);
+    this.#timersByCheckTime.remove(entry);
     this.#timers.delete(id);
   }
 
   /** Call it when Raft has appended the commands of the last check. */
   onProposalsAccepted(): void {
-    this.#ending = [];
+    this.#proposedTimers = [];
   }
 
-  /** Call it when Raft has refused them. The items can then be renewed again. */
+  /** Call it when Raft has refused those commands. The items can then be renewed again. */
   onProposalsRefused(): void {
-    for (const timer of this.#ending) timer.isEnding = false;
-    this.#ending = [];
+    for (const timer of this.#proposedTimers) timer.isEnding = false;
+    this.#proposedTimers = [];
   }
 
   /**
-   * Returns the commands that end idle items. Each is returned again after a while until the item has ended, because the
-   * proposal may be rejected.
+   * Starts timers for new items, and returns the commands that end expired ones. Raft may refuse a command, so it is
+   * repeated until the item is gone.
    */
-  due(state: State, now: number): Command[] {
-    for (const item of this.#kind.following(state, this.#newest, NEW_TIMERS_MAX)) {
-      const endsAt = now + this.#kind.lifetimeMs(item);
+  poll(state: State, now: number): Command[] {
+    for (const item of this.#kind.following(state, this.#newestItem, NEW_TIMERS_MAX)) {
+      const expiresAt = now + this.#kind.lifetimeMs(item);
       // An earlier lease with the same id may still have a timer.
       this.remove(this.#kind.idOf(item));
-      this.#schedule({ item, endsAt, isEnding: false }, endsAt);
-      this.#newest = item;
+      this.#schedule({ item, expiresAt, isEnding: false }, expiresAt);
+      this.#newestItem = item;
     }
     const expiries: Command[] = [];
-    this.#ending = [];
+    this.#proposedTimers = [];
     for (let checked = 0; checked < EXPIRIES_MAX; checked++) {
-      const { first } = this.#checks;
+      const { first } = this.#timersByCheckTime;
       if (first === undefined || first.key > now) break;
       const timer = first.item;
-      this.#checks.remove(first);
-      timer.isEnding = timer.endsAt <= now;
+      this.#timersByCheckTime.remove(first);
+      timer.isEnding = timer.expiresAt <= now;
       const retryMs = Math.min(RETRY_MS_MAX, this.#kind.lifetimeMs(timer.item) / 10);
-      this.#schedule(timer, timer.isEnding ? now + retryMs : timer.endsAt);
+      this.#schedule(timer, timer.isEnding ? now + retryMs : timer.expiresAt);
       if (!timer.isEnding) continue;
       const command = this.#kind.end(state, timer.item);
       if (command === null) this.remove(this.#kind.idOf(timer.item));
       else {
         expiries.push(command);
-        this.#ending.push(timer);
+        this.#proposedTimers.push(timer);
       }
     }
     return expiries;
   }
 
   #schedule(timer: Timer<Item>, checkAt: number): void {
-    this.#timers.set(this.#kind.idOf(timer.item), this.#checks.add(checkAt, timer));
+    this.#timers.set(this.#kind.idOf(timer.item), this.#timersByCheckTime.add(checkAt, timer));
   }
 }

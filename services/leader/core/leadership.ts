@@ -1,9 +1,9 @@
 /**
- * The part of a node that acts on its own while the node leads. `RaftDriver` begins and ends it when the role
- * changes. It gives `LeaderDuties` and `MemberRecords` the facts that they need, and proposes what they decide.
+ * Runs the background work of a leader. `RaftDriver` calls `begin` and `end` when the role changes. `LeaderDuties` and
+ * `MemberRecords` decide which commands are due, and this class proposes them.
  *
- * The first command of each leader begins an epoch: a random id for the revisions of its term. With it, clients
- * notice that a cluster was restored or replaced (`core/kv/epoch.ts`).
+ * The first command of each leader begins an epoch: a random id for the revisions of its term. With it, clients notice
+ * that a cluster was restored or replaced (`core/kv/epoch.ts`).
  */
 import { encodeCommand, epochIdFrom, ROOT, type Store } from '../../../core/kv/index.js';
 import type { Raft, NodeId, EffectOf } from '../../../core/raft/index.js';
@@ -37,7 +37,7 @@ export class Leadership {
   /** Whether this node leads, and its epoch is not in the log yet. */
   #needsEpoch = false;
   /** The entry whose commit latency is measured. There is at most one, so the cost does not grow with the load. */
-  #timedEntry: { readonly index: number; readonly appendedAt: number } | null = null;
+  #latencySample: { readonly index: number; readonly appendedAt: number } | null = null;
 
   constructor(dependencies: LeadershipDependencies) {
     this.#dependencies = dependencies;
@@ -57,13 +57,14 @@ export class Leadership {
   begin(now: number): void {
     const { config, raft, records, applier, ports } = this.#dependencies;
     const { lastIndex } = raft;
-    const { leaseTermMs } = config.rules?.node ?? NODE_RULES;
-    // The rule gives the lifetime of a lease. Its second argument says that an earlier leader granted the lease.
+    const { leaseTermMs: leaseLifetimeMs } = config.rules?.node ?? NODE_RULES;
+    // A lease with `grantIndex <= lastIndex` was granted by an earlier leader.
     this.#duties = new LeaderDuties(config.leader, now, (ttlMs, grantIndex) =>
-      leaseTermMs(ttlMs, grantIndex <= lastIndex),
+      leaseLifetimeMs(ttlMs, grantIndex <= lastIndex),
     );
     records.proposeAgain();
-    // Lessons have no random source, and need no epochs. But restored or imported data (`source`) always needs one.
+    // A simulated node may have no random generator (`secret`). It then needs an epoch only if its data was restored or
+    // imported, in which case `source` is set.
     this.#needsEpoch = ports.secret !== undefined || applier.store.epochs.source !== undefined;
     this.proposeEpochFirst();
   }
@@ -73,7 +74,7 @@ export class Leadership {
     const { storage, writes } = this.#dependencies;
     this.#duties = null;
     this.#needsEpoch = false;
-    this.#timedEntry = null;
+    this.#latencySample = null;
     // Old snapshot files were kept only to send them to followers.
     storage.keepSnapshots([]);
     writes.onLeadershipLost();
@@ -89,7 +90,7 @@ export class Leadership {
     if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
     const { raft, applier, records, writes, storage, counters } = this.#dependencies;
     const memberCommands = records.takeCommands(raft.membership, applier.store);
-    const { commands, marker } = this.#duties.check(this.#gatherFacts(), now);
+    const { commands, marker } = this.#duties.check(this.#createView(), now);
     storage.keepSnapshots(raft.snapshotsInUse());
     for (const command of [...memberCommands, ...commands]) {
       writes.proposals.addOwnCommand(command);
@@ -105,16 +106,16 @@ export class Leadership {
    */
   findLearnerToPromote(now: number): NodeId | undefined {
     const { raft, applier, config } = this.#dependencies;
-    const since = now - PROMOTION_HEARTBEATS * config.heartbeatMs;
+    const contactCutoff = now - PROMOTION_HEARTBEATS * config.heartbeatMs;
     return raft.membership.learners.find(
       (node) =>
         applier.store.memberOf(node)?.becomesVoter === true &&
-        raft.progress().some((peer) => peer.node === node && peer.lastContactAt >= since) &&
+        raft.progress().some((peer) => peer.node === node && peer.lastContactAt >= contactCutoff) &&
         raft.changeBlockedReason({ type: 'promote', node }) === null,
     );
   }
 
-  /** Puts the epoch before all queued proposals. Raft may refuse a batch, so call it for each batch. */
+  /** Queues `begin-epoch` at position 0, unless it is queued or in the log already. Call it before each batch. */
   proposeEpochFirst(): void {
     if (!this.#needsEpoch) return;
     const { writes, ports } = this.#dependencies;
@@ -132,10 +133,10 @@ export class Leadership {
     this.#dependencies.writes.proposals.onAppended(firstIndex);
     this.#needsEpoch = false;
     this.#duties?.onProposalsAccepted();
-    this.#timedEntry ??= { index: firstIndex, appendedAt: now };
+    this.#latencySample ??= { index: firstIndex, appendedAt: now };
   }
 
-  /** Call it when Raft has refused the queued proposals. Clients retry theirs, and the leader proposes its own again. */
+  /** Call it when Raft has refused the queued proposals. The clients and the leader then retry. */
   onProposalsRefused({ reason, leader }: EffectOf<'proposal-refused'>): void {
     const { writes, records } = this.#dependencies;
     writes.onProposalsRefused(reason, leader);
@@ -146,13 +147,13 @@ export class Leadership {
   /** Updates the metrics of the commit latency. Call it after each step of Raft. */
   measureCommit(now: number): void {
     const { raft, counters } = this.#dependencies;
-    if (this.#timedEntry === null || raft.commitIndex < this.#timedEntry.index) return;
+    if (this.#latencySample === null || raft.commitIndex < this.#latencySample.index) return;
     counters.commits += 1;
-    counters.commitMs += now - this.#timedEntry.appendedAt;
-    this.#timedEntry = null;
+    counters.commitMs += now - this.#latencySample.appendedAt;
+    this.#latencySample = null;
   }
 
-  #gatherFacts(): LeaderView {
+  #createView(): LeaderView {
     const { raft, applier } = this.#dependencies;
     const { store } = applier;
     const { revision, compactedRevision, memory, quota } = store;
@@ -165,7 +166,7 @@ export class Leadership {
         compactedRevision,
         bytes,
         compactedBytes: store.sizes.compactedBytes,
-        revisionLeaving: (left) => store.sizes.revisionLeaving(left),
+        revisionLeaving: (remainingBytes) => store.sizes.revisionLeaving(remainingBytes),
         room: quota - memory + bytes,
         user: store.auth.enabled ? ROOT : undefined,
       },

@@ -45,7 +45,7 @@ test('a keep-alive gives the full time; the time that is left comes with the key
   const { store, leases, ask } = leaderWithLease();
   const found = { ID: 7, grantedTTL: 10, keys: ['a', 'b'] };
   expect(ask('LeaseTimeToLive', { ID: 7, keys: true }, 0)).toMatchObject({ ...found, TTL: 10 });
-  leases.due(store, 0);
+  leases.poll(store, 0);
   expect(ask('LeaseTimeToLive', { ID: 7, keys: true }, 4_500)).toMatchObject({ ...found, TTL: 5 });
   expect(ask('LeaseKeepAlive', { ID: 7 }, 4_500)).toMatchObject({ ID: 7, TTL: 10 });
   expect(ask('LeaseTimeToLive', { ID: 7 }, 4_500)).toMatchObject({ TTL: 10, keys: [] });
@@ -59,8 +59,8 @@ test('a lease that does not exist is answered as in etcd', () => {
 
 test('a lease whose end is in the log is not kept alive: the response waits for what happens', () => {
   const { store, leases, ask } = leaderWithLease();
-  leases.due(store, 0);
-  const [end] = leases.due(store, 10_000);
+  leases.poll(store, 0);
+  const [end] = leases.poll(store, 10_000);
   expect(ask('LeaseKeepAlive', { ID: 7 }, 10_001)).toBeNull();
   store.apply(store.appliedIndex + 1, encodeCommand(end ?? { kind: 'open-session' }));
   expect(ask('LeaseKeepAlive', { ID: 7 }, 10_002)).toMatchObject({ TTL: 0 });
@@ -69,13 +69,13 @@ test('a lease whose end is in the log is not kept alive: the response waits for 
 test('a batch renews each of its leases, and waits if the end of one is in the log', () => {
   const { store, leases, ask } = leaderWithLease();
   const batch = { leases: [{ ID: 8 }, { ID: 7 }] };
-  leases.due(store, 0);
+  leases.poll(store, 0);
   expect(ask('RenewLeases', batch, 4_000)?.leases).toMatchObject([
     { ID: 8, TTL: 0 },
     { ID: 7, TTL: 10 },
   ]);
-  expect(leases.due(store, 10_000)).toEqual([]);
-  expect(leases.due(store, 14_000)).toHaveLength(1);
+  expect(leases.poll(store, 10_000)).toEqual([]);
+  expect(leases.poll(store, 14_000)).toHaveLength(1);
   expect(ask('RenewLeases', batch, 14_001)).toBeNull();
 });
 

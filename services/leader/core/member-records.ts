@@ -1,10 +1,10 @@
 /**
  * Decides what the leader writes about the members into the replicated state. `Leadership` proposes it.
  *
- * A member's record has the id of its data directory, its name, its address and its capacity. They come from its
- * greeting, the first message of its stream. With the records, every node notices a wiped disk, and finds a member that
- * has moved. The leader also raises the format level (the version of the log's format) when all members can read a
- * higher one (docs/releases.md).
+ * A member's record has the id of its data directory, its name, its address and its memory capacity. The member sends
+ * these values in its greeting, the first message on a peer connection. With the records, every node notices a wiped
+ * disk, and finds a member that has moved. The leader also raises the format level (the version of the log's format)
+ * when all members can read a higher one (docs/releases.md).
  */
 import type { Command, Member, Store } from '../../../core/kv/index.js';
 import { allMembers, type Membership, type NodeId } from '../../../core/raft/index.js';
@@ -26,8 +26,8 @@ export class MemberRecords {
   #proposedLevel = 0;
 
   /**
-   * `storeId` is the id of this node's data directory. `peers` is a live view of the connected peers. Only they count,
-   * because any other node may return with another data directory or release.
+   * `storeId` is the id of this node's data directory. `peers` is a live view of the connected peers. Disconnected
+   * peers are left out, because they may return with another data directory or release.
    */
   constructor(config: ReplicaConfig, storeId: string, peers: ReadonlyMap<NodeId, ConnectedPeer>) {
     const { nodeId, name, nodes, capacity } = config;
@@ -63,7 +63,7 @@ export class MemberRecords {
   #findChangedRecords(nodes: readonly NodeId[], store: Store): Command[] {
     return nodes.flatMap((node): Command[] => {
       const member = node === this.#config.nodeId ? this.#ownRecord : this.#peers.get(node)?.member;
-      if (member === undefined || !isChanged(member, store.memberOf(node))) return [];
+      if (member === undefined || !needsUpdate(member, store.memberOf(node))) return [];
       return [{ kind: 'member', node, ...member }];
     });
   }
@@ -77,8 +77,8 @@ export class MemberRecords {
   }
 }
 
-/** An empty address or a capacity of 0 leaves the recorded value as it is. */
-function isChanged({ name, address, capacity }: Member, record: Member | undefined): boolean {
+/** An empty `storeId` or address, or a capacity of 0, means "unknown". It never replaces a recorded value. */
+function needsUpdate({ name, address, capacity }: Member, record: Member | undefined): boolean {
   if (record === undefined || record.storeId === '') return true;
   const hasMoved = address !== '' && address !== record.address;
   return hasMoved || name !== record.name || (capacity !== 0 && capacity !== record.capacity);

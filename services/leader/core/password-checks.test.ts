@@ -297,7 +297,7 @@ test('a login that is used only at a follower lives until the timeout after its 
     if (now <= lastUse) follower.ask(RequestKind.staleRead, read, used);
     for (const report of follower.forwarded.splice(0))
       leader.handler.handle(-3, report, context, now);
-    for (const command of context.duties?.logins.due(store, now) ?? []) {
+    for (const command of context.duties?.logins.poll(store, now) ?? []) {
       store.apply(store.appliedIndex + 1, encodeCommand(command));
     }
     for (const token of [used, idle]) {

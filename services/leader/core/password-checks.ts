@@ -36,34 +36,32 @@ interface PasswordRequest {
   readonly certificate: string | undefined;
   readonly user: string;
   readonly password: string;
-  readonly dueAt: number;
+  readonly expiresAt: number;
   /** The write that sets this password, or null for a login. */
   readonly write: Request | null;
 }
 
 interface RunningJob {
-  readonly waiting: PasswordRequest;
-  /** The revision of the users when the job began. The state refuses the login if the password has changed since. */
-  readonly checkedAt: number;
+  readonly pending: PasswordRequest;
+  /** As of the start of the job. The store refuses the login if the password has changed since this revision. */
+  readonly authRevision: number;
   /** Whether the request was rejected while the job ran, for example because the leader stepped down. */
   isAnswered: boolean;
 }
 
-/** How often waiting requests are checked for timeouts. */
-const EXPIRE_EVERY_MS = 250;
-/** The queue takes turns by address and user. New passwords wait under this user name, which no login has. */
-const NEW_PASSWORDS = '';
+const TIMEOUT_CHECK_MS = 250;
+/** The queue is round-robin by address and user. Hash jobs use this user name, which no real user has. */
+const HASH_JOB_USER = '';
 
 export class PasswordChecks {
   readonly #dependencies: PasswordDependencies;
   readonly #queue: PasswordQueue<PasswordRequest>;
-  /** The jobs that the threads work on, by their ids. */
   readonly #running = new Map<number, RunningJob>();
   /** The tokens of the logins that are proposed. The log has only their digests. */
   readonly #tokens = new WeakMap<LogIn, string>();
   readonly #verifiers = new WeakMap<Request, string>();
   #lastJobId = 0;
-  #expireAt = Infinity;
+  #timeoutCheckAt = Infinity;
   #deadline = Infinity;
 
   constructor(dependencies: PasswordDependencies) {
@@ -82,13 +80,14 @@ export class PasswordChecks {
     const login = validateRequest(request, config.limits);
     if (login.kind !== 'login') replies.refused(origin, wrongKindRefusal(login));
     else if (!auth.enabled) replies.refused(origin, authDisabled());
-    else if (login.user === '') this.#refuse(origin, '', request.caller?.address, loginFailed());
+    else if (login.user === '')
+      this.#refuseLogin(origin, '', request.caller?.address, loginFailed());
     else this.#enqueue(origin, request, { ...login, write: null }, auth, now);
   }
 
   /** Starts to hash the password of a write. `finishJob` returns the write when that is done. */
   hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
-    this.#enqueue(origin, request, { user: NEW_PASSWORDS, password, write: request }, auth, now);
+    this.#enqueue(origin, request, { user: HASH_JOB_USER, password, write: request }, auth, now);
   }
 
   /** Returns the hash of the password in this write, or undefined if it is not computed yet. */
@@ -96,7 +95,7 @@ export class PasswordChecks {
     return this.#verifiers.get(request);
   }
 
-  /** Handles the result of bcrypt. If that is the hash for a write, it returns the write, which the caller must handle again. */
+  /** Handles a result of bcrypt. Returns the write whose hash is now ready, for the caller to resume, or null. */
   finishJob(
     { id, verifier, failure }: PasswordResult,
     auth: Auth,
@@ -105,17 +104,17 @@ export class PasswordChecks {
     const running = this.#running.get(id);
     if (running === undefined) return null;
     this.#running.delete(id);
-    const { waiting, checkedAt, isAnswered } = running;
-    const { origin, user, address, write } = waiting;
-    const isWrong = verifier === null && failure === null;
-    this.#queue.done(waiting, isWrong, now);
+    const { pending, authRevision, isAnswered } = running;
+    const { origin, user, address, write } = pending;
+    const isWrongPassword = verifier === null && failure === null;
+    this.#queue.done(pending, isWrongPassword, now);
     if (isAnswered) {
-      if (isWrong) this.#audit(user, address, loginFailed());
+      if (isWrongPassword) this.#audit(user, address, loginFailed());
     } else if (failure !== null) {
       const message = `the thread for passwords has failed (${failure}); send it again.`;
       this.#dependencies.replies.notDone(origin, 'overloaded', message);
-    } else if (verifier === null) this.#refuse(origin, user, address, loginFailed());
-    else if (write === null) this.#proposeLogin(waiting, checkedAt);
+    } else if (verifier === null) this.#refuseLogin(origin, user, address, loginFailed());
+    else if (write === null) this.#proposeLogin(pending, authRevision);
     else this.#verifiers.set(write, verifier);
     this.#startJobs(auth, now);
     if (write === null || !this.#verifiers.has(write)) return null;
@@ -124,7 +123,8 @@ export class PasswordChecks {
 
   /** Answers a login whose entry is applied, with the token or a refusal. */
   answerLogin(proposal: Proposal, login: LogIn, result: Applied): void {
-    if (result.kind === 'refused') this.#refuse(proposal, login.user, proposal.address, result);
+    if (result.kind === 'refused')
+      this.#refuseLogin(proposal, login.user, proposal.address, result);
     if (result.kind !== 'logged-in') return;
     this.#audit(login.user, proposal.address, null);
     const response = {
@@ -136,9 +136,9 @@ export class PasswordChecks {
 
   /** Rejects the requests that have timed out, and starts the jobs that the queue has delayed. */
   tick(auth: Auth, now: number): void {
-    if (now >= this.#expireAt) {
-      this.#expireAt = Infinity;
-      for (const { origin } of this.#queue.take(({ dueAt }) => dueAt <= now)) {
+    if (now >= this.#timeoutCheckAt) {
+      this.#timeoutCheckAt = Infinity;
+      for (const { origin } of this.#queue.take(({ expiresAt }) => expiresAt <= now)) {
         const message = 'too many passwords were to be checked before this one; send it again.';
         this.#dependencies.replies.notDone(origin, 'timeout', message);
       }
@@ -156,7 +156,7 @@ export class PasswordChecks {
     const running = [...this.#running.values()].filter(({ isAnswered }) => !isAnswered);
     for (const job of running) job.isAnswered = true;
     this.#deadline = Infinity;
-    const all = [...running.map(({ waiting }) => waiting), ...this.#queue.take(() => true)];
+    const all = [...running.map(({ pending }) => pending), ...this.#queue.take(() => true)];
     return all.map(({ origin }) => origin);
   }
 
@@ -174,22 +174,22 @@ export class PasswordChecks {
       return;
     }
     const { address = '', certificate } = request.caller ?? {};
-    const dueAt = now + effectiveTimeoutMs(request, config.readTimeoutMs);
-    const rejected = this.#queue.add({ ...job, origin, address, certificate, dueAt });
+    const expiresAt = now + effectiveTimeoutMs(request, config.readTimeoutMs);
+    const rejected = this.#queue.add({ ...job, origin, address, certificate, expiresAt });
     if (rejected !== null) {
       const message = 'too many passwords wait for their check; send it again in a moment.';
       replies.notDone(rejected.origin, 'overloaded', message);
     }
-    // A full queue has started all jobs that it can, unless this request has taken the place of another.
+    // A full queue rejects either this request or an older one. In the first case there is no new job to start.
     if (rejected?.origin !== origin) this.#startJobs(auth, now);
   }
 
   #startJobs(auth: Auth, now: number): void {
     const queue = this.#queue;
-    for (let waiting = queue.next(now); waiting !== null; waiting = queue.next(now)) {
-      const { user, password, write } = waiting;
+    for (let pending = queue.next(now); pending !== null; pending = queue.next(now)) {
+      const { user, password, write } = pending;
       const id = ++this.#lastJobId;
-      this.#running.set(id, { waiting, checkedAt: auth.tables.revision, isAnswered: false });
+      this.#running.set(id, { pending, authRevision: auth.tables.revision, isAnswered: false });
       // An unknown user gets an empty verifier. That check fails as slowly as any other, so it reveals no user names.
       const verifier = auth.tables.users.get(user)?.verifier ?? '';
       this.#dependencies.ports.passwords?.submit(
@@ -198,20 +198,21 @@ export class PasswordChecks {
           : { kind: 'hash', id, password },
       );
     }
-    this.#expireAt = queue.size === 0 ? Infinity : Math.min(this.#expireAt, now + EXPIRE_EVERY_MS);
-    this.#deadline = Math.min(this.#expireAt, queue.resumeAt);
+    this.#timeoutCheckAt =
+      queue.size === 0 ? Infinity : Math.min(this.#timeoutCheckAt, now + TIMEOUT_CHECK_MS);
+    this.#deadline = Math.min(this.#timeoutCheckAt, queue.resumeAt);
   }
 
-  #proposeLogin({ origin, user, address }: PasswordRequest, checkedAt: number): void {
+  #proposeLogin({ origin, user, address }: PasswordRequest, authRevision: number): void {
     const { passwords, digest } = this.#dependencies.ports;
     if (passwords === undefined) throw new Error('a password was checked without a port for it.');
     const token = passwords.newToken();
-    const login = { kind: 'login', user, digest: digest(token), checkedAt } as const;
+    const login = { kind: 'login', user, digest: digest(token), checkedAt: authRevision } as const;
     this.#tokens.set(login, token);
     this.#dependencies.proposals.add(login, origin, address);
   }
 
-  #refuse(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
+  #refuseLogin(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
     this.#audit(user, address, refused);
     this.#dependencies.replies.logRefusal(origin, refused.code);
     this.#dependencies.replies.refused(origin, refused);

@@ -2,9 +2,10 @@
  * The entries that this leader proposes, and the clients that wait for them. `Writes` adds the entries of clients, and
  * `Leadership` those of the leader itself.
  *
- * A proposal is first queued. At the end of the event, Raft gets the whole queue as one batch. A client's proposal is
- * then remembered by its log index until it is applied. A queued proposal that fails was certainly not executed. One in
- * the log has an unknown outcome, because the next leader may still commit it.
+ * A proposal is first queued. When the node has handled the current event (such as a batch of requests), Raft gets the
+ * whole queue as one batch. A client's proposal is then remembered by its log index until it is applied. A queued
+ * proposal that fails was certainly not executed. A proposal in the log has an unknown outcome, because the next leader
+ * may still commit it.
  */
 import { IdMap } from '../../../core/collections/id-map.js';
 import { checkedText, type Command, type Refused } from '../../../core/kv/index.js';
@@ -25,11 +26,11 @@ export class Proposals {
   readonly #ports: Pick<Ports, 'report' | 'audit'>;
   readonly #counters: ReplicaCounters;
   readonly #replies: Replies;
-  #queued: EntryBody[] = [];
-  /** For each queued entry, the proposal of its client, or null for an entry of the leader itself. */
-  #clients: (Proposal | null)[] = [];
+  #queuedEntries: EntryBody[] = [];
+  /** Parallel to `#queuedEntries`: the client's proposal, or null for an entry of the leader itself. */
+  #queuedProposals: (Proposal | null)[] = [];
   readonly #inLog = new IdMap<Proposal>();
-  #openingSessions = 0;
+  #openingSessionCount = 0;
 
   constructor(ports: Pick<Ports, 'report' | 'audit'>, counters: ReplicaCounters, replies: Replies) {
     this.#ports = ports;
@@ -37,9 +38,8 @@ export class Proposals {
     this.#replies = replies;
   }
 
-  /** The entries that Raft gets at the end of the event. */
   get queued(): readonly EntryBody[] {
-    return this.#queued;
+    return this.#queuedEntries;
   }
 
   /** The number of clients' proposals that are in the log and not applied yet. */
@@ -49,10 +49,10 @@ export class Proposals {
 
   /** The number of proposals that will open a session. They count towards MAX_SESSIONS. */
   get openingSessions(): number {
-    return this.#openingSessions;
+    return this.#openingSessionCount;
   }
 
-  /** Queues the command of a client. If it cannot be written to the log, the request is refused. */
+  /** Queues the command of a client. If it cannot be encoded, the request is refused. */
   add(command: Command, origin: Origin, address?: string): void {
     const body = this.#encode(command);
     if (!('kind' in body)) {
@@ -61,18 +61,18 @@ export class Proposals {
     }
     // A copy with `...origin` would have its own hidden class in V8, which slows down property access.
     const { connection, id, session, sequence } = origin;
-    this.#clients.push({ connection, id, session, sequence, command, address });
-    this.#queued.push(body);
-    if (command.kind === 'open-session') this.#openingSessions += 1;
+    this.#queuedProposals.push({ connection, id, session, sequence, command, address });
+    this.#queuedEntries.push(body);
+    if (command.kind === 'open-session') this.#openingSessionCount += 1;
   }
 
   /** Queues an entry of the leader itself, by default at the end. No client waits for it. */
-  addOwn(body: EntryBody, position = this.#queued.length): void {
-    this.#queued.splice(position, 0, body);
-    this.#clients.splice(position, 0, null);
+  addOwn(body: EntryBody, position = this.#queuedEntries.length): void {
+    this.#queuedEntries.splice(position, 0, body);
+    this.#queuedProposals.splice(position, 0, null);
   }
 
-  /** Queues a command of the leader itself. If it cannot be written to the log, it is dropped. */
+  /** Queues a command of the leader itself. If it cannot be encoded, it is dropped. */
   addOwnCommand(command: Command): void {
     const body = this.#encode(command);
     if ('kind' in body) this.addOwn(body);
@@ -80,14 +80,13 @@ export class Proposals {
 
   /** Call it when Raft has appended the queued entries to the log, from `firstIndex` on. */
   onAppended(firstIndex: number): void {
-    this.#clients.forEach((proposal, offset) => {
+    this.#queuedProposals.forEach((proposal, offset) => {
       if (proposal !== null) this.#inLog.set(firstIndex + offset, proposal);
     });
-    this.#queued = [];
-    this.#clients = [];
+    this.#queuedEntries = [];
+    this.#queuedProposals = [];
   }
 
-  /** Returns the proposal at this log index, if a client waits for it. */
   get(index: number): Proposal | undefined {
     return this.#inLog.get(index);
   }
@@ -97,33 +96,36 @@ export class Proposals {
     const proposal = this.#inLog.get(index);
     if (proposal === undefined) return undefined;
     this.#inLog.delete(index);
-    if (opensSession(proposal)) this.#openingSessions -= 1;
+    if (opensSession(proposal)) this.#openingSessionCount -= 1;
     return proposal;
   }
 
   /** Empties the queue, and returns the proposals of clients. The caller must answer them with `not-done`. */
   takeQueued(): Proposal[] {
-    const proposals = this.#clients.filter((proposal) => proposal !== null);
-    this.#openingSessions -= proposals.filter(opensSession).length;
-    this.#queued = [];
-    this.#clients = [];
+    const proposals = this.#queuedProposals.filter((proposal) => proposal !== null);
+    this.#openingSessionCount -= proposals.filter(opensSession).length;
+    this.#queuedEntries = [];
+    this.#queuedProposals = [];
     return proposals;
   }
 
-  /** Answers all proposals in the log with the outcome `unknown`. `reason` is a sentence for their clients. */
+  /** Answers all proposals in the log with the outcome `unknown`. `reason` is the error message for the clients. */
   abandonInLog(reason: string): void {
     const proposals = this.#inLog.values();
     this.#inLog.clear();
-    this.#openingSessions -= proposals.filter(opensSession).length;
+    this.#openingSessionCount -= proposals.filter(opensSession).length;
     this.#counters.proposalsFailed += proposals.length;
     for (const proposal of proposals) {
-      // The next leader does not know the client, so only this node can write it to the audit log.
+      // The next leader does not know the client, so only this node can record the request in the audit log.
       auditUnknown(this.#ports, proposal.command, proposal.address);
       this.#replies.unknown(proposal, reason);
     }
   }
 
-  /** An entry that cannot be decoded would stop every node, so its text is verified before it enters the log. */
+  /**
+   * Returns the entry, or a refusal, which has no `kind`. The text is verified first, because an entry that cannot be
+   * decoded would stop every node.
+   */
   #encode(command: Command): EntryBody | Omit<Refused, 'kind'> {
     const text = checkedText(command);
     if (typeof text === 'string') return { kind: 'command', text };

@@ -1,11 +1,10 @@
 /**
- * Decides who may open and use a session, for `Sessions` and `Writes`. A session belongs to the user who opened
- * it, or to a proxy, which writes in it for many users. Without this check, another caller could take its next
- * sequence numbers, read its stored results, or close it.
+ * Decides who may open and use a session, for `Sessions` and `Writes`. A session belongs to the user who opened it, or
+ * to a proxy, which writes in it for many users. Without this check, another caller could take its next sequence
+ * numbers, read its stored results, or close it.
  *
- * With authentication, the id of a session is also random. Without TLS, only that keeps a client from posing as a
- * proxy at a node. Without authentication, an id ends with the index of the entry that opened it
- * (`core/kv/epoch.ts`).
+ * With authentication, session ids are random numbers from `SECRET_SESSIONS_FROM` up. Without TLS any client can claim
+ * to be a proxy, so only the secret id protects a proxy's session. Without authentication, ids are predictable.
  */
 import {
   LOGIN_ENDED,
@@ -23,7 +22,7 @@ import { SECRET_SESSIONS_FROM } from '../../../core/diagnostics/request-log.js';
 import { crc32 } from '../../../core/storage/index.js';
 import type { Ports } from '../../node/core/ports.js';
 
-type Secrets = Pick<Ports, 'secret'>;
+type RandomSource = Pick<Ports, 'secret'>;
 /** The name of a user, undefined for an anonymous caller, or `LOGIN_ENDED` for an invalid token. */
 type User = string | undefined;
 
@@ -48,7 +47,7 @@ export function checkSessionAccess(
   request: Request,
   user: User,
   store: Store,
-  { secret }: Secrets,
+  { secret }: RandomSource,
 ): Refused | null {
   const session = store.sessionOf(request.session);
   if (!store.auth.enabled) {
@@ -56,33 +55,33 @@ export function checkSessionAccess(
       ? sessionEnded()
       : null;
   }
+  // A session from before authentication was enabled has a predictable id. Only simulated nodes lack `secret`.
   const isGuessable = secret !== undefined && request.session < SECRET_SESSIONS_FROM;
   const isOwn =
     session !== undefined && !isGuessable && session.owner === identifyOwner(request, user);
   return checkLogin(request, user, store) ?? (isOwn ? null : sessionEnded());
 }
 
-/** Returns the command that opens a session for this owner. */
 export function createOpenCommand(
   owner: string | undefined,
   { auth }: Store,
-  ports: Secrets,
+  ports: RandomSource,
 ): Command {
-  const opening: Command =
+  const command: Command =
     owner === undefined ? { kind: 'open-session' } : { kind: 'open-session', owner };
-  if (!auth.enabled || ports.secret === undefined) return opening;
-  return { ...opening, session: SECRET_SESSIONS_FROM + ports.secret() };
+  if (!auth.enabled || ports.secret === undefined) return command;
+  return { ...command, session: SECRET_SESSIONS_FROM + ports.secret() };
 }
 
 /**
- * Returns a checksum that distinguishes this write from another one with the same sequence number. It guards
- * against a client's mistake. The owner of the session can forge it, so it never replaces a check of rights. It
- * has 30 bits, which V8 stores without allocating an object.
+ * Returns a checksum that distinguishes this write from another one with the same sequence number. It guards against a
+ * client's mistake. The owner of the session can forge it, so it never replaces a permission check. It has 30 bits,
+ * which V8 stores without allocating an object.
  */
 export function computeChecksum(operation: WriteOperation, { method, payload }: Request): number {
-  // Requests of two methods can have the same bytes.
+  // The method is mixed in, because requests of two methods can have the same payload.
   if (operation.kind !== 'auth') return (crc32(payload) >>> 2) ^ method;
-  // The sum goes into the log, so it must not depend on a password.
+  // The checksum goes into the log, so it must not depend on a password.
   const { change, user, role, permission } = operation;
   const text = JSON.stringify([change, user, role, permission]);
   return crc32(new TextEncoder().encode(text)) >>> 2;

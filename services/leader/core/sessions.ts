@@ -33,8 +33,9 @@ export class Sessions {
   }
 
   /**
-   * Opens a session, closes it, or keeps it alive. Returns false, and does nothing, if the session may be in an entry that
-   * this new leader has not applied yet. `user` is undefined for an anonymous caller, and `LOGIN_ENDED` for an invalid token.
+   * Opens a session, closes it, or keeps it alive. Returns false if the caller must retry later: the session is
+   * unknown, but this new leader has not applied all entries of earlier terms yet (`caughtUp`). `user` is undefined for
+   * an anonymous caller, and `LOGIN_ENDED` for an invalid token.
    */
   handle(
     origin: Origin,
@@ -77,7 +78,7 @@ export class Sessions {
       return;
     }
     const owner = identifyOwner(request, user);
-    // A proxy needs one session for all clients of etcd's API, whatever other clients do.
+    // Proxies are exempt from the limits, because all their etcd clients depend on the proxy's one session.
     const limitMessage = request.inProxySession === true ? null : this.#checkLimits(owner, context);
     if (limitMessage === null) {
       proposals.add(createOpenCommand(owner, context.store, ports), origin);
@@ -97,14 +98,15 @@ export class Sessions {
     const rules = config.rules?.node ?? NODE_RULES;
     const { sessionsMax } = config.bounds ?? CLIENT_BOUNDS;
     // Any entry of an earlier term that is not applied yet may open a session, so all of them count.
-    const open = store.sessionCount + proposals.openingSessions + (caughtUp ? 0 : unapplied);
-    if (!rules.hasRoom(open, sessionsMax)) {
+    const sessionCount =
+      store.sessionCount + proposals.openingSessions + (caughtUp ? 0 : unapplied);
+    if (!rules.hasRoom(sessionCount, sessionsMax)) {
       return `the cluster has MAX_SESSIONS ${sessionsMax} sessions open`;
     }
     if (owner === undefined) return null;
     // A user may have only as many sessions as remain free, so that it cannot lock out the others.
-    const own = store.countSessions(owner);
-    if (own < sessionsMax - open) return null;
-    return `this user has ${own} sessions open, its share of MAX_SESSIONS ${sessionsMax}`;
+    const ownerCount = store.countSessions(owner);
+    if (ownerCount < sessionsMax - sessionCount) return null;
+    return `this user has ${ownerCount} sessions open, its share of MAX_SESSIONS ${sessionsMax}`;
   }
 }

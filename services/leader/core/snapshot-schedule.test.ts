@@ -16,7 +16,7 @@ function growth(more: Partial<LogGrowth>): LogGrowth {
 }
 
 const isDue = (more: Partial<LogGrowth>): boolean =>
-  new SnapshotSchedule(LIMITS, 0).due(growth(more), 1);
+  new SnapshotSchedule(LIMITS, 0).poll(growth(more), 1);
 
 describe('SnapshotSchedule', () => {
   test('after so many entries, or half as many as there are keys', () => {
@@ -33,7 +33,7 @@ describe('SnapshotSchedule', () => {
 
   test('a long history of young revisions delays it, but not beyond the limit in bytes', () => {
     const isDueWith = (more: Partial<LogGrowth>): boolean =>
-      new SnapshotSchedule(LIMITS, 0).due(growth(more), 1, 150_000);
+      new SnapshotSchedule(LIMITS, 0).poll(growth(more), 1, 150_000);
     expect(isDueWith({ commandsSinceMarker: 299_999 })).toBe(false);
     expect(isDueWith({ commandsSinceMarker: 300_000 })).toBe(true);
     expect(isDueWith({ commandsSinceMarker: 1, bytesSinceMarker: LIMITS.bytesMax })).toBe(true);
@@ -41,7 +41,7 @@ describe('SnapshotSchedule', () => {
 
   test('a short history does not delay the frequent snapshots that a setting asks for', () => {
     const schedule = new SnapshotSchedule({ ...LIMITS, entriesMax: 100 }, 0);
-    expect(schedule.due(growth({ commandsSinceMarker: 100 }), 1, 20_000)).toBe(true);
+    expect(schedule.poll(growth({ commandsSinceMarker: 100 }), 1, 20_000)).toBe(true);
   });
 
   test('after so many bytes, or half as many as the last one had', () => {
@@ -55,10 +55,10 @@ describe('SnapshotSchedule', () => {
     const schedule = new SnapshotSchedule(LIMITS, 0);
     const small = growth({ commandsSinceMarker: 1 });
     const large = growth({ commandsSinceMarker: 1, snapshotBytes: 150_000_000 });
-    expect(schedule.due(small, 0)).toBe(false);
-    expect(schedule.due(small, 2_000)).toBe(true);
-    expect(schedule.due(large, 31_999)).toBe(false);
-    expect(schedule.due(large, 32_000)).toBe(true);
-    expect(schedule.due(growth({}), 100_000)).toBe(false);
+    expect(schedule.poll(small, 0)).toBe(false);
+    expect(schedule.poll(small, 2_000)).toBe(true);
+    expect(schedule.poll(large, 31_999)).toBe(false);
+    expect(schedule.poll(large, 32_000)).toBe(true);
+    expect(schedule.poll(growth({}), 100_000)).toBe(false);
   });
 });

@@ -16,7 +16,6 @@ export interface SnapshotLimits {
   readonly quietMs: number;
 }
 
-/** The facts on which the schedule depends. */
 export interface LogGrowth {
   readonly appliedIndex: number;
   /** The index of the newest marker that was applied, or 0 if there is none. */
@@ -32,60 +31,58 @@ export interface LogGrowth {
   readonly writing: boolean;
 }
 
-/** From this number of revisions on, the history makes snapshots rarer. */
-const LONG_HISTORY = 50_000;
+/** A snapshot contains the whole history. From this many revisions on, higher limits make snapshots rarer. */
+const LONG_HISTORY_REVISIONS = 50_000;
 
-/** The limit of entries does not grow beyond this, because a restart needs up to 300 bytes of heap for each. */
-const RECOVERED_ENTRIES_MAX = 2_000_000;
+/** The entry limit grows with the state only up to this, because a restart needs up to 300 bytes per entry. */
+const SCALED_ENTRIES_MAX = 2_000_000;
 
 /** The quiet time grows by one second for each 5 MB of the last snapshot. */
-const SNAPSHOT_BYTES_PER_MS = 5_000;
+const SNAPSHOT_BYTES_PER_QUIET_MS = 5_000;
 
-/** It is below every marker index, so it allows a proposal. */
+/** Lower than every marker index, so it never blocks a proposal. */
 const NOT_PROPOSED = -1;
 
 export class SnapshotSchedule {
   readonly #limits: SnapshotLimits;
   #lastApplied = 0;
   #quietSince: number;
-  /** `markerIndex` at the time of the last proposal. No proposal follows until a newer marker is applied. */
-  #proposedAfter = NOT_PROPOSED;
+  /** No further marker is proposed until `markerIndex` exceeds this value. */
+  #markerIndexAtProposal = NOT_PROPOSED;
 
   constructor(limits: SnapshotLimits, now: number) {
     this.#limits = limits;
     this.#quietSince = now;
   }
 
-  /** Returns whether to propose a marker now. `revisions` is the number of revisions in the history. */
-  due(growth: LogGrowth, now: number, revisions = 0): boolean {
+  /** Updates the quiet time, and returns whether to propose a marker. `revisions` is the length of the history. */
+  poll(growth: LogGrowth, now: number, revisions = 0): boolean {
     if (growth.appliedIndex !== this.#lastApplied) {
       this.#lastApplied = growth.appliedIndex;
       this.#quietSince = now;
     }
     if (growth.writing || growth.commandsSinceMarker === 0) return false;
-    if (this.#proposedAfter >= growth.markerIndex) return false;
-    const quietMs = this.#limits.quietMs + growth.snapshotBytes / SNAPSHOT_BYTES_PER_MS;
-    return this.#isLogFull(growth, revisions) || now - this.#quietSince >= quietMs;
+    if (this.#markerIndexAtProposal >= growth.markerIndex) return false;
+    const quietMs = this.#limits.quietMs + growth.snapshotBytes / SNAPSHOT_BYTES_PER_QUIET_MS;
+    return this.#hasReachedLogLimit(growth, revisions) || now - this.#quietSince >= quietMs;
   }
 
-  /** Call it when the marker is proposed. */
-  proposed(growth: LogGrowth): void {
-    this.#proposedAfter = growth.markerIndex;
+  onProposed(growth: LogGrowth): void {
+    this.#markerIndexAtProposal = growth.markerIndex;
   }
 
   /** Call it when Raft has refused the proposal, so that the marker is due again. */
-  refused(): void {
-    this.#proposedAfter = NOT_PROPOSED;
+  onRefused(): void {
+    this.#markerIndexAtProposal = NOT_PROPOSED;
   }
 
-  /** A snapshot has a line for each revision. Without higher limits for a long history, each would be written many times. */
-  #isLogFull(growth: LogGrowth, revisions: number): boolean {
-    const isLong = revisions >= LONG_HISTORY;
-    const entriesForState = Math.max(growth.keys / 2, isLong ? 2 * revisions : 0);
-    const bytesForState = isLong ? growth.snapshotBytes : growth.snapshotBytes / 2;
+  #hasReachedLogLimit(growth: LogGrowth, revisions: number): boolean {
+    const isHistoryLong = revisions >= LONG_HISTORY_REVISIONS;
+    const entriesForState = Math.max(growth.keys / 2, isHistoryLong ? 2 * revisions : 0);
+    const bytesForState = isHistoryLong ? growth.snapshotBytes : growth.snapshotBytes / 2;
     const entriesMax = Math.max(
       this.#limits.entriesMax,
-      Math.min(RECOVERED_ENTRIES_MAX, entriesForState),
+      Math.min(SCALED_ENTRIES_MAX, entriesForState),
     );
     const bytesMax = Math.max(this.#limits.bytesMax, bytesForState);
     return growth.commandsSinceMarker >= entriesMax || growth.bytesSinceMarker >= bytesMax;

@@ -1,8 +1,8 @@
 /**
- * The way of a write through the leader. `RequestHandler` passes it every request that may change the state, from a
+ * The write path of the leader. `RequestHandler` passes it every request that may change the state, from a
  * client, a proxy or a follower.
  *
- * 1. `accept` validates the write, checks the rights of its user, and proposes it (`proposals.ts`).
+ * 1. `accept` validates the write, checks its user's permissions, and proposes it (`proposals.ts`).
  * 2. Raft replicates the entry, and commits it when a majority has it on disk (`core/raft/`).
  * 3. The node applies the entry, and only then `onApplied` answers the client (Raft paper, section 5.3).
  *
@@ -48,9 +48,9 @@ interface PostponedRequest {
 
 const NO_SESSION = 0;
 const POSTPONED_BYTES_MAX = 16 * 1024 * 1024;
-/** Each postponed request counts as this much larger. That limits their number, because one event handles them all. */
+/** Added to the size of each postponed request. This limits their number, because all are resumed at once. */
 const POSTPONED_OVERHEAD_BYTES = 4 * 1024;
-/** As in etcd, a lease lasts at least this many election timeouts. Otherwise its client would give it up in a failover. */
+/** As in etcd, a lease lasts at least this many election timeouts. A shorter one would not survive a failover. */
 const LEASE_ELECTION_TIMEOUTS_MIN = 1.5;
 
 export class Writes {
@@ -165,7 +165,7 @@ export class Writes {
     }
   }
 
-  /** Answers all waiting clients when this node can no longer write. `reason` is a sentence for them. */
+  /** Answers all waiting clients when this node can no longer write. `reason` is their error message. */
   abandonAll(reason: string): void {
     for (const origin of [...this.#takeUnproposed(), ...this.proposals.takeQueued()]) {
       this.#replies.notDone(origin, 'stopping', reason);
@@ -209,16 +209,16 @@ export class Writes {
     const { store } = context;
     const { session, caller } = request;
     const write = createCommand(request, operation, user);
-    let denial =
+    let refusal =
       session === NO_SESSION ? null : checkSessionAccess(request, user, store, this.#ports);
-    if (denial === null) this.#sessions.renew(session, context, now);
-    // The store checks the rights when it applies the write. An early check only saves an entry, and is skipped while an
-    // unapplied entry may change the rights, or be an earlier attempt of this write. But a password is never hashed
-    // without the right: it may wait for minutes, and meanwhile the session of a proxy runs out of sequence numbers.
-    if (context.unapplied === 0 || password !== null) denial ??= store.authorizeWrite(write);
-    if (denial !== null) {
-      auditWrite(this.#ports, write, caller?.address, denial);
-      this.#replies.refused(origin, denial);
+    if (refusal === null) this.#sessions.renew(session, context, now);
+    // The store checks permissions when it applies the write, so this early check only saves a log entry. It is skipped
+    // while unapplied entries may change the permissions, or contain an earlier attempt of this write. A new password
+    // is always checked early: it may wait minutes for its hash, and block the session of a proxy meanwhile.
+    if (context.unapplied === 0 || password !== null) refusal ??= store.authorizeWrite(write);
+    if (refusal !== null) {
+      auditWrite(this.#ports, write, caller?.address, refusal);
+      this.#replies.refused(origin, refusal);
     } else if (password !== null && hash === undefined) {
       this.passwords.hash(origin, request, password, store.auth, now);
     } else this.proposals.add(write, origin, caller?.address);
@@ -258,6 +258,7 @@ export class Writes {
 
   #postpone(origin: Origin, request: Request): void {
     const bytes = this.#postponedBytes + countedRequestBytes(request) + POSTPONED_OVERHEAD_BYTES;
+    // The first request is accepted whatever its size.
     if (bytes <= POSTPONED_BYTES_MAX || !this.hasPostponed) {
       this.#postponedBytes = bytes;
       this.#postponed.push({ origin, request });
@@ -273,7 +274,7 @@ export class Writes {
   }
 }
 
-/** Without a session, the log has no sequence numbers. They are 0 here too, so that the leader applies what the followers do. */
+/** The log omits the sequence numbers of a write without a session. They are 0 here, as followers decode them. */
 function createCommand(
   request: Request,
   operation: WriteOperation,

@@ -1,12 +1,12 @@
 /**
- * What every node knows about the other members: their data directories and their addresses. `Replica` uses it to
- * find a peer, and to reject one whose disk was wiped or swapped. Such a peer has forgotten its votes and its log,
- * so it could break the guarantees of Raft.
+ * What every node knows about the other members: their data directories and their addresses. `Replica` uses it to find
+ * a peer, and to reject one whose disk was wiped or swapped. Such a peer has forgotten its votes and its log, so it
+ * could break the guarantees of Raft.
  *
- * The facts come from the greeting with which a peer opens its stream, and from the record of each member that the
- * leader writes (`services/leader/core/member-records.ts`). Like a membership change, a record counts as soon as
- * it is in the log: after a start, a node does not know at first what is committed, and must not accept a wiped
- * node meanwhile.
+ * The facts come from a peer's greeting (the first message of its stream), and from the record of each member that the
+ * leader writes (`services/leader/core/member-records.ts`). Like a membership change, a record counts as soon as it is
+ * in the log: after a start, a node does not know at first what is committed, and must not accept a wiped node
+ * meanwhile.
  */
 import {
   CommandMalformed,
@@ -33,18 +33,17 @@ type MemberEntry = { readonly index: LogIndex } & (
   { readonly node: NodeId; readonly storeId: string } | { readonly kept: readonly NodeId[] }
 );
 
-/** What the greeting of a node says about its data directory. */
+/** What the greeting of a node says about its data directory. `storeId` is the id of that directory. */
 export interface Directory {
   readonly storeId: string;
   /** A log index at which this was the recorded directory of the node, or 0 if none is known. */
   readonly recordedAt: number;
-  /** The directories of all members at that index. */
+  /** The directory ids of all members at that index. */
   readonly recordedStores: string[];
   /** The random id that the cluster's first leader gave to the data (`core/kv/epoch.ts`), or 0 if there is none yet. */
   readonly origin: number;
 }
 
-/** The text of each record in the log begins with this. */
 const RECORD_PREFIX = '"member":';
 
 export class Members {
@@ -55,7 +54,7 @@ export class Members {
   readonly #greeted = new Map<NodeId, Member>();
   readonly #connected = new Map<NodeId, ConnectedPeer>();
   /** The entries about members, in the order of the log. Only those that are not applied yet matter. */
-  #entries: MemberEntry[] = [];
+  #memberEntries: MemberEntry[] = [];
 
   constructor(config: ReplicaConfig, storeId: string) {
     this.#config = config;
@@ -79,7 +78,6 @@ export class Members {
     this.#connected.set(peer, { member, formatMax });
   }
 
-  /** Call it when a stream to or from the peer has broken. */
   onDisconnected(peer: NodeId): void {
     this.#connected.delete(peer);
   }
@@ -87,25 +85,25 @@ export class Members {
   /** Call it for all entries that are appended to the log. */
   onAppended(entries: readonly Entry[], appliedIndex: number): void {
     if (!entries.some(isAboutMembers)) return;
-    this.#entries = this.#entries.filter(({ index }) => index > appliedIndex);
+    this.#memberEntries = this.#memberEntries.filter(({ index }) => index > appliedIndex);
     for (const entry of entries.filter(isAboutMembers)) {
       const { index, body } = entry;
       if (body.kind === 'membership') {
         const kept = allMembers(body.membership);
-        this.#entries.push({ index, kept });
-        this.#forgetAllBut(kept);
+        this.#memberEntries.push({ index, kept });
+        this.#forgetGreetingsExcept(kept);
         continue;
       }
       const record = decodeRecord(entry);
       if (record !== null && record.storeId !== '') {
-        this.#entries.push({ index, node: nodeId(record.node), storeId: record.storeId });
+        this.#memberEntries.push({ index, node: nodeId(record.node), storeId: record.storeId });
       }
     }
   }
 
   /** Call it when the entries from `from` on are removed from the log. */
   onTruncated(from: LogIndex): void {
-    this.#entries = this.#entries.filter(({ index }) => index < from);
+    this.#memberEntries = this.#memberEntries.filter(({ index }) => index < from);
   }
 
   /** Describes the data directory of this node for its greeting. Only committed records count. */
@@ -122,8 +120,8 @@ export class Members {
     const { storeId, recordedAt, recordedStores } = directory;
     const known = this.#findRecordedDirectory(store, peer);
     if (known.storeId === '' || !this.#rules.isOtherDirectory(known.storeId, storeId)) return null;
-    // The peer was replaced while this node was away. If it leads now, nobody else sends the new record.
-    // Two clusters may have the same id, so the peer must also know this node's directory.
+    // Accept a peer with a newer record: it was replaced while this node was down, and may now be the leader. It must
+    // also know this node's directory, which proves that it is not from another cluster with the same id.
     if (recordedAt > known.recordedAt && recordedStores.includes(this.#storeId)) return null;
     return (
       `node ${peer} joined with the data directory ${known.storeId}, but now has ${storeId}: its disk was wiped or ` +
@@ -133,14 +131,14 @@ export class Members {
 
   /**
    * Whether this node's log lacks the record of its current data directory. Its records of the other members may then
-   * be outdated too. `takesPart` says that this node is a voter or the leader according to its own log.
+   * be outdated too. `isVoterOrLeader` is this node's role according to its own log.
    */
-  isReplaying(store: Store, takesPart: boolean): boolean {
+  isReplaying(store: Store, isVoterOrLeader: boolean): boolean {
     const self = this.#config.nodeId;
     const known = this.#findRecordedDirectory(store, self).storeId;
     if (known !== '') return known !== this.#storeId;
     // If the removal of this node is in the log but not committed, only the applied state has its record.
-    return !takesPart && store.memberOf(self)?.storeId !== this.#storeId;
+    return !isVoterOrLeader && store.memberOf(self)?.storeId !== this.#storeId;
   }
 
   /** Returns a node's addresses, the newest first: from its greeting, its record, and the setting NODES. */
@@ -153,7 +151,7 @@ export class Members {
     return [...new Set(all)] as string[];
   }
 
-  /** Describes the members as etcd's API shows them. As there, a member that has never started has no name. */
+  /** Describes the members as etcd's API shows them. As in etcd, a member that has never started has no name. */
   describe(store: Store, membership: Membership): MemberDescription[] {
     return allMembers(membership).map((id) => {
       const { storeId = '', name = '', peerUrls = [], becomesVoter } = store.memberOf(id) ?? {};
@@ -171,7 +169,7 @@ export class Members {
    * A removed node may be added again with another data directory, before the connection to its last process breaks. The
    * old greeting must not be recorded for the new process, which would be rejected from then on.
    */
-  #forgetAllBut(kept: readonly NodeId[]): void {
+  #forgetGreetingsExcept(kept: readonly NodeId[]): void {
     for (const node of this.#greeted.keys()) {
       if (kept.includes(node)) continue;
       this.#greeted.delete(node);
@@ -183,11 +181,12 @@ export class Members {
   #findRecordedDirectory(store: Store, node: NodeId): Pick<Directory, 'storeId' | 'recordedAt'> {
     let storeId = store.memberOf(node)?.storeId ?? '';
     let recordedAt = store.appliedIndex;
-    for (const item of this.#entries) {
-      if (item.index <= store.appliedIndex) continue;
-      if ('kept' in item) storeId = item.kept.includes(node) ? storeId : '';
-      else if (item.node === node && storeId === '')
-        [storeId, recordedAt] = [item.storeId, item.index];
+    for (const entry of this.#memberEntries) {
+      if (entry.index <= store.appliedIndex) continue;
+      // A removal clears the record. Otherwise the first recorded directory stays.
+      if ('kept' in entry) storeId = entry.kept.includes(node) ? storeId : '';
+      else if (entry.node === node && storeId === '')
+        [storeId, recordedAt] = [entry.storeId, entry.index];
     }
     return { storeId, recordedAt };
   }

@@ -1,7 +1,7 @@
 /**
- * The boundary of `Replica`, the state machine of a node: the events that it receives, and the ports through which
- * it does all I/O. The node process implements them with real disks and sockets, and the simulator with its own.
- * So both run the same code.
+ * The boundary of `Replica`, the state machine of a node: the events that it receives, and the ports (interfaces, not
+ * network ports) through which it does all I/O. The node process implements them with real disks and sockets, and the
+ * simulator with its own. So both run the same code.
  */
 import type { Member } from '../../../core/kv/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
@@ -26,7 +26,7 @@ export type PeerMessage =
   | { readonly type: 'forward-reply'; readonly id: number; readonly reply: Reply }
   /** Asks the leader to hand over. A node with `asksToLead` sends it on its first start. */
   | { readonly type: 'leadership-request' }
-  /** Has the hashes of the sender's newest snapshots, the newest first (`health/state-check.ts`). */
+  /** Carries the hashes of the sender's newest snapshots, the newest first (`health/state-check.ts`). */
   | { readonly type: 'state-hashes'; readonly hashes: readonly SnapshotHash[] };
 
 export interface Network {
@@ -68,15 +68,14 @@ export interface Passwords {
   readonly parallel: number;
   /** Starts the job. Its result arrives as exactly one event `password`. */
   submit(job: PasswordJob): void;
-  /** A random text that nobody can guess. */
+  /** Returns a cryptographically random login token. */
   newToken(): string;
 }
 
-/** A line of the audit log. */
 export interface AuditRecord {
   /** The requested action, such as `delete` or `add-user`. */
   readonly act: string;
-  /** Which keys, users or roles it is about. */
+  /** The keys, users or roles that the action affects. */
   readonly subject: string;
   /** The user, if the caller is logged in. */
   readonly user: string | undefined;
@@ -116,7 +115,7 @@ export type Report =
       readonly applied: number;
       readonly remarks: readonly string[];
     }
-  /** A write that was refused, or whose outcome this node does not know. Their number is limited. */
+  /** A write that was refused, or whose outcome this node does not know. These reports are rate-limited. */
   | {
       readonly type: 'request';
       readonly outcome: 'refused' | 'unknown';
@@ -129,7 +128,7 @@ export type Report =
   /** An unexpected error has ended one request. This is a bug. */
   | { readonly type: 'request-error'; readonly error: unknown }
   | { readonly type: 'disk-full' | 'failed' | 'unreadable-entry'; readonly message: string }
-  /** A command was kept out of the log, because its text does not read back. This is a bug. */
+  /** A command was kept out of the log, because its encoded text could not be decoded again. This is a bug. */
   | { readonly type: 'command-refused'; readonly message: string }
   /** A snapshot was given up, because it would have had a line that cannot be read. This is a bug. */
   | { readonly type: 'snapshot-failed'; readonly index: number; readonly message: string }
@@ -142,15 +141,14 @@ export type Report =
 export interface Ports {
   readonly disk: Disk;
   readonly network: Network;
-  /** A hash of a token. With it, the state recognises a token without storing it. */
+  /** Hashes a login token. The replicated state stores only this hash. */
   readonly digest: (token: string) => string;
-  /** Returns a secure random number below 2^48, for ids. Without it, as in lessons, ids are log indexes. */
+  /** Returns a secure random number below 2^48, for ids. Without it, as in some simulations, ids are log indexes. */
   secret?(): number;
   /** Without this port, nobody can set a password or log in. */
   readonly passwords?: Passwords;
   /** Returns the milliseconds since 1970. A restored cluster takes its first revision from it (`core/kv/epoch.ts`). */
   wallClockMs?(): number;
-  /** Writes to the audit log, if the node has one. */
   audit?(record: AuditRecord): void;
   report(report: Report): void;
 }
@@ -164,12 +162,12 @@ export type ReplicaEvent =
       readonly connection: ConnectionId;
       /** True for a proxy, which limits the sessions of its clients itself. */
       readonly isProxy?: boolean;
-      /** The IP address of the client. Without one, the client shares no limit with others. */
+      /** The IP address of the client. If it is absent, no per-address limit applies. */
       readonly address?: string;
       readonly requests: readonly Request[];
     }
   | { readonly type: 'password'; readonly result: PasswordResult }
-  /** Renews the login of a token that was used in a call for operators. */
+  /** Renews the login of a token that was used in an admin call. */
   | { readonly type: 'login-used'; readonly token: string }
   | { readonly type: 'connection-closed'; readonly connection: ConnectionId }
   /** A peer has opened a stream, and has described itself in the first message (its greeting). */
@@ -187,7 +185,7 @@ export type ReplicaEvent =
   | { readonly type: 'peer-broken'; readonly peer: NodeId }
   /** The peer's process has ended: after a broken connection, the next one was refused or reached a new process. */
   | { readonly type: 'peer-lost'; readonly peer: NodeId }
-  /** A long message of the peer is arriving slowly. */
+  /** A large message from the peer is still arriving, which shows that the peer is alive. */
   | { readonly type: 'peer-receiving'; readonly peer: NodeId }
   /** Hands over the leadership and finishes the pending work. `Replica.stopped` returns true when that is done. */
   | { readonly type: 'stop' }

@@ -1,8 +1,7 @@
 /**
- * Connects the consensus core to the rest of the node. `Raft.step` does no I/O, and only returns effects. This
- * class carries them out in their order: messages go to the network, entries and votes to the storage, and
- * confirmed reads to the read handler. It is also the place where a node changes its role (`#changeRole`).
- * `Replica` steps Raft only through it.
+ * Connects the consensus core to the rest of the node. `Raft.step` does no I/O, and only returns effects. This class
+ * executes them in order: messages go to the network, entries and votes to the storage, and confirmed reads to the read
+ * handler. It is also the place where a node changes its role (`#changeRole`). `Replica` steps Raft only through it.
  */
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
 import type { Storage } from '../../../core/storage/index.js';
@@ -19,7 +18,6 @@ import type { ReplicaCounters } from './replica-counters.js';
 import type { RequestHandler } from './requests/request-handler.js';
 import { phrase } from '../../../core/events/phrase.js';
 
-/** Raft, and the receivers of its effects. */
 export interface DriverDependencies {
   readonly config: Pick<ReplicaConfig, 'chunkBytes'>;
   readonly ports: Pick<Ports, 'network' | 'report'>;
@@ -44,9 +42,8 @@ export class RaftDriver {
     this.#snapshotSender = new SnapshotSender(raft, storage, ports.network, config.chunkBytes);
   }
 
-  /** Passes one event to Raft, and carries out its effects. */
   step(event: RaftEvent, now: number): void {
-    this.#carryOutAll(this.#dependencies.raft.step(event, now), now);
+    this.#executeAll(this.#dependencies.raft.step(event, now), now);
   }
 
   /** Passes the leader's queued proposals to Raft as one batch. */
@@ -56,9 +53,9 @@ export class RaftDriver {
     const bodies = requests.writes.proposals.queued;
     counters.proposed += bodies.length;
     const effects = raft.step({ type: 'propose', bodies }, now);
-    const first = effects.find((effect) => effect.type === 'append-log')?.entries[0];
-    if (first !== undefined) leadership.onProposalsAccepted(first.index, now);
-    this.#carryOutAll(effects, now);
+    const firstAppended = effects.find((effect) => effect.type === 'append-log')?.entries[0];
+    if (firstAppended !== undefined) leadership.onProposalsAccepted(firstAppended.index, now);
+    this.#executeAll(effects, now);
   }
 
   /** Sends a chunk of a snapshot that the storage has read for a follower. */
@@ -68,23 +65,23 @@ export class RaftDriver {
     if (event !== null) this.step(event, now);
   }
 
-  /** A leader that can no longer write hands over to another node. Only the messages are carried out: they need no disk. */
+  /** Hands over the leadership after a disk failure. Only `send` effects are executed, because they need no disk. */
   resign(now: number): void {
     const { raft } = this.#dependencies;
     if (raft.role !== 'leader') return;
     for (const effect of raft.step({ type: 'disk-failed' }, now)) {
-      if (effect.type === 'send') this.#carryOut(effect, now);
+      if (effect.type === 'send') this.#execute(effect, now);
     }
   }
 
-  #carryOutAll(effects: readonly Effect[], now: number): void {
+  #executeAll(effects: readonly Effect[], now: number): void {
     const { work, leadership } = this.#dependencies;
     work.beginRaftStep();
-    for (const effect of effects) this.#carryOut(effect, now);
+    for (const effect of effects) this.#execute(effect, now);
     leadership.measureCommit(now);
   }
 
-  #carryOut(effect: Effect, now: number): void {
+  #execute(effect: Effect, now: number): void {
     const { raft, ports, storage, requests, members, health, work } = this.#dependencies;
     switch (effect.type) {
       case 'send':
@@ -93,7 +90,7 @@ export class RaftDriver {
         }
         ports.network.send(effect.to, {
           type: 'raft',
-          message: this.#requestPromptCommit(effect.message),
+          message: this.#withAwaitsCommitFlag(effect.message),
         });
         return;
       case 'append-log':
@@ -115,11 +112,11 @@ export class RaftDriver {
       case 'read-ready':
         // A probe is a ReadIndex request with which a follower tests its contact with the leader.
         if (effect.id === PROBE_ID) health.contact.onProbeReply(effect.index);
-        else requests.reads.confirmed(effect.id, effect.index);
+        else requests.reads.confirmBatch(effect.id, effect.index);
         return;
       case 'read-failed':
         if (effect.id === PROBE_ID) health.contact.onProbeFailed(now);
-        else requests.reads.failed(effect.id, effect.reason, raft.leader);
+        else requests.reads.failBatch(effect.id, effect.reason, raft.leader);
         return;
       case 'proposal-refused':
         this.#dependencies.leadership.onProposalsRefused(effect);
@@ -135,6 +132,7 @@ export class RaftDriver {
         this.#changeRole(effect, now);
         return;
       case 'transfer-ended':
+        // A refused request for a transfer also has this effect, while an earlier transfer may still be running.
         if (raft.transferTarget === null) health.onTransferEnded();
         return;
       case 'entries-lost':
@@ -152,8 +150,8 @@ export class RaftDriver {
     }
   }
 
-  /** A follower with watches asks for the commit index without delay, because their events wait for it. */
-  #requestPromptCommit(message: Message): Message {
+  /** A follower with watches asks the leader to send each new commit index at once, to keep watch latency low. */
+  #withAwaitsCommitFlag(message: Message): Message {
     const hasWatches = this.#dependencies.requests.reads.watches.size > 0;
     return hasWatches && message.type === 'append-reply' && message.success
       ? { ...message, awaitsCommit: true }

@@ -29,8 +29,8 @@ export interface RecoveredReplica extends Recovered {
 export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
   const { vote, base, entries, commitIndex, snapshot } = recovered;
   const isEmpty = entries.length === 0 && snapshot === null;
-  // An empty node that joins an existing cluster is muted: it does not campaign, also after a restart. Any other
-  // empty node with a term above 0 may have taken part in a first election without a winner, so it may campaign.
+  // A "muted" node must not campaign while it is empty, because it joins an existing cluster. The flag is saved with
+  // the vote. An empty node with a term above 0 and no flag has seen a first election fail, so it may campaign.
   const isMuted = vote.muted === true || (vote.term === 0 && !config.clusterIsNew);
   const mayCampaign = !isEmpty || !isMuted;
   const membership = initialMembership(recovered);
@@ -60,10 +60,11 @@ export function restoreStore(
     : Store.restored(state, snapshot.index, rules?.state);
 }
 
-/** The highest format level in a data directory: the level of its snapshot, or a higher one from its log. */
+/** Returns the highest format level (version of the data format) that the snapshot or an entry of the log sets. */
 export function highestFormatLevel({ state, entries }: RecoveredReplica): number {
   let level = state.formatLevel;
   for (const { body } of entries) {
+    // `startsWith`, where an entry has it, avoids decoding the whole text.
     if (body.kind !== 'command' || body.startsWith?.(RAISE_FORMAT) === false) continue;
     level = Math.max(level, formatRaisedBy(body.text));
   }
@@ -82,8 +83,8 @@ function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>
     electionTimeoutMsMax: config.electionTimeoutMsMax,
     heartbeatMs: config.heartbeatMs,
     seed: config.seed,
-    // With `hints`, a lost connection to the leader starts an early election. Scripted scenarios must not have such
-    // elections; they use an election timeout without a random range.
+    // With `hints`, a lost connection to the leader starts an early election. A fixed election timeout (min = max)
+    // turns this off, because it marks a scripted simulation, whose elections must be predictable.
     hints: config.electionTimeoutMsMin !== config.electionTimeoutMsMax,
     adaptive: config.adaptive ?? false,
     commitDelayMs: COMMIT_DELAY_MS,

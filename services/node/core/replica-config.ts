@@ -1,7 +1,7 @@
 /**
  * The configuration of `Replica`, the state machine of a node. The process derives it from the settings
- * (`process/replica-settings.ts`). The simulator also sets the optional sizes, so that small runs reach every
- * limit.
+ * (`process/replica-settings.ts`). The simulator also sets the optional sizes, so that short runs reach every limit.
+ * Work is measured in units: one unit is a visited key or 256 bytes.
  */
 import type { DetectorRules } from '../../../core/failure-detector/index.js';
 import type { StateRules, RequestLimits } from '../../../core/kv/index.js';
@@ -11,7 +11,7 @@ import type { StorageRules } from '../../../core/storage/index.js';
 import type { LeaderConfig } from '../../leader/core/duties.js';
 import type { NodeRules } from './rules.js';
 
-/** Replaceable rules. Production uses the defaults; tests and lessons replace one with a wrong rule. */
+/** Replaceable rules. Production uses the defaults; tests and demos replace one to plant a bug. */
 export interface ReplicaRules {
   readonly raft?: Rules;
   readonly detector?: DetectorRules;
@@ -20,7 +20,7 @@ export interface ReplicaRules {
   readonly node?: NodeRules;
 }
 
-/** Limits on the resources that clients may use, each and all together. */
+/** Limits on the resources that clients may use, per connection and in total. */
 export interface ClientBounds {
   /** Open sessions in the cluster. The leader enforces it. */
   readonly sessionsMax: number;
@@ -31,7 +31,7 @@ export interface ClientBounds {
   readonly waitingReadBytesMax: number;
   /** Open watches on this node. */
   readonly watchesMax: number;
-  /** The pending requests of one connection, and their bytes. The client learns these limits in the greeting. */
+  /** The pending requests of one connection, and their bytes. The client learns these limits when it connects. */
   readonly requestsPerConnection: number;
   readonly bytesPerConnection: number;
 }
@@ -56,7 +56,7 @@ export interface ReplicaConfig {
   readonly processId: number;
   /** Identifies this process; each start has a new one. */
   readonly incarnation: string;
-  /** The addresses in NODES: `host:port`, or `host:port/peerPort`. The cluster may know newer ones. */
+  /** The addresses in the setting NODES: `host:port`, or `host:port/peerPort`. The cluster may know newer ones. */
   readonly nodes: ReadonlyMap<NodeId, string>;
   /** How much data this node can hold, in bytes of memory. 0 means that there is no limit. */
   readonly capacity: number;
@@ -65,7 +65,7 @@ export interface ReplicaConfig {
   readonly heartbeatMs: number;
   /** Whether the timeout for a silent leader adapts to the measured delays (`RaftConfig`). */
   readonly adaptive?: boolean;
-  /** Stretches the pauses before an early election by this factor (`RaftConfig`). Only the playground sets it. */
+  /** Multiplies the delay between losing the connection to the leader and campaigning. Only simulations set it. */
   readonly hintPauses?: number;
   readonly seed: number;
   /** True for CLUSTER_STATE=new: a node with an empty directory may vote and campaign. */
@@ -86,15 +86,15 @@ export interface ReplicaConfig {
   readonly trailingBytes: number;
   /** The newest lines of the log stay in memory up to this size, in bytes. Default: 16 MiB. */
   readonly cachedLogBytes?: number;
-  /** The maximum size of the entries in one message, in bytes. Default: that of Raft. */
+  /** The maximum size of the entries in one message, in bytes. By default, `Raft` chooses. */
   readonly batchBytesMax?: number;
   /** The size of one snapshot chunk that is sent to a follower, in bytes. Default: 256 KiB. */
   readonly chunkBytes?: number;
   /** The maximum work on the state in one event, in units (`core/kv/work.ts`). Default: 1,000. */
   readonly sliceUnits?: number;
-  /** The number of keys in one part of a long answer. Default: that of the state. */
+  /** The number of keys in one part of a long answer. By default, `Store` chooses. */
   readonly partKeys?: number;
-  /** The pause after each such part, in ms. Default: none. In the simulator work takes no time, and this stands for it. */
+  /** The pause after each part, in ms, with which the simulator models processing time. Default: 0. */
   readonly partPauseMs?: number;
   /** The work to read the changes for one message of a watch, in units. Default: 500. */
   readonly watchUnits?: number;
@@ -112,10 +112,10 @@ export function unitsPerSlice({ sliceUnits = SLICE_UNITS }: ReplicaConfig): numb
   return sliceUnits;
 }
 
-/** One event handles requests for at most this many slices of work, and answers reads for as many. */
-const CLIENT_SLICES = 8;
+/** One event may spend this many slices on new requests, and the same amount again on answering reads. */
+const CLIENT_SLICES_PER_EVENT = 8;
 
 /** The maximum work for clients in one event, in units. The last request or answer may exceed it. */
 export function clientUnitsPerEvent(config: ReplicaConfig): number {
-  return CLIENT_SLICES * unitsPerSlice(config);
+  return CLIENT_SLICES_PER_EVENT * unitsPerSlice(config);
 }

@@ -167,13 +167,13 @@ export class Replica {
     this.#work.countAs('restored');
     // All entries that this event appends are written to disk in one write.
     this.storage.cork();
-    for (const done of events) this.#onStorageEvent(done);
+    for (const storageEvent of events) this.#onStorageEvent(storageEvent);
     if (this.#health.failure === null || HANDLED_AFTER_FAILURE.has(event.type))
       this.#dispatch(event);
     if (!this.#backlog.isEmpty) this.#drainBacklog();
     this.#work.countAs('received');
     if (this.#health.failure === null) this.#advance();
-    else this.#continueStaleRanges();
+    else this.#advanceAfterFailure();
     this.#endEvent();
     this.storage.uncork();
     this.counters.workOfEventMax = Math.max(
@@ -199,10 +199,7 @@ export class Replica {
     );
   }
 
-  /**
-   * Whether the node may exit after a `stop`: no request or write is pending, and the attempt to hand over the
-   * leadership has ended.
-   */
+  /** Whether the node may exit after a `stop`: no request, disk write or leadership transfer is pending. */
   stopped(): boolean {
     if (!this.#health.isStopping || this.#health.failure !== null) return this.#health.isStopping;
     const isWriting = this.raft.durableIndex < this.raft.lastIndex;
@@ -219,8 +216,8 @@ export class Replica {
   /** Returns the complete status for the dashboard, with at most `entriesMax` of the newest log entries. */
   status(now: number, entriesMax: number): NodeStatus {
     // Older entries would have to be read from the disk.
-    const inMemory = this.raft.lastIndex - this.storage.evictedIndex;
-    return buildStatus(this.#statusView(), now, Math.min(entriesMax, inMemory));
+    const entriesInMemory = this.raft.lastIndex - this.storage.evictedIndex;
+    return buildStatus(this.#statusView(), now, Math.min(entriesMax, entriesInMemory));
   }
 
   /** The work that the last event did. */
@@ -228,7 +225,6 @@ export class Replica {
     return this.#work.done;
   }
 
-  /** The resources of this node that clients use now. */
   get load(): ReplicaLoad {
     const { counts, openRanges, watches } = this.#requests.reads;
     const sessions = this.store.sessionCount;
@@ -245,7 +241,7 @@ export class Replica {
     return this.#applier.store;
   }
 
-  /** Whether `store` may answer reads and decide about rights. */
+  /** Whether `store` may answer reads and check permissions. */
   get completeness(): Pick<Completeness, 'reason' | 'knowsRights'> {
     return this.#health.completeness;
   }
@@ -262,19 +258,20 @@ export class Replica {
 
   /** Returns why a peer with this data directory is rejected (a wiped or swapped disk), or null if it is accepted. */
   checkDirectory(peer: NodeId, directory: Directory): string | null {
-    const otherOrigin = checkOrigin(this.store, peer, directory);
-    if (otherOrigin !== null) return otherOrigin;
+    const originRefusal = checkOrigin(this.store, peer, directory);
+    if (originRefusal !== null) return originRefusal;
     const refusal = this.#members.checkDirectory(this.store, peer, directory);
     if (refusal === null) return null;
     const { role, leader, membership } = this.raft;
-    // A node that replays the log from its start may be a voter by old entries. These may also record an earlier disk
-    // of the current leader. It must still accept that leader, or it would never get the newer record.
-    const votes = membership.voters.includes(this.#config.nodeId) && peer !== leader;
-    const takesPart = role === 'leader' || votes;
-    return this.#members.isReplaying(this.store, takesPart) ? null : refusal;
+    // A node that replays the log from its start may be a voter according to old entries, which may also record an
+    // earlier disk of the current leader. The node must still accept that leader, or it would never get the newer
+    // record.
+    const countsAsVoter = membership.voters.includes(this.#config.nodeId) && peer !== leader;
+    const isVoterOrLeader = role === 'leader' || countsAsVoter;
+    return this.#members.isReplaying(this.store, isVoterOrLeader) ? null : refusal;
   }
 
-  /** What this node says about its data directory in a greeting. */
+  /** What this node says about its data directory when it connects to a peer. */
   get directory(): Directory {
     return this.#members.ownDirectory(this.store, this.raft.membership);
   }
@@ -284,7 +281,6 @@ export class Replica {
     return this.#members.addressesOf(this.store, node);
   }
 
-  /** Describes these members as etcd's API shows them. */
   describeMembers(membership: Membership): MemberDescription[] {
     return this.#members.describe(this.store, membership);
   }
@@ -307,7 +303,7 @@ export class Replica {
       case 'disk':
         for (const completion of event.completions) {
           const events = this.storage.complete(completion, this.#now);
-          for (const done of events) this.#onStorageEvent(done);
+          for (const storageEvent of events) this.#onStorageEvent(storageEvent);
         }
         return;
       case 'peer':
@@ -363,11 +359,11 @@ export class Replica {
   #drainBacklog(): void {
     const context = this.#requestContext();
     const { store } = context;
-    const unitsEnd = store.workDone + clientUnitsPerEvent(this.#config);
+    const workLimit = store.workDone + clientUnitsPerEvent(this.#config);
     let parseUnits = 0;
-    const isFull = (): boolean =>
-      store.workDone + this.#requests.replies.units + parseUnits >= unitsEnd;
-    this.#backlog.drain(isFull, (batch, request) => {
+    const isBudgetSpent = (): boolean =>
+      store.workDone + this.#requests.replies.units + parseUnits >= workLimit;
+    this.#backlog.drain(isBudgetSpent, (batch, request) => {
       parseUnits += unitsToParse(request);
       this.#work.countBytes(request.payload.length);
       this.#requests.handleFromClient(batch, request, context, this.#now);
@@ -395,7 +391,7 @@ export class Replica {
     };
   }
 
-  /** Clients see the membership of the applied entries, because the records of the members are from there too. */
+  /** Clients see the applied membership, so that it matches the members' records in the store. */
   readonly #describeMembers = () =>
     this.describeMembers(this.raft.membershipAt(logIndex(this.store.appliedIndex)));
 
@@ -470,7 +466,8 @@ export class Replica {
     this.#tickRequests();
     if (this.#now >= this.#leadership.deadline) this.#tickAsLeader();
     const { greeted } = this.#members;
-    const identity = this.#firstLeadership?.begin(this.raft, this.store.appliedIndex, greeted);
+    const identity = this.#firstLeadership?.poll(this.raft, this.store.appliedIndex, greeted);
+    // The request for the leadership follows when this write is done (`identity-saved`).
     if (identity) this.storage.saveIdentity(identity);
   }
 
@@ -480,7 +477,7 @@ export class Replica {
     if (node !== undefined)
       this.#step({ type: 'change-membership', change: { type: 'promote', node } });
     if (!this.#health.disk.isStalled) return;
-    // The leader hands over only if another disk is faster. To find that out, all must have an entry to write.
+    // The leader hands over only if another disk is faster. To find that out, all nodes need an entry to write.
     if (this.#health.disk.isSlowest) this.#step({ type: 'disk-stalled' });
     else if (this.raft.durableIndex === this.raft.lastIndex)
       this.#requests.writes.proposals.addOwn({ kind: 'empty' });
@@ -493,7 +490,6 @@ export class Replica {
     else this.#ports.network.send(leader, { type: 'leadership-request' });
   }
 
-  /** Handles the completion or the failure of a storage operation. */
   #onStorageEvent(event: StorageEvent): void {
     switch (event.type) {
       case 'log-durable':
@@ -553,6 +549,7 @@ export class Replica {
 
     const { store } = this;
     reads.watches.hold(store, this.#now);
+    // An incoming snapshot is restored next to the current state, so downloads that pin too much memory end.
     if (this.#snapshotInstall.hasSecondState) store.history.makeRoomForState();
     const isCompacting = store.history.hasWork && store.work(unitsPerSlice(this.#config));
     this.#work.countAs('applied');
@@ -569,7 +566,7 @@ export class Replica {
   }
 
   /** After a storage failure, long ranges are still sent in parts, and end if they stall. */
-  #continueStaleRanges(): void {
+  #advanceAfterFailure(): void {
     this.#tickRequests();
     if (this.#requests.reads.isActive) this.#answerReads();
   }
@@ -590,9 +587,9 @@ export class Replica {
     this.#requests.endEvent(this.#now);
     const isDue = this.#now >= this.#health.checkAt;
     if (isDue) this.#health.check(this.storage.oldestRequest, this.#now);
-    const hasCompleted =
+    const hasBecomeComplete =
       this.completeness.reason !== null && this.#health.checkCompleteness(this.caughtUp, this.#now);
-    if (isDue || hasCompleted) this.#ports.network.publish(this.state());
+    if (isDue || hasBecomeComplete) this.#ports.network.publish(this.state());
   }
 
   /** Sends one ReadIndex request for all reads that arrived, and a follower's probe of its leader if one is due. */

@@ -1,13 +1,13 @@
 /**
- * The safety rules of a node outside Raft: what it applies, whom it answers, and which peers it accepts.
- * Production uses `NODE_RULES`. The simulator's mutants and the lessons replace one rule, to show what goes wrong
- * without it. The numbers of rules are those of docs/rules.md.
+ * The safety rules of a node outside Raft: what it applies, whom it answers, and which peers it accepts. Production
+ * uses `NODE_RULES`. Tests and lessons replace one rule with a wrong one, to show what goes wrong without it. The
+ * numbers of rules are those of docs/rules.md.
  */
 import type { HistoryPosition } from '../../../core/kv/index.js';
 import type { LogIndex } from '../../../core/raft/index.js';
 
 export interface NodeRules {
-  /** Rule 25: only committed entries are applied and answered (Raft paper, section 5.3). */
+  /** Rule 25: returns the last index that may be applied, which is the commit index (Raft paper, section 5.3). */
   readonly applies: (committed: LogIndex, last: LogIndex) => LogIndex;
   /** A linearizable read needs a ReadIndex request to the leader (dissertation, 6.4). */
   readonly asksLeader: (linearizable: boolean) => boolean;
@@ -22,16 +22,16 @@ export interface NodeRules {
   /** A request is rejected if the resources that clients use have reached their limit. */
   readonly hasRoom: (used: number, max: number) => boolean;
   /**
-   * A new leader does not know when a lease was last kept alive, so it gives each its full TTL. `isOld` says that
-   * the lease is from before its election.
+   * A new leader does not know when a lease was last kept alive, so the lifetime is the full TTL. `isInherited` says that the
+   * lease is from before its election.
    */
-  readonly leaseTermMs: (ttlMs: number, isOld: boolean) => number;
-  /** A lease can't be kept alive any more when its end is in the log. */
+  readonly leaseTermMs: (ttlMs: number, isInherited: boolean) => number;
+  /** A lease can't be kept alive any more once its expiry has been proposed. */
   readonly mayRenewLease: (isEnding: boolean) => boolean;
   /** A watch asks the leader before it begins, so that it misses nothing that was committed before. */
   readonly watchAsksLeader: () => boolean;
   /** A watch that another node has begun resumes exactly where it was interrupted. */
-  readonly resumesWatchAt: (served: HistoryPosition) => HistoryPosition;
+  readonly resumesWatchAt: (resumePosition: HistoryPosition) => HistoryPosition;
   /** A watch whose client is slow continues with the first unsent change, and not after all changes that were read. */
   readonly servesSlowWatchFrom: (unsent: HistoryPosition, read: HistoryPosition) => HistoryPosition;
   /** A watch that got a part of a revision gets a message at the end of that revision, even without further changes. */
@@ -54,7 +54,7 @@ export const NODE_RULES: NodeRules = Object.freeze<NodeRules>({
   leaseTermMs: (ttlMs) => ttlMs,
   mayRenewLease: (isEnding) => !isEnding,
   watchAsksLeader: () => true,
-  resumesWatchAt: (served) => served,
+  resumesWatchAt: (resumePosition) => resumePosition,
   servesSlowWatchFrom: (unsent) => unsent,
   endsPartialRevision: () => true,
   formatToWrite: (written, read) => Math.min(written, ...read),

@@ -12,43 +12,42 @@ const DEFAULT_DURATION_MS = 60_000;
 const DURATION_MS_MAX = 3_600_000;
 const DISK_FAULTS = ['stalls', 'full', 'fails'] as const;
 
-/** This id stands for all proxies and clients as the target of a cut link. */
+/** A cut link drops all messages to one target: a node id, or this id for all proxies and clients. */
 export const CALLERS = 0;
 
 export type DiskFault = (typeof DISK_FAULTS)[number];
 
 export class ActiveFaults implements FaultInjector {
   /** The timer that ends each cut, by the id of its target. */
-  readonly #cuts = new Map<number, NodeJS.Timeout>();
-  #disk: { readonly how: DiskFault; readonly timer: NodeJS.Timeout } | null = null;
-  #handle: (event: ReplicaEvent) => void = () => undefined;
+  readonly #cutTimers = new Map<number, NodeJS.Timeout>();
+  #diskFault: { readonly how: DiskFault; readonly timer: NodeJS.Timeout } | null = null;
+  #sendToReplica: (event: ReplicaEvent) => void = () => undefined;
   #onChange: () => void = () => undefined;
   #onDiskRestored: () => void = () => undefined;
   #onCallersRestored: () => void = () => undefined;
 
-  attach(handle: (event: ReplicaEvent) => void, onChange: () => void): void {
-    this.#handle = handle;
+  attach(sendToReplica: (event: ReplicaEvent) => void, onChange: () => void): void {
+    this.#sendToReplica = sendToReplica;
     this.#onChange = onChange;
   }
 
-  /** Sets the listener for the moment when the disk works again. */
   onDiskRestored(listener: () => void): void {
     this.#onDiskRestored = listener;
   }
 
-  /** Sets the listener for the moment when the link to proxies and clients works again. */
   onCallersRestored(listener: () => void): void {
     this.#onCallersRestored = listener;
   }
 
   isCut(to: number): boolean {
-    return this.#cuts.has(to);
+    return this.#cutTimers.has(to);
   }
 
   get disk(): DiskFault | null {
-    return this.#disk?.how ?? null;
+    return this.#diskFault?.how ?? null;
   }
 
+  /** Describes all active faults, for display. */
   active(): readonly Phrase[] {
     return [
       ...this.cuts().map((to) =>
@@ -59,11 +58,11 @@ export class ActiveFaults implements FaultInjector {
   }
 
   diskFaults(): readonly Phrase[] {
-    return this.#disk === null ? [] : [phrase(`disk-${this.#disk.how}`)];
+    return this.#diskFault === null ? [] : [phrase(`disk-${this.#diskFault.how}`)];
   }
 
   cuts(): readonly number[] {
-    return [...this.#cuts.keys()].sort((a, b) => a - b);
+    return [...this.#cutTimers.keys()].sort((a, b) => a - b);
   }
 
   /** Injects or ends a fault. A `lastsMs` of 0 selects the default. Returns an error message, or null on success. */
@@ -74,10 +73,11 @@ export class ActiveFaults implements FaultInjector {
       case undefined:
         return 'the request has no fault; set expire_timer, cut_link, break_disk or heal';
       case 'expireTimer':
-        this.#handle({ type: 'campaign' });
+        // Acts as if the election timer had expired. No fault remains, so `#onChange` is not called.
+        this.#sendToReplica({ type: 'campaign' });
         return null;
       case 'cutLink':
-        if (fault.value.cut) this.#cut(fault.value.to, durationMs);
+        if (fault.value.cut) this.#cutLink(fault.value.to, durationMs);
         else this.#restoreLink(fault.value.to);
         break;
       case 'breakDisk': {
@@ -89,30 +89,30 @@ export class ActiveFaults implements FaultInjector {
         break;
       }
       case 'heal':
-        for (const to of [...this.#cuts.keys()]) this.#restoreLink(to);
+        for (const to of [...this.#cutTimers.keys()]) this.#restoreLink(to);
         this.#restoreDisk();
     }
     this.#onChange();
     return null;
   }
 
-  #cut(to: number, lastsMs: number): void {
+  #cutLink(to: number, lastsMs: number): void {
     this.#restoreLink(to);
-    const timer = this.#planEnd(lastsMs, () => this.#restoreLink(to));
-    this.#cuts.set(to, timer);
+    const timer = this.#scheduleRestore(lastsMs, () => this.#restoreLink(to));
+    this.#cutTimers.set(to, timer);
   }
 
   #restoreLink(to: number): void {
-    clearTimeout(this.#cuts.get(to));
-    if (this.#cuts.delete(to) && to === CALLERS) this.#onCallersRestored();
+    clearTimeout(this.#cutTimers.get(to));
+    if (this.#cutTimers.delete(to) && to === CALLERS) this.#onCallersRestored();
   }
 
   #breakDisk(how: DiskFault, lastsMs: number): void {
     this.#restoreDisk();
-    this.#disk = { how, timer: this.#planEnd(lastsMs, () => this.#restoreDisk()) };
+    this.#diskFault = { how, timer: this.#scheduleRestore(lastsMs, () => this.#restoreDisk()) };
   }
 
-  #planEnd(afterMs: number, restore: () => void): NodeJS.Timeout {
+  #scheduleRestore(afterMs: number, restore: () => void): NodeJS.Timeout {
     return setTimeout(() => {
       restore();
       this.#onChange();
@@ -120,9 +120,9 @@ export class ActiveFaults implements FaultInjector {
   }
 
   #restoreDisk(): void {
-    if (this.#disk === null) return;
-    clearTimeout(this.#disk.timer);
-    this.#disk = null;
+    if (this.#diskFault === null) return;
+    clearTimeout(this.#diskFault.timer);
+    this.#diskFault = null;
     this.#onDiskRestored();
   }
 }

@@ -11,7 +11,6 @@ import type {
 import type { NodeDisk } from '../process/environment.js';
 import type { ActiveFaults } from './active-faults.js';
 
-/** The operations that fail on a full disk. */
 const NEEDS_SPACE: ReadonlySet<DiskRequest['op']> = new Set([
   'append',
   'append-sync',
@@ -32,8 +31,7 @@ export class BreakableDisk implements NodeDisk {
   readonly #inner: NodeDisk;
   readonly #deliver: (completions: DiskCompletion[]) => void;
   readonly #faults: ActiveFaults;
-  /** The requests that wait until the disk no longer hangs. */
-  readonly #held: DiskRequest[] = [];
+  readonly #stalledRequests: DiskRequest[] = [];
 
   constructor(
     inner: NodeDisk,
@@ -44,15 +42,16 @@ export class BreakableDisk implements NodeDisk {
     this.#deliver = deliver;
     this.#faults = faults;
     faults.onDiskRestored(() => {
-      for (const request of this.#held.splice(0)) this.submit(request);
+      for (const request of this.#stalledRequests.splice(0)) this.submit(request);
     });
   }
 
   submit(request: DiskRequest): void {
-    const { disk } = this.#faults;
-    if (disk === 'stalls') this.#held.push(request);
-    else if (disk === 'full' && NEEDS_SPACE.has(request.op)) this.#refuse(request, 'full');
-    else if (disk === 'fails' && CHANGES_FILES.has(request.op)) this.#refuse(request, 'failed');
+    const { disk: fault } = this.#faults;
+    if (fault === 'stalls') this.#stalledRequests.push(request);
+    else if (fault === 'full' && NEEDS_SPACE.has(request.op)) this.#failRequest(request, 'full');
+    else if (fault === 'fails' && CHANGES_FILES.has(request.op))
+      this.#failRequest(request, 'failed');
     else this.#inner.submit(request);
   }
 
@@ -76,8 +75,9 @@ export class BreakableDisk implements NodeDisk {
     return this.#inner.close();
   }
 
-  #refuse({ id }: DiskRequest, code: DiskErrorCode): void {
+  #failRequest({ id }: DiskRequest, code: DiskErrorCode): void {
     const message = `injected fault: the disk is ${code === 'full' ? 'full' : 'broken'}`;
+    // Like a real disk, it never completes a request during `submit`.
     setImmediate(() => this.#deliver([{ id, result: { ok: false, code, message } }]));
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Prepares and recovers the data directory for `startNode`. If the node cannot use the directory, the functions
- * here explain why: in the error that ends the process, and for a wrong owner also to the proxies, where an
- * operator looks first.
+ * Prepares and recovers the data directory for `startNode`. If the node cannot use the directory, it exits with an
+ * error that says why. Wrong file ownership is also reported to the proxies, where an operator looks first.
  */
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -26,7 +25,7 @@ import { findCluster, haveOthersFormedCluster } from './peers/find-cluster.js';
 import { highestFormatLevel, Replica, type RecoveredReplica } from '../core/replica.js';
 import type { NodeDisk } from './environment.js';
 
-/** How long the reason is announced. That is enough, because a proxy dials four times a second. */
+/** How long a node that cannot start reports the reason to proxies. They reconnect four times a second. */
 const ANNOUNCE_MS = 1_500;
 
 /** Creates the data directory if it is missing. Throws `StartRefused` if this user cannot use it. */
@@ -46,57 +45,59 @@ export async function prepareDirectory(
 }
 
 /**
- * Recovers the data directory, and initialises it first if it is empty. A node without data may leave its cluster
- * for that of the others, whom it asks with the TLS identity `client`. Throws `StartRefused` if the directory
- * needs a later release, and the storage's `Refused` if it is damaged or belongs to another node.
+ * Recovers the data directory, and initialises it first if it is empty. A node without data asks the other nodes, and
+ * joins their cluster if they have formed one without it. Throws `StartRefused` if the directory needs a later release,
+ * and the storage's `Refused` if it is damaged or belongs to another node.
  */
 export async function recoverDirectory(
   config: NodeConfig,
   disk: NodeDisk,
   program: Program,
-  client: TlsIdentity | null,
+  clientTls: TlsIdentity | null,
   log: Log,
 ): Promise<RecoveredReplica> {
   const { clusterName, name } = config;
   const id = nodeId(config.nodeId);
-  const expect = { clusterId: clusterName, nodeId: id, name };
-  const recover = () => disk.runStart(Replica.recover(expect, undefined, disk));
-  let found = await recover();
-  if (hasNoData(found) && (await haveOthersFormedCluster(config, client, found.identity))) {
+  const expectedIdentity = { clusterId: clusterName, nodeId: id, name };
+  const recover = () => disk.runStart(Replica.recover(expectedIdentity, undefined, disk));
+  let result = await recover();
+  if (hasNoData(result) && (await haveOthersFormedCluster(config, clientTls, result.identity))) {
     const message = 'the nodes in NODES formed a cluster without this one, which joins it now';
     log('warn', 'leaves its own cluster', { message });
-    await disk.runStart(Storage.forget(found.identity));
-    found = await recover();
+    await disk.runStart(Storage.forget(result.identity));
+    result = await recover();
   }
-  if ('code' in found && found.code === 'blank') {
+  // Only a failed recovery has a `code`. `blank` means that the directory is not initialised yet.
+  if ('code' in result && result.code === 'blank') {
     const storeId = randomBytes(8).toString('hex');
-    const cluster = await findCluster(config, client, log);
+    const cluster = await findCluster(config, clientTls, log);
     const identity = { ...cluster, format: 1, nodeId: id, name, storeId, askedToLead: false };
     const vote = { term: 0, votedFor: null } as RecoveredReplica['vote'];
     await disk.runStart(Storage.initialise(identity, vote));
-    found = await recover();
+    result = await recover();
   }
-  if ('code' in found) throw found.code === 'blank' ? new Error(found.message) : new Refused(found);
-  const problem = formatProblem({ who: name, versions: program }, highestFormatLevel(found));
+  if ('code' in result)
+    throw result.code === 'blank' ? new Error(result.message) : new Refused(result);
+  const problem = formatProblem({ who: name, versions: program }, highestFormatLevel(result));
   if (problem !== null) throw new StartRefused(`DATA_DIR ${config.dataDirectory}: ${problem}`);
-  return found;
+  return result;
 }
 
-function hasNoData(found: RecoveredReplica | Blank | Refusal): found is RecoveredReplica {
-  return !('code' in found) && found.snapshot === null && found.entries.length === 0;
+function hasNoData(result: RecoveredReplica | Blank | Refusal): result is RecoveredReplica {
+  return !('code' in result) && result.snapshot === null && result.entries.length === 0;
 }
 
-/** Adds the free space to the message if the disk failed, because it is often the cause. */
+/** Adds the free space to the message if the disk failed, because a full disk is often the cause. */
 export async function explainRefusal(
   { code, message }: Refusal,
   directory: string,
 ): Promise<StartRefused> {
   if (code !== 'disk-failed') return new StartRefused(message);
-  const room = await statfs(directory).then(
+  const freeSpaceText = await statfs(directory).then(
     ({ bavail, bsize }) => `${bavail * bsize} bytes are free there`,
     (error: unknown) => String(error),
   );
-  return new StartRefused(`DATA_DIR ${directory} (${room}): ${message}`);
+  return new StartRefused(`DATA_DIR ${directory} (${freeSpaceText}): ${message}`);
 }
 
 /** Listens for `ANNOUNCE_MS`, and rejects every session with the reason. It uses the TLS settings of a running node. */

@@ -41,36 +41,34 @@ import { PRODUCTION, type Environment } from './environment.js';
 
 const SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
 
-/**
- * Runs one node until a signal stops it. `argv` has the arguments without the name of the program. Only the entry
- * points of tests and lessons pass an `environment`.
- */
+/** Runs one node until a signal stops it. `argv` excludes the program name. `environment` can inject faults. */
 export function runNode(
   { asksToLead }: Pick<StartOptions, 'asksToLead'>,
   argv: readonly string[],
   environment: Environment = PRODUCTION,
 ): Promise<void> {
   const directory = settingsDirectory(process.env, process.cwd());
-  let choices: readonly NodeConfig[] = [];
+  // Without settings, several local nodes are candidates. `runService` starts the first one that is not running.
+  let candidates: readonly NodeConfig[] = [];
   return runService(
     argv,
     nodeUsage,
-    () => (choices = orderCandidates(loadNodeChoices(argv, process.env, directory), asksToLead)),
+    () => (candidates = orderCandidates(loadNodeChoices(argv, process.env, directory), asksToLead)),
     (config, tools) =>
       serveWithRestarts(config, environment, tools, async () => {
-        const asksAgain = asksToLead && (await isClusterRestart(config, choices));
+        const asksAgain = asksToLead && (await isClusterRestart(config, candidates));
         return serve(config, { asksToLead, asksAgain, environment }, tools);
       }),
   );
 }
 
 const FREE_SPACE_POLL_MS = 2_000;
-/** The least time between two restarts. A disk with a quota can refuse writes although it reports free space. */
-const BETWEEN_STARTS_MS = 10_000;
+/** Prevents a restart loop: a disk with a quota can refuse writes although it reports free space. */
+const RESTART_INTERVAL_MS_MIN = 10_000;
 
 interface ServingNode extends RunningService {
   /** Whether the disk was full. The node then writes nothing until it restarts. */
-  isFull(): boolean;
+  isDiskFull(): boolean;
 }
 
 /** Runs the node, and restarts it in this process when a full disk has room again. */
@@ -78,21 +76,21 @@ async function serveWithRestarts(
   { dataDirectory }: NodeConfig,
   { faultInjector }: Environment,
   { logger, fatal }: ServiceTools,
-  serve: () => Promise<ServingNode>,
+  start: () => Promise<ServingNode>,
 ): Promise<RunningService> {
-  let serving = await serve();
+  let serving = await start();
   // This comes after the start, because more garbage collections would slow the recovery.
   limitHeapGrowth();
   let restarting = Promise.resolve();
-  let startedMs = -Infinity;
+  let restartedAt = -Infinity;
   const restartIfPossible = async (): Promise<void> => {
-    if (!serving.isFull() || performance.now() - startedMs < BETWEEN_STARTS_MS) return;
-    const isInjected = (faultInjector?.diskFaults().length ?? 0) > 0;
-    if (isInjected || !(await hasRoom(dataDirectory))) return;
+    if (!serving.isDiskFull() || performance.now() - restartedAt < RESTART_INTERVAL_MS_MIN) return;
+    const hasInjectedDiskFault = (faultInjector?.diskFaults().length ?? 0) > 0;
+    if (hasInjectedDiskFault || !(await hasRoom(dataDirectory))) return;
     logger.warn('starts again', { message: 'its disk was full, and has room again' });
     await serving.stop();
-    serving = await serve();
-    startedMs = performance.now();
+    serving = await start();
+    restartedAt = performance.now();
   };
   const timer = setInterval(() => {
     restarting = restarting.then(restartIfPossible).catch(fatal);
@@ -155,7 +153,7 @@ async function serve(
   return {
     label: `node ${config.nodeId} (${config.name}) on port ${config.port}`,
     notReady,
-    isFull: () => node.replica.state().problem === 'disk-full',
+    isDiskFull: () => node.replica.state().problem === 'disk-full',
     stop: async () => {
       stopWatching();
       setServing(false);

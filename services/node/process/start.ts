@@ -1,6 +1,6 @@
 /**
- * Starts and stops a node, for `runNode` and for tests. It creates the pure `Replica`, and gives it real I/O: the
- * data directory, the gRPC servers, the streams to its peers, and an event loop. All decisions are the replica's.
+ * Starts and stops a node, for `runNode` and for tests. It creates the pure `Replica`, and gives it real I/O: the data
+ * directory, the gRPC servers, the streams to its peers, and an event loop. The replica makes all decisions.
  */
 import type { Server } from '@grpc/grpc-js';
 import { randomBytes, randomInt } from 'node:crypto';
@@ -68,7 +68,6 @@ export interface StartOptions {
   readonly fatal: (error: unknown) => void;
   /** Adds further gRPC services (health, reflection) before the port is opened. */
   extend?(server: Server): void;
-  /** Writes to the audit log, if the node has one. */
   readonly audit?: ((record: AuditRecord) => void) | undefined;
   /** Default: the real disk and network. */
   readonly environment?: Environment;
@@ -81,7 +80,6 @@ export interface RunningNode {
   /** The streams of proxies and clients. */
   readonly clients: Pick<ClientStreams, 'size'>;
   readonly peers: Pick<Peers, 'connectedTo' | 'trafficOf'>;
-  /** How long the events of the replica take. */
   readonly durations: EventDurations;
   handle(event: ReplicaEvent): void;
   /** Accepts no new requests, hands over the leadership, finishes the pending requests, and closes everything. */
@@ -125,6 +123,7 @@ async function startLocked(
   options: StartOptions,
   lock: DirectoryLock,
 ): Promise<RunningNode> {
+  // The incarnation is a random id of this start. With it, peers and proxies notice a restart.
   const incarnation = randomBytes(8).toString('hex');
   const eventLoop = new EventLoop<ReplicaEvent>(options.fatal, lock);
   const handle = eventLoop.handle.bind(eventLoop);
@@ -216,13 +215,13 @@ async function startLocked(
     log('info', 'rejoins as follower', { message });
   }
   const files = { directory: config.dataDirectory, owner: identity, lease: lock, disk, keysFile };
-  const checks = new FileChecks({ ...files, fatal: options.fatal });
+  const fileChecks = new FileChecks({ ...files, fatal: options.fatal });
   eventLoop.run({
     handle: (event, now) => {
       replica.handle(event, now);
       // Any event may change the keys or commit entries.
       keysFile.update(now);
-      checks.noteCommitted(replica.storage.durablyCommitted);
+      fileChecks.noteCommitted(replica.storage.durablyCommitted);
     },
     deadline: () => replica.deadline(),
   });
@@ -237,7 +236,7 @@ async function startLocked(
     for (const part of [observation, clients, transfers, passwords, eventLoop, peers]) part.close();
     servers.clients.forceShutdown();
     servers.peers.forceShutdown();
-    for (const part of [keysFile, checks, disk]) await part.close();
+    for (const part of [keysFile, fileChecks, disk]) await part.close();
     await lock.release();
   };
   return { replica, disk, keysFile, clients, peers, durations: eventLoop.durations, handle, stop };
@@ -271,19 +270,19 @@ function reportFaults(
     const faults = faultInjector.active();
     log('warn', 'faults', { faults: faults.map(toEnglish) });
     const [first = phrase('healed'), ...others] = faults;
-    const all = others.reduce((First, Second) => phrase('list', { First, Second }), first);
-    observation.addLine(feedEvent('fault', all));
+    const combined = others.reduce((First, Second) => phrase('list', { First, Second }), first);
+    observation.addLine(feedEvent('fault', combined));
     observation.reportNow();
   });
 }
 
 async function listen(config: NodeConfig, servers: GrpcServers): Promise<void> {
   const { host, port, peerPort } = config;
-  const failed = (setting: string, at: number) => (error: unknown) => {
-    throw listenError(error, setting, host, at);
+  const throwListenError = (setting: string, failedPort: number) => (error: unknown) => {
+    throw listenError(error, setting, host, failedPort);
   };
-  await servers.peers.listen(host, peerPort).catch(failed('PEER_PORT', peerPort));
-  await servers.clients.listen(host, port).catch(failed('PORT', port));
+  await servers.peers.listen(host, peerPort).catch(throwListenError('PEER_PORT', peerPort));
+  await servers.clients.listen(host, port).catch(throwListenError('PORT', port));
 }
 
 function serveClients(

@@ -32,7 +32,7 @@ import type { Snapshots } from './snapshots.js';
 
 /** The most entries that one event applies, however small they are: about 1 ms of work. */
 const ENTRIES_PER_EVENT_MAX = 250;
-/** The newest lines of the log stay in memory up to this size: twice as much as can be in flight to a follower. */
+/** The size of the cache of the newest log entries: twice the bytes that can be in flight to a follower. */
 const CACHED_LOG_BYTES = 16 * 1024 * 1024;
 
 export interface ApplyDependencies {
@@ -49,13 +49,13 @@ export class Applier {
   #store: Store;
   /** The membership at the applied index. A snapshot contains it. */
   #membership: Membership;
-  #sinceMarker: ReturnType<typeof startCountingAt>;
+  #sinceMarker: ReturnType<typeof createGrowthCounters>;
 
   constructor(dependencies: ApplyDependencies, store: Store, membership: Membership) {
     this.#dependencies = dependencies;
     this.#store = store;
     this.#membership = membership;
-    this.#sinceMarker = startCountingAt(store.appliedIndex);
+    this.#sinceMarker = createGrowthCounters(store.appliedIndex);
   }
 
   /** The replicated state. A snapshot from another node replaces it. */
@@ -75,18 +75,19 @@ export class Applier {
   }
 
   /**
-   * Applies committed entries, up to the limits for one event. Returns a failure if this node cannot read an entry. It must
-   * then stop writing and applying, because other nodes may have applied that entry.
+   * Applies committed entries, up to the limits for one event. Returns a failure if this node cannot read an entry. The
+   * node must then stop writing and applying, because other nodes may have applied that entry.
    */
   applyCommitted(duties: LeaderDuties | null): Failure | null {
     const { config, raft, storage, counters } = this.#dependencies;
     const store = this.#store;
     const applied = store.appliedIndex;
+    // In production this rule returns `commitIndex`. The simulator can replace it to plant a bug.
     const committed = (config.rules?.node ?? NODE_RULES).applies(raft.commitIndex, raft.lastIndex);
-    const upTo = Math.min(committed, applied + ENTRIES_PER_EVENT_MAX);
-    if (upTo <= applied) return null;
-    const failure = this.#applySlice(
-      raft.entriesBetween(logIndex(applied), logIndex(upTo)),
+    const lastIndexToApply = Math.min(committed, applied + ENTRIES_PER_EVENT_MAX);
+    if (lastIndexToApply <= applied) return null;
+    const failure = this.#applyWithinBudget(
+      raft.entriesBetween(logIndex(applied), logIndex(lastIndexToApply)),
       duties,
     );
     storage.evictLog(store.appliedIndex, config.cachedLogBytes ?? CACHED_LOG_BYTES);
@@ -94,10 +95,10 @@ export class Applier {
     return failure;
   }
 
-  #applySlice(entries: readonly Entry[], duties: LeaderDuties | null): Failure | null {
+  #applyWithinBudget(entries: readonly Entry[], duties: LeaderDuties | null): Failure | null {
     const { config, raft, storage, writes } = this.#dependencies;
     const store = this.#store;
-    let unitsLeft = unitsPerSlice(config);
+    let workBudget = unitsPerSlice(config);
     for (const entry of entries) {
       const workBefore = store.workDone;
       const proposal = writes.proposals.get(entry.index);
@@ -106,19 +107,19 @@ export class Applier {
         result = this.apply(entry, proposal?.command ?? null);
       } catch (error) {
         if (!(error instanceof CommandMalformed)) throw error;
-        return unreadableEntry(config.name, entry, error);
+        return unreadableEntryFailure(config.name, entry, error);
       }
       // A large entry takes several events. The applied index reaches it only when it is complete.
       if (store.appliedIndex === entry.index) {
         if (proposal !== undefined) writes.onApplied(entry.index, result, duties, store.isRepeat);
-        // The entry leaves the heap. A follower that still needs it gets its line from the storage.
+        // Frees the entry's text. If a follower still needs the entry, Raft reads it from the storage.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }
       // The entry may have raised the version of the log's format. An older release would misread the next entries.
       const failure = checkFormatLevel(config, store.formatLevel);
       if (failure !== null) return failure;
-      unitsLeft -= store.workDone - workBefore + unitsOf(entryBytes(entry));
-      if (unitsLeft <= 0 || store.isApplying) break;
+      workBudget -= store.workDone - workBefore + unitsOf(entryBytes(entry));
+      if (workBudget <= 0 || store.isApplying) break;
     }
     return null;
   }
@@ -143,7 +144,7 @@ export class Applier {
         return null;
       case 'snapshot':
         this.#store.skip(index);
-        this.#sinceMarker = startCountingAt(index);
+        this.#sinceMarker = createGrowthCounters(index);
         snapshots.take({ index, term: entry.term, membership: this.#membership }, this.#store);
         return null;
       case 'empty':
@@ -152,21 +153,20 @@ export class Applier {
     }
   }
 
-  /** Replaces the state with that of the leader's snapshot. */
   install(snapshot: SnapshotMeta, state: SnapshotRestorer): void {
     const { config, snapshots } = this.#dependencies;
     snapshots.onInstalled();
     this.#store = Store.restored(state, snapshot.index, config.rules?.state);
     this.#membership = snapshot.membership;
-    this.#sinceMarker = startCountingAt(snapshot.index);
+    this.#sinceMarker = createGrowthCounters(snapshot.index);
   }
 }
 
-function startCountingAt(markerIndex: number) {
+function createGrowthCounters(markerIndex: number) {
   return { markerIndex, commandsSinceMarker: 0, bytesSinceMarker: 0 };
 }
 
-function unreadableEntry(name: string, { index }: Entry, error: CommandMalformed): Failure {
+function unreadableEntryFailure(name: string, { index }: Entry, error: CommandMalformed): Failure {
   const message =
     `${name} cannot read the committed entry ${index}: ${error.message} It stops, so that its ` +
     'data cannot differ from that of other nodes. See docs/runbooks/unreadable-entry.md.';

@@ -12,7 +12,7 @@ export interface WorkDone {
   restored: number;
   /** Requests received, and snapshot chunks sent or received. */
   received: number;
-  /** Entries written to the log or sent to other nodes, in the largest step of Raft: usually an event has one. */
+  /** Entries written to the log or sent to other nodes, as the maximum over the event's Raft steps. */
   replicated: number;
   /** Entries applied, and old versions removed by compaction. */
   applied: number;
@@ -35,14 +35,14 @@ export class EventWork {
   readonly #done: WorkDone = { ...NO_WORK };
   readonly #counter: WorkCounter;
   /** The counter's total when `countAs` last assigned work to a kind. */
-  #counted: number;
-  /** The entries of the current step of Raft, in units. */
+  #assignedTotal: number;
+  /** The units of the entries that the current Raft step has replicated. */
   #stepUnits = 0;
 
-  /** `counter` is shared with the state, and with a snapshot that is being received. Both add their work to it. */
+  /** The store and the restorer of an incoming snapshot add their work to the same `counter`. */
   constructor(counter: WorkCounter) {
     this.#counter = counter;
-    this.#counted = counter.total;
+    this.#assignedTotal = counter.total;
   }
 
   /** The work of the current event so far, or of the last one. */
@@ -52,7 +52,7 @@ export class EventWork {
 
   beginEvent(): void {
     Object.assign(this.#done, NO_WORK);
-    this.#counted = this.#counter.total;
+    this.#assignedTotal = this.#counter.total;
   }
 
   beginRaftStep(): void {
@@ -62,11 +62,11 @@ export class EventWork {
   /** Assigns the work counted since the last call to this kind. */
   countAs(kind: keyof WorkDone): void {
     const { total } = this.#counter;
-    this.#done[kind] += total - this.#counted;
-    this.#counted = total;
+    this.#done[kind] += total - this.#assignedTotal;
+    this.#assignedTotal = total;
   }
 
-  /** Counts work outside the state, such as bytes that were read, copied or sent. */
+  /** Counts work outside the state, such as bytes that were read, copied or sent. Each call costs at least one unit. */
   countBytes(bytes: number): void {
     this.#counter.total += 1 + unitsOf(bytes);
   }

@@ -1,7 +1,7 @@
 /**
- * Writes the snapshots of this node, and removes the log entries that they replace (Raft paper, section 7).
- * `Applier` starts one at each marker, an entry that the leader proposes for this purpose. The lines are written
- * in slices while later entries are applied, so a large snapshot does not stop the node.
+ * Writes the snapshots of this node, and removes the log entries that they replace (Raft paper, section 7). `Applier`
+ * starts one at each marker, an entry that the leader proposes for this purpose. A snapshot is a text file. It is
+ * written in slices of a few hundred lines while later entries are applied, so a large snapshot does not stop the node.
  */
 import { SnapshotMalformed, Store, type SnapshotCursor } from '../../../../core/kv/index.js';
 import {
@@ -22,8 +22,8 @@ type Marker = Pick<SnapshotMeta, 'index' | 'term' | 'membership'>;
 /** The number of snapshot lines written at a time: about 2 ms of work. The pauses in between keep other work fast. */
 const SLICE_LINES = 500;
 const SLICE_EVERY_MS = 4;
-/** For this time after a write, slices are half as long, so that clients keep more of the processor. */
-const BUSY_MS = 100;
+/** For this time after an entry is applied, slices are halved to leave more CPU time for clients. */
+const BUSY_PERIOD_MS = 100;
 
 /** The maximum number of entries that the log keeps for a follower that is still receiving a snapshot. */
 const TRANSFER_ENTRIES_MAX = 200_000;
@@ -42,17 +42,15 @@ export interface SnapshotDependencies {
 
 export class Snapshots {
   readonly #dependencies: SnapshotDependencies;
-  /** The newest snapshot, if it was on disk before the entries that it covers. The log keeps them until they are durable. */
-  #aheadOfLog: SnapshotMeta | null = null;
+  /** Set if a snapshot reached the disk before the entries that it covers. `onLogDurable` then removes them. */
+  #snapshotAheadOfLog: SnapshotMeta | null = null;
   #deadline = Infinity;
-  /** When the next lines of any snapshot may be written, in ms. */
-  #sliceAt = 0;
+  #nextSliceAt = 0;
   /** The applied index at the last slice, and when it last changed. This shows whether clients are writing. */
-  #lastWrite = { index: 0, at: 0 };
+  #lastApplied = { index: 0, at: 0 };
   /** The marker of the snapshot that is being written, or that was written last. */
   #markerIndex = 0 as LogIndex;
-  /** When the first lines of the snapshot were written, or null before that. */
-  #beganAt: number | null = null;
+  #firstSliceAt: number | null = null;
   /** A snapshot that waits until the previous one is written. Only the newest one is kept. */
   #waitingSnapshot: { marker: Marker; cursor: SnapshotCursor } | null = null;
 
@@ -83,11 +81,11 @@ export class Snapshots {
   /** Writes the next lines of the snapshot. Call it at the deadline, with the applied `index`. */
   writeSlice(index: number, now: number): void {
     const { config, storage, counters, ports } = this.#dependencies;
-    this.#beganAt ??= now;
-    if (index !== this.#lastWrite.index) this.#lastWrite = { index, at: now };
-    const lines = now < this.#lastWrite.at + BUSY_MS ? SLICE_LINES / 2 : SLICE_LINES;
-    this.#sliceAt = now + SLICE_EVERY_MS;
-    this.#deadline = this.#sliceAt;
+    this.#firstSliceAt ??= now;
+    if (index !== this.#lastApplied.index) this.#lastApplied = { index, at: now };
+    const lines = now < this.#lastApplied.at + BUSY_PERIOD_MS ? SLICE_LINES / 2 : SLICE_LINES;
+    this.#nextSliceAt = now + SLICE_EVERY_MS;
+    this.#deadline = this.#nextSliceAt;
     try {
       storage.work(Math.min(lines, unitsPerSlice(config)));
     } catch (error) {
@@ -111,7 +109,7 @@ export class Snapshots {
     counters.snapshotsSaved++;
     if (storage.snapshotHash !== null) stateCheck.onSaved(storage.snapshotHash);
     this.#releaseLog(snapshot);
-    counters.snapshotMs = now - (this.#beganAt ?? now);
+    counters.snapshotMs = now - (this.#firstSliceAt ?? now);
     this.#endWriting();
     ports.report({ type: 'snapshot', index: snapshot.index, bytes: snapshot.size, how: 'saved' });
   }
@@ -119,20 +117,19 @@ export class Snapshots {
   /** Call it when the leader's snapshot replaces the state. It makes the unfinished snapshots of this node obsolete. */
   onInstalled(): void {
     const { storage, stateCheck } = this.#dependencies;
-    this.#aheadOfLog = null;
+    this.#snapshotAheadOfLog = null;
     this.#waitingSnapshot?.cursor.close();
     this.#waitingSnapshot = null;
     this.#endWriting();
     if (storage.snapshotHash !== null) stateCheck.onInstalled(storage.snapshotHash);
   }
 
-  /** Call it when more entries are on disk. */
   onLogDurable(): void {
-    if (this.#aheadOfLog !== null) this.#releaseLog(this.#aheadOfLog);
+    if (this.#snapshotAheadOfLog !== null) this.#releaseLog(this.#snapshotAheadOfLog);
   }
 
   #beginWriting(marker: Marker, cursor: SnapshotCursor): void {
-    this.#deadline = this.#sliceAt;
+    this.#deadline = this.#nextSliceAt;
     this.#markerIndex = marker.index;
     this.#dependencies.storage.beginSnapshot(marker, cursor);
   }
@@ -140,7 +137,7 @@ export class Snapshots {
   #endWriting(): void {
     const next = this.#waitingSnapshot;
     this.#waitingSnapshot = null;
-    this.#beganAt = null;
+    this.#firstSliceAt = null;
     this.#deadline = Infinity;
     if (next !== null) this.#beginWriting(next.marker, next.cursor);
   }
@@ -151,7 +148,7 @@ export class Snapshots {
     const keepAfter = this.#releasableIndex(snapshot);
     stepRaft({ type: 'snapshot-saved', snapshot, keepAfter });
     storage.releaseLog(keepAfter);
-    this.#aheadOfLog = raft.durableIndex < keepAfter ? snapshot : null;
+    this.#snapshotAheadOfLog = raft.durableIndex < keepAfter ? snapshot : null;
   }
 
   /**
@@ -162,13 +159,14 @@ export class Snapshots {
   #releasableIndex({ index, size }: SnapshotMeta): LogIndex {
     const { config, raft, storage } = this.#dependencies;
     const { trailingEntries, trailingBytes } = config;
-    const trailing = Math.max(index - trailingEntries, storage.reach(index, trailingBytes));
+    // `storage.reach` goes back from `index` by about that many bytes of log, and returns the index there.
+    const lagLimit = Math.max(index - trailingEntries, storage.reach(index, trailingBytes));
     const transferBytes = Math.max(trailingBytes, size * TRANSFER_FRACTION);
-    const forTransfers = Math.max(
+    const transferLimit = Math.max(
       Math.min(index, ...raft.snapshotsInUse()),
       index - TRANSFER_ENTRIES_MAX,
       storage.reach(index, transferBytes),
     );
-    return logIndex(Math.max(0, Math.min(forTransfers, trailing)));
+    return logIndex(Math.max(0, Math.min(transferLimit, lagLimit)));
   }
 }

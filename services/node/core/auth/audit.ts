@@ -1,8 +1,7 @@
 /**
- * Decides which requests go into the audit log, and makes their records, for the handlers of reads, writes and
- * logins. The log has the actions of administrators, deletions, logins, and requests that were denied for a
- * missing right. It has keys, but never values. While authentication is off, the only writes in it are changes of
- * users and roles.
+ * Decides which requests go into the audit log, and builds their records. The log contains the actions of
+ * administrators, deletions, logins, and requests that were denied access. It records keys, but never values. While
+ * authentication is off, the only writes in it are changes of users and roles.
  */
 import {
   guardedDefinition,
@@ -16,7 +15,7 @@ import {
 } from '../../../../core/kv/index.js';
 import type { AuditRecord, Ports } from '../ports.js';
 
-/** The error codes that mean a missing right. Other refusals, such as a compacted revision, are not audited. */
+/** The error codes that mean "access denied". Other refusals, such as a compacted revision, are not audited. */
 const DENIAL_CODES: ReadonlySet<string> = new Set([
   'not-authenticated',
   'login-expired',
@@ -40,6 +39,7 @@ export function auditRecord(
   const definition = guardedDefinition(operation);
   const act = definition.action?.(operation) ?? operation.kind;
   const subject = definition.subject?.(operation, refusal) ?? '';
+  // `LOGIN_ENDED` is not a user: it stands for an invalid token.
   const userName = user === LOGIN_ENDED ? undefined : user;
   return { act, subject, user: userName, address, refusal: refusal?.code };
 }
@@ -58,7 +58,7 @@ export function auditWrite(
   if (record !== null) audit?.(isRepeat && refusal === null ? { ...record, isRepeat } : record);
 }
 
-/** Audits a proposed command whose outcome this node will not learn. */
+/** Audits a proposed write whose outcome this node will not learn: as if executed, but marked `isUnknown`. */
 export function auditUnknown(
   { audit }: Pick<Ports, 'audit'>,
   command: Command,

@@ -1,8 +1,8 @@
 /**
- * Keeps the logins alive that are in use. `RequestHandler` passes it the token of each request.
+ * Prevents the expiry of logins that are in use. `RequestHandler` passes it the token of each request.
  *
- * Only the leader has the deadlines of logins (`services/leader/core/expiry.ts`), but every node answers reads. So
- * a leader renews a login at each use, and a follower reports it to the leader, at most once in each period of
+ * Only the leader has the deadlines of logins (`services/leader/core/expiry.ts`), but every node answers reads. So a
+ * leader renews a login at each use, and a follower reports the use to the leader, at most once in each period of
  * `reportMs`.
  */
 import { emptyRequest, RequestKind } from '../../../../core/session/frames.js';
@@ -13,7 +13,7 @@ import type { Watches } from '../watches/watches.js';
 
 type Context = Pick<RequestContext, 'store' | 'duties' | 'leader'>;
 
-/** The id of a report. It travels like a forwarded request, which never has this id, and gets no reply. */
+/** A report is sent as a forwarded keep-alive with this reserved request id. The leader does not reply. */
 export const LOGIN_REPORT_ID = 0;
 
 export class LoginUses {
@@ -21,9 +21,9 @@ export class LoginUses {
   readonly #ports: Pick<Ports, 'digest' | 'network'>;
   readonly #watches: Pick<Watches, 'tokens'>;
   /** The tokens reported in this period. Only valid ones are added, so a client cannot flood this set. */
-  readonly #reported = new Set<string>();
-  /** The ids of the logins that were used in this period, by token. It saves computing the digest for each request. */
-  readonly #ids = new Map<string, number>();
+  readonly #reportedTokens = new Set<string>();
+  /** Login ids by token, for the current period. This saves hashing the token for each request. */
+  readonly #loginIdCache = new Map<string, number>();
   #periodEnd = Infinity;
 
   constructor(
@@ -43,10 +43,10 @@ export class LoginUses {
 
   /** Renews or reports the login of this token. An unknown token is ignored. */
   recordUse(token: string, { store, duties, leader }: Context, now: number): void {
-    // Only a follower (no `duties`) skips repeats. On the leader, that would add a second period of delay.
-    if (duties === null && this.#reported.has(token)) return;
+    // `duties` is null on a follower. The leader never skips a use, or a login could expire one period too early.
+    if (duties === null && this.#reportedTokens.has(token)) return;
     if (this.#periodEnd === Infinity) this.#periodEnd = now + this.#times.reportMs;
-    const id = this.#ids.get(token) ?? this.#findLoginId(token, store);
+    const id = this.#loginIdCache.get(token) ?? this.#findLoginId(token, store);
     if (id === undefined) return;
     if (duties !== null) {
       duties.logins.renew(id, this.#times.lifetimeMs, now);
@@ -54,21 +54,21 @@ export class LoginUses {
       const request = emptyRequest(LOGIN_REPORT_ID, RequestKind.keepAlive);
       request.caller = { token };
       const message = { type: 'forward-request', id: LOGIN_REPORT_ID, request } as const;
-      if (this.#ports.network.send(leader, message)) this.#reported.add(token);
+      if (this.#ports.network.send(leader, message)) this.#reportedTokens.add(token);
     }
   }
 
-  /** Begins a new period. An open watch counts as a use, so it does not end by the expiry of its login, as in etcd. */
+  /** Begins a new period. An open watch counts as a use, so its login never expires. */
   tick(context: Context, now: number): void {
-    this.#reported.clear();
-    this.#ids.clear();
+    this.#reportedTokens.clear();
+    this.#loginIdCache.clear();
     this.#periodEnd = Infinity;
     for (const token of new Set(this.#watches.tokens())) this.recordUse(token, context, now);
   }
 
   #findLoginId(token: string, { auth }: Context['store']): number | undefined {
     const id = auth.logins.withDigest(this.#ports.digest(token))?.index;
-    if (id !== undefined) this.#ids.set(token, id);
+    if (id !== undefined) this.#loginIdCache.set(token, id);
     return id;
   }
 }

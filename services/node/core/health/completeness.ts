@@ -1,22 +1,20 @@
 /**
- * Decides whether the state of this node is complete enough to answer stale reads and to check rights.
+ * Decides whether the state of this node is complete enough to answer stale reads and to check permissions.
  * `NodeHealth` updates it, and every service of the node relies on it.
  *
- * A node that replays its log, joins, or receives a snapshot passes through states of the past. They lack keys,
- * and perhaps all users, which looks like a cluster that is open to everybody. See
- * docs/decisions/incomplete-state.md.
+ * A node that replays its log, joins, or receives a snapshot passes through old states. These lack keys, and may date
+ * from before authentication was enabled, so they would let every caller in. See docs/decisions/incomplete-state.md.
  */
 import type { Store } from '../../../../core/kv/index.js';
 import type { Entry, NodeId, Raft } from '../../../../core/raft/index.js';
 
 /**
- * After this time without an answer of a leader, a node uses the state that it has. It is longer than a usual election, and
- * shorter than the default timeout of etcdctl.
+ * After this time without an answer from a leader, a node serves the state that it has. The time is longer than a usual
+ * election, and shorter than the default timeout of etcdctl.
  */
 export const LEADER_WAIT_MS = 3_000;
 
-/** The text of the command that enables authentication begins with this. */
-const ENABLE_AUTH = '"auth":{"change":"enable"';
+const ENABLE_AUTH_PREFIX = '"auth":{"change":"enable"';
 
 /**
  * A node is `current` when it has applied all that its leader had committed, and `behind` before that. `none`
@@ -31,12 +29,11 @@ export class Completeness {
   readonly #applier: { readonly store: Store };
   /** The commit index that was on the disk at the start. The last process may have applied a few more entries. */
   readonly #recoveredIndex: number;
-  /** The index of the newest snapshot that a leader began to send. */
-  #snapshotIndex = 0;
-  /** No entry after this one enables authentication. */
-  #enableIndex = 0;
+  #incomingSnapshotIndex = 0;
+  /** An upper bound for the index of the last entry that enables authentication, or 0 if there is none. */
+  #authEnableIndex = 0;
   /** The time in ms since which no leader has answered, or null while one does. */
-  #aloneSince: number | null = null;
+  #leaderlessSince: number | null = null;
   #isComplete = false;
 
   /** `storeId` is the id of this node's data directory. */
@@ -57,54 +54,56 @@ export class Completeness {
   get reason(): string | null {
     if (this.#isComplete) return null;
     if (this.isReplaying) return `it is replaying its log up to entry ${this.#recoveredIndex}.`;
-    if (this.#awaitsSnapshot) return `it is receiving a snapshot of entry ${this.#snapshotIndex}.`;
+    if (this.#awaitsSnapshot)
+      return `it is receiving a snapshot of entry ${this.#incomingSnapshotIndex}.`;
     return this.#hasJoined
       ? 'it has started, and waits for the newest entries from a leader.'
       : 'it is joining, and waits for the data from a leader.';
   }
 
   /**
-   * Whether rights may be checked against the state. That is also false while an entry that enables authentication
-   * is not applied yet, because the files may then contain what only users may see.
+   * Whether permissions may be checked against the state. False if the state is incomplete, or if an entry that enables
+   * authentication is still unapplied: the node's files may then already contain protected data.
    */
   get knowsRights(): boolean {
     const { auth, appliedIndex } = this.#applier.store;
-    return this.#isComplete && (auth.enabled || appliedIndex >= this.#enableIndex);
+    return this.#isComplete && (auth.enabled || appliedIndex >= this.#authEnableIndex);
   }
 
   /** Call it for all entries that are appended to the log. They may replace earlier ones. */
   onAppended(entries: readonly Entry[]): void {
     for (const { index, body } of entries) {
-      const enables =
+      const enablesAuth =
         body.kind === 'command' &&
-        (body.startsWith?.(ENABLE_AUTH) ?? body.text.startsWith(ENABLE_AUTH));
-      // An entry at or before `#enableIndex` has replaced the entry that enabled authentication.
-      this.#enableIndex = enables ? index : Math.min(this.#enableIndex, index - 1);
+        (body.startsWith?.(ENABLE_AUTH_PREFIX) ?? body.text.startsWith(ENABLE_AUTH_PREFIX));
+      // An entry at or before `#authEnableIndex` has replaced the entry that enabled authentication.
+      this.#authEnableIndex = enablesAuth ? index : Math.min(this.#authEnableIndex, index - 1);
     }
   }
 
   /** Call it for each chunk of the leader's snapshot with this index. */
   onSnapshotChunk(index: number): void {
-    this.#snapshotIndex = index;
-    this.#aloneSince = null;
+    this.#incomingSnapshotIndex = index;
+    this.#leaderlessSince = null;
     this.#isComplete = false;
   }
 
   /** Call it after each event. Returns whether the state has become complete. */
   update(progress: LeaderProgress, now: number): boolean {
     if (this.#isComplete) return false;
-    this.#aloneSince = progress === 'none' ? (this.#aloneSince ?? now) : null;
+    this.#leaderlessSince = progress === 'none' ? (this.#leaderlessSince ?? now) : null;
     if (this.isReplaying) return false;
-    if (this.#aloneSince === null) {
+    if (this.#leaderlessSince === null) {
       this.#isComplete = progress === 'current' && !this.#awaitsSnapshot;
-    } else if (now >= this.#aloneSince + LEADER_WAIT_MS) {
+    } else if (now >= this.#leaderlessSince + LEADER_WAIT_MS) {
+      // `raft.lost` is set if the disk has lost entries that this node had acknowledged.
       this.#isComplete = this.#hasJoined && this.#raft.lost === null;
     }
     return this.#isComplete;
   }
 
   get #awaitsSnapshot(): boolean {
-    return this.#applier.store.appliedIndex < this.#snapshotIndex;
+    return this.#applier.store.appliedIndex < this.#incomingSnapshotIndex;
   }
 
   /** A leader records each new data directory. So a state with this record has everything from before the node joined. */

@@ -10,7 +10,7 @@ import type { Completeness } from './completeness.js';
 import { DiskStall } from './disk-stall.js';
 import type { Failure, Problem } from './problems.js';
 
-/** A peer counts as silent after this many heartbeat intervals, but not before the minimum: processes have pauses. */
+/** A peer counts as silent after this many heartbeat intervals, or after `SILENCE_MS_MIN` if that is longer. */
 const SILENCE_HEARTBEATS = 2.5;
 const SILENCE_MS_MIN = 200;
 
@@ -40,7 +40,7 @@ export class NodeHealth {
   #divergence: Problem | null = null;
   #hasLostQuorum = false;
   #isStopping = false;
-  #hasHandedOver = false;
+  #hasTransferEnded = false;
   #checkAt = 0;
 
   constructor(
@@ -56,10 +56,7 @@ export class NodeHealth {
     this.disk = new DiskStall(config.diskStallMs);
   }
 
-  /**
-   * Why the node can no longer write, or null. Only a restart ends a failure, because recovery must find out what
-   * is on the disk.
-   */
+  /** Why the node can no longer write, or null. Only a restart clears it, because the disk's content is uncertain. */
   get failure(): Failure | null {
     return this.#failure;
   }
@@ -80,7 +77,7 @@ export class NodeHealth {
 
   /** Whether the attempt of a stopping leader to hand over has ended, with or without success. */
   get hasHandedOver(): boolean {
-    return this.#hasHandedOver;
+    return this.#hasTransferEnded;
   }
 
   /** When the health is checked next, in ms. The node then publishes its state. */
@@ -99,8 +96,8 @@ export class NodeHealth {
     }
     if (failure !== null) return failure;
     if (this.#divergence !== null) return this.#divergence;
-    const excluded = checkPeerRefusals(this.#peerRefusals, this.#raft.membership.voters.length);
-    if (excluded !== null) return excluded;
+    const refusal = checkPeerRefusals(this.#peerRefusals, this.#raft.membership.voters.length);
+    if (refusal !== null) return refusal;
     if (this.#isStopping) return STOPPING;
     if (this.disk.isStalled) return DISK_STALLED;
     const { reason, isReplaying } = this.completeness;
@@ -113,18 +110,20 @@ export class NodeHealth {
   /** Updates `completeness`; returns true if the state became complete. `caughtUp`: an entry of this term is applied. */
   checkCompleteness(caughtUp: boolean, now: number): boolean {
     const problem = this.contactProblem;
-    const isAnswered = this.#failure === null && (problem === null || problem.code === 'behind');
+    const hasLeaderContact =
+      this.#failure === null && (problem === null || problem.code === 'behind');
     const progress = this.contact.isConfirmed && caughtUp ? 'current' : 'behind';
-    return this.completeness.update(isAnswered ? progress : 'none', now);
+    return this.completeness.update(hasLeaderContact ? progress : 'none', now);
   }
 
-  /** Checks the disk and the contact with other nodes. `oldestRequest` is the id of the oldest pending disk write. */
-  check(oldestRequest: number | null, now: number): void {
-    this.disk.check(oldestRequest, this.#raft, now);
+  /** Checks the disk and the contact with other nodes. `oldestWriteId` is the id of the oldest pending disk write. */
+  check(oldestWriteId: number | null, now: number): void {
+    this.disk.check(oldestWriteId, this.#raft, now);
+    // On a slow network, the times that Raft's failure detector has measured extend the limit.
     const { timeoutMs = 0, roundTripMs = 0 } = this.#raft.detection ?? {};
-    const since = now - Math.max(this.#silenceMs, timeoutMs + roundTripMs);
-    this.contact.check(this.#raft.lastIndex, since, now);
-    this.#hasLostQuorum = this.contact.leader === this.#self && !this.#hasQuorumSince(since);
+    const cutoff = now - Math.max(this.#silenceMs, timeoutMs + roundTripMs);
+    this.contact.check(this.#raft.lastIndex, cutoff, now);
+    this.#hasLostQuorum = this.contact.leader === this.#self && !this.#hasQuorumSince(cutoff);
     this.#checkAt = now + STATE_EVERY_MS;
   }
 
@@ -155,13 +154,13 @@ export class NodeHealth {
 
   /** Call it when a leadership transfer has ended. A stopping leader then stops, even without a successor. */
   onTransferEnded(): void {
-    if (this.#isStopping) this.#hasHandedOver = true;
+    if (this.#isStopping) this.#hasTransferEnded = true;
   }
 
-  /** Whether this leader and the voters that have sent a message since then are a majority. */
-  #hasQuorumSince(since: number): boolean {
+  /** Whether this leader and the voters that have sent a message since the cutoff time are a majority. */
+  #hasQuorumSince(cutoff: number): boolean {
     const { voters } = this.#raft.membership;
-    const peers = this.#raft.progress().filter(({ lastContactAt }) => lastContactAt >= since);
+    const peers = this.#raft.progress().filter(({ lastContactAt }) => lastContactAt >= cutoff);
     const active = voters.filter(
       (id) => id === this.#self || peers.some(({ node }) => node === id),
     );
@@ -169,7 +168,7 @@ export class NodeHealth {
   }
 }
 
-/** Returns `refused` if a peer rejects this node, and this node and the accepting peers are no majority. */
+/** Returns `refused` if a peer rejects this node, and too few peers accept it to form a majority. */
 export function checkPeerRefusals(
   peerRefusals: ReadonlyMap<NodeId, string | null>,
   voters: number,
@@ -182,7 +181,7 @@ export function checkPeerRefusals(
   return { code: 'refused', message: `node ${peer} refuses it: ${refusal}` };
 }
 
-/** The problem of a node that lost acknowledged entries, until the leader has sent all of them again. */
+/** Returns a problem while the leader has not yet resent all acknowledged entries that the disk lost. */
 function checkLostEntries({ lost, lastIndex }: Raft): Problem | null {
   if (lost === null) return null;
   const message = `its disk lost entries up to ${lost.index}; the log ends at ${lastIndex}, and the leader sends the rest.`;

@@ -1,7 +1,8 @@
 /**
  * Compares the state of this node with that of the others, for `divergence-guard.ts`. The snapshots of one index have
- * the same bytes on all nodes, so the checksum of the file is a free hash of the state. Each node sends its newest
- * hashes to all members, and verifies only its own state. docs/decisions/state-hashes.md has the reasons.
+ * the same bytes on all nodes, so the checksum of the file serves as a hash of the state at no extra cost. Each node
+ * sends its newest hashes to all members, and verifies only its own state. docs/decisions/state-hashes.md has the
+ * reasons.
  */
 import { type Membership, type NodeId, allMembers, isQuorum } from '../../../../core/raft/index.js';
 import type { SnapshotHash } from '../../../../core/storage/index.js';
@@ -12,21 +13,21 @@ export interface Difference {
   readonly index: number;
   /** Whether a majority of the voters agree on another hash. Without a majority, it is unknown which state is wrong. */
   readonly isOutvoted: boolean;
-  /** The nodes of that majority, or else all with another hash. */
+  /** The nodes of that majority, or, without a majority, all nodes with a different hash. */
   readonly others: readonly NodeId[];
 }
 
-/** How many hashes a node keeps. Nodes write their snapshots at different times, and a slow one leaves some out. */
+/** How many hashes a node keeps. Nodes write their snapshots at different times, and a slow one skips some. */
 const HASHES_KEPT = 8;
 
 export class StateCheck {
   readonly #self: NodeId;
-  /** The hashes of each node, this one too, the newest first. */
-  readonly #hashes = new Map<NodeId, readonly SnapshotHash[]>();
-  /** The peers that were sent the present hashes of this node. */
+  /** Includes this node. Each list has the newest hash first. */
+  readonly #hashesByNode = new Map<NodeId, readonly SnapshotHash[]>();
+  /** The peers that were sent the current hashes of this node. */
   readonly #sentTo = new Set<NodeId>();
   /** The membership of the last comparison, or null if there are new hashes. */
-  #comparedIn: Membership | null = null;
+  #comparedMembership: Membership | null = null;
   #difference: Difference | null = null;
   #agreedIndex = 0;
 
@@ -36,7 +37,6 @@ export class StateCheck {
     if (snapshot !== null) this.onSaved(snapshot);
   }
 
-  /** The difference that the last comparison found, or null. */
   get difference(): Difference | null {
     return this.#difference;
   }
@@ -46,27 +46,26 @@ export class StateCheck {
     return this.#agreedIndex;
   }
 
-  get #own(): readonly SnapshotHash[] {
-    return this.#hashes.get(this.#self) ?? [];
+  get #ownHashes(): readonly SnapshotHash[] {
+    return this.#hashesByNode.get(this.#self) ?? [];
   }
 
   /** Records the hash of a snapshot that this node has written. */
   onSaved(snapshot: SnapshotHash): void {
-    this.receiveHashes(this.#self, [snapshot, ...this.#own]);
+    this.receiveHashes(this.#self, [snapshot, ...this.#ownHashes]);
     this.#sentTo.clear();
   }
 
   /** Records the hash of the leader's snapshot. It has replaced the state, so the earlier hashes no longer count. */
   onInstalled(snapshot: SnapshotHash): void {
-    this.#hashes.delete(this.#self);
+    this.#hashesByNode.delete(this.#self);
     this.#difference = null;
     this.onSaved(snapshot);
   }
 
-  /** Records the hashes of a node, the newest first. */
   receiveHashes(node: NodeId, hashes: readonly SnapshotHash[]): void {
-    this.#hashes.set(node, hashes.slice(0, HASHES_KEPT));
-    this.#comparedIn = null;
+    this.#hashesByNode.set(node, hashes.slice(0, HASHES_KEPT));
+    this.#comparedMembership = null;
   }
 
   /** Makes `sendHashes` send to this peer again, because it may have restarted or missed a message. */
@@ -79,31 +78,31 @@ export class StateCheck {
     membership: Membership,
     send: (to: NodeId, hashes: readonly SnapshotHash[]) => boolean,
   ): void {
-    if (this.#own.length === 0) return;
+    if (this.#ownHashes.length === 0) return;
     for (const peer of allMembers(membership)) {
       if (peer === this.#self || this.#sentTo.has(peer)) continue;
-      if (send(peer, this.#own)) this.#sentTo.add(peer);
+      if (send(peer, this.#ownHashes)) this.#sentTo.add(peer);
     }
   }
 
   /** Updates `difference` and `agreedIndex`. */
   compare(membership: Membership): void {
-    if (membership === this.#comparedIn) return;
-    this.#comparedIn = membership;
+    if (membership === this.#comparedMembership) return;
+    this.#comparedMembership = membership;
     const members = allMembers(membership);
     // A removed node may return with an empty disk.
-    for (const node of this.#hashes.keys()) {
-      if (node !== this.#self && !members.includes(node)) this.#hashes.delete(node);
+    for (const node of this.#hashesByNode.keys()) {
+      if (node !== this.#self && !members.includes(node)) this.#hashesByNode.delete(node);
     }
     this.#difference = this.#findNewestDifference(membership);
   }
 
-  /** Searches back to the newest snapshot on which a majority agrees. A mismatch in a newer one is undecided. */
+  /** Searches from the newest snapshot back to one with a majority. A mismatch without a majority is "undecided". */
   #findNewestDifference({ voters }: Membership): Difference | null {
     const isMajority = (nodes: readonly NodeId[]): boolean =>
       isQuorum(nodes.filter((node) => voters.includes(node)).length, voters.length);
     let undecided: Difference | null = null;
-    for (const { index, hash } of this.#own) {
+    for (const { index, hash } of this.#ownHashes) {
       const groups = this.#nodesByHash(index);
       if (isMajority(groups.get(hash) ?? [])) {
         this.#agreedIndex = index;
@@ -115,13 +114,13 @@ export class StateCheck {
       const others = [...groups.values()].flat();
       if (others.length > 0) undecided ??= { index, isOutvoted: false, others };
     }
-    // A wrong state does not become right because the other nodes are away.
+    // No snapshot has a majority, perhaps because peers are down. A node that was outvoted before stays outvoted.
     return this.#difference?.isOutvoted === true ? this.#difference : undecided;
   }
 
   #nodesByHash(index: number): Map<number, NodeId[]> {
     const groups = new Map<number, NodeId[]>();
-    for (const [node, hashes] of this.#hashes) {
+    for (const [node, hashes] of this.#hashesByNode) {
       const found = hashes.find((each) => each.index === index);
       if (found !== undefined) groups.set(found.hash, [...(groups.get(found.hash) ?? []), node]);
     }
@@ -129,7 +128,6 @@ export class StateCheck {
   }
 }
 
-/** Describes the difference for an operator. */
 export function describeDifference({ index, isOutvoted, others }: Difference): string {
   const nodes = [...others].sort((a, b) => a - b).join(', ');
   const from = isOutvoted

@@ -131,7 +131,7 @@ test('many large answers asked for at once leave in turns of bounded size, each 
 test('reads that may be answered at the same moment are answered in several turns, in order', () => {
   const bench = new Bench(filled(10, 100));
   for (let id = 1; id <= 8_000; id++) bench.ask(id, keyOf(1), '', 0, RequestKind.read);
-  bench.handler.reads.confirmed(bench.handler.reads.closeBatch() ?? 0, 10);
+  bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 10);
   while (bench.settle(0));
   expect(bench.turns.flat().map(({ id }) => id)).toEqual(
     Array.from({ length: 8_000 }, (_, at) => at + 1),

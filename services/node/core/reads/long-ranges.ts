@@ -29,7 +29,7 @@ const UNSENT_BYTES_MAX = 512 * 1024;
 /** These three limits keep one slice at about 2 ms. */
 const SLICE_ANSWERS_MAX = 1_000;
 const SLICE_BYTES_MAX = 1024 * 1024;
-/** A short answer may take much work, such as a count or the first pair of a sorted range. */
+/** In units of work (about one per visited key). Even a short answer, such as a count, may visit many keys. */
 const SLICE_UNITS_MAX = 10_000;
 /** The maximum number of open ranges, on the node and for one connection. */
 export const OPEN_MAX = 128;
@@ -46,9 +46,8 @@ export interface LongRead extends WaitingRead {
 interface OpenRange {
   readonly read: LongRead;
   readonly cursor: RangeCursor | DatabaseCursor;
-  /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
+  /** Flow control: how many more parts the client accepts. It is ignored if `read.credit` is 0. */
   credit: number;
-  /** When the last part was sent, in ms. */
   lastSentAt: number;
 }
 
@@ -57,8 +56,8 @@ class RangeQueue {
   /** Ranges that are being read; the first is next. */
   open: OpenRange[] = [];
   waiting: LongRead[] = [];
-  /** The next turn starts a waiting range. Open and waiting ranges take turns. */
-  beginsNext = true;
+  /** Open and waiting ranges alternate, so that neither group starves. */
+  isWaitingRangesTurn = true;
   /** No range of this connection times out before this, in ms. */
   expiresAt = Infinity;
 
@@ -82,49 +81,47 @@ export interface Part {
 }
 
 export class LongRanges {
-  readonly #unread: (connection: ConnectionId) => number;
-  readonly #counts: ReadLimits;
-  /** The maximum number of keys in one part. */
-  readonly #keysMax: number | undefined;
+  readonly #unsentBytes: (connection: ConnectionId) => number;
+  readonly #readLimits: ReadLimits;
+  readonly #keysPerPartMax: number | undefined;
   /** The queues, in the order of their turns. */
   readonly #queues = new Map<ConnectionId, RangeQueue>();
   #openCount = 0;
   /** When the next slice is due. -Infinity means at once, and Infinity only after the next `add` or `grant`. */
-  #sliceAt = 0;
+  #nextSliceAt = 0;
   /** The pause after each slice. Only the simulator needs one, because work takes no time there. */
   readonly #pauseMs: number;
-  #pausesUntil = -Infinity;
+  #pausedUntil = -Infinity;
 
-  /** `unread` returns the bytes of replies in the send buffer of a connection. */
+  /** `unsentBytes` returns the bytes of replies in the send buffer of a connection. */
   constructor(
-    unread: (connection: ConnectionId) => number,
-    counts = new ReadLimits(),
-    keysMax?: number,
+    unsentBytes: (connection: ConnectionId) => number,
+    readLimits = new ReadLimits(),
+    keysPerPartMax?: number,
     pauseMs = 0,
   ) {
     this.#pauseMs = pauseMs;
-    this.#unread = unread;
-    this.#counts = counts;
-    this.#keysMax = keysMax;
+    this.#unsentBytes = unsentBytes;
+    this.#readLimits = readLimits;
+    this.#keysPerPartMax = keysPerPartMax;
   }
 
   get open(): number {
     return this.#openCount;
   }
 
-  /** When the next slice is due, in ms. */
   get deadline(): number {
-    return this.#queues.size === 0 ? Infinity : Math.max(this.#sliceAt, this.#pausesUntil);
+    return this.#queues.size === 0 ? Infinity : Math.max(this.#nextSliceAt, this.#pausedUntil);
   }
 
   add(read: LongRead): void {
-    this.#counts.enter(read);
+    this.#readLimits.enter(read);
     const { connection, dueAt } = read;
     const queue = this.#queues.get(connection) ?? new RangeQueue(connection);
     queue.waiting.push(read);
     queue.expiresAt = Math.min(queue.expiresAt, dueAt);
     this.#queues.set(connection, queue);
-    this.#sliceAt = -Infinity;
+    this.#nextSliceAt = -Infinity;
   }
 
   /** Allows this many further messages. Does nothing if the range is not open. */
@@ -132,7 +129,7 @@ export class LongRanges {
     for (const range of this.#queues.get(connection)?.open ?? []) {
       if (range.read.id !== id) continue;
       range.credit += credit;
-      this.#sliceAt = -Infinity;
+      this.#nextSliceAt = -Infinity;
     }
   }
 
@@ -146,22 +143,22 @@ export class LongRanges {
   next(store: Store, now: number): Part[] {
     if (now < this.deadline) return [];
     const slice: Part[] = [];
-    const turns = [...this.#queues.values()];
-    const unitsEnd = store.workDone + SLICE_UNITS_MAX;
+    const roundRobin = [...this.#queues.values()];
+    const workLimit = store.workDone + SLICE_UNITS_MAX;
     let bytes = 0;
-    for (let queue = turns.shift(); queue !== undefined; queue = turns.shift()) {
+    for (let queue = roundRobin.shift(); queue !== undefined; queue = roundRobin.shift()) {
       const part = this.#nextPart(queue, store, now);
       if (part === null) continue;
-      turns.push(queue);
+      roundRobin.push(queue);
       slice.push(part);
       // A part of a long answer fills a slice by itself.
       if (part.more || part.number > 0) break;
       if (part.result.kind === 'range') bytes += bytesOfPairs(part.result);
       if (slice.length >= SLICE_ANSWERS_MAX || bytes >= SLICE_BYTES_MAX) break;
-      if (store.workDone >= unitsEnd) break;
+      if (store.workDone >= workLimit) break;
     }
-    if (slice.length > 0) this.#pausesUntil = now + this.#pauseMs;
-    this.#sliceAt = slice.length > 0 ? now : this.#nextAttemptAt(now);
+    if (slice.length > 0) this.#pausedUntil = now + this.#pauseMs;
+    this.#nextSliceAt = slice.length > 0 ? now : this.#nextAttemptAt(now);
     return slice;
   }
 
@@ -171,8 +168,8 @@ export class LongRanges {
     for (const queue of [...this.#queues.values()]) {
       if (now < queue.expiresAt) continue;
       expired.push(...this.#drop(queue, (range) => timeoutAt(range) <= now));
-      const ends = [...queue.open, ...queue.waiting.map((read) => ({ read }))].map(timeoutAt);
-      queue.expiresAt = ends.reduce((least, end) => Math.min(least, end), Infinity);
+      const timeouts = [...queue.open, ...queue.waiting.map((read) => ({ read }))].map(timeoutAt);
+      queue.expiresAt = timeouts.reduce((least, end) => Math.min(least, end), Infinity);
     }
     return expired;
   }
@@ -182,10 +179,7 @@ export class LongRanges {
     this.#drop(this.#queues.get(connection), () => true);
   }
 
-  /**
-   * A range without credit continues at the next `grant`. A full connection is polled, because no event says that
-   * it has room.
-   */
+  /** A range without credit continues at the next `grant`. A full send buffer is polled: it has no drain event. */
   #nextAttemptAt(now: number): number {
     const mayContinue = ({ open, waiting }: RangeQueue): boolean =>
       waiting.length > 0 || open.some(hasCredit);
@@ -194,39 +188,43 @@ export class LongRanges {
 
   /** Returns the next part for this connection, or null if none can be sent now. */
   #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
-    if (this.#unread(queue.connection) > UNSENT_BYTES_MAX) return null;
-    const at = queue.open.findIndex(hasCredit);
+    if (this.#unsentBytes(queue.connection) > UNSENT_BYTES_MAX) return null;
+    const openIndex = queue.open.findIndex(hasCredit);
     const hasRoom = this.#openCount < OPEN_MAX && queue.open.length < OPEN_PER_CONNECTION_MAX;
-    const begins = queue.waiting.length > 0 && hasRoom && (queue.beginsNext || at < 0);
-    if (!begins && at < 0) return null;
-    queue.beginsNext = !begins;
+    const opensNewRange =
+      queue.waiting.length > 0 && hasRoom && (queue.isWaitingRangesTurn || openIndex < 0);
+    if (!opensNewRange && openIndex < 0) return null;
+    queue.isWaitingRangesTurn = !opensNewRange;
     // A Map keeps the order of insertion, so this moves the connection to the end of the round.
     this.#queues.delete(queue.connection);
     this.#queues.set(queue.connection, queue);
-    const part = begins ? this.#begin(queue, store, now) : this.#continue(queue, at, now);
-    if (!part.more) this.#counts.leave(part.read);
+    const part = opensNewRange
+      ? this.#openNextRange(queue, store, now)
+      : this.#readPart(queue, openIndex, now);
+    if (!part.more) this.#readLimits.leave(part.read);
     this.#forgetIfEmpty(queue);
     return part;
   }
 
-  #begin(queue: RangeQueue, store: Store, now: number): Part {
+  #openNextRange(queue: RangeQueue, store: Store, now: number): Part {
     const read = queue.waiting.shift() as LongRead;
     const { operation } = read;
     const cursor = catchError(() =>
       operation.kind === 'range' ? store.beginRange(operation) : store.beginDatabase(),
     );
+    // Only a refusal or a crash has a `kind`.
     if ('kind' in cursor) return { read, result: cursor, number: 0, more: false, position: null };
     this.#openCount += 1;
     queue.open.push({ read, cursor, credit: read.credit, lastSentAt: now });
     queue.expiresAt = Math.min(queue.expiresAt, now + STALLED_MS);
-    return this.#continue(queue, queue.open.length - 1, now);
+    return this.#readPart(queue, queue.open.length - 1, now);
   }
 
-  #continue(queue: RangeQueue, at: number, now: number): Part {
-    const [range] = queue.open.splice(at, 1) as [OpenRange];
+  #readPart(queue: RangeQueue, openIndex: number, now: number): Part {
+    const [range] = queue.open.splice(openIndex, 1) as [OpenRange];
     const { read, cursor } = range;
     const number = cursor.parts;
-    const result = catchError(() => cursor.next(this.#keysMax));
+    const result = catchError(() => cursor.next(this.#keysPerPartMax));
     if (result.kind === 'crash') cursor.close();
     range.credit -= 1;
     range.lastSentAt = now;
@@ -249,7 +247,7 @@ export class LongRanges {
     this.#openCount -= open.length;
     this.#forgetIfEmpty(queue);
     const dropped = [...open.map(({ read }) => read), ...waiting];
-    for (const read of dropped) this.#counts.leave(read);
+    for (const read of dropped) this.#readLimits.leave(read);
     return dropped;
   }
 
@@ -274,12 +272,11 @@ function timeoutAt({ read, lastSentAt }: Pick<OpenRange, 'read'> & Partial<OpenR
     : Math.min(read.dueAt, lastSentAt + stallTimeoutMs(read));
 }
 
-/** Returns how long the client of this read may leave its parts unread, in ms. */
+/** Returns how long the client of this read may accept no further part, in ms. */
 export function stallTimeoutMs({ operation }: WaitingRead): number {
   return operation.kind === 'save-snapshot' ? SNAPSHOT_STALLED_MS : STALLED_MS;
 }
 
-/** Returns the size of the keys and values in the result. */
 export function bytesOfPairs({ pairs }: RangeResult): number {
   let bytes = 0;
   for (const pair of pairs) bytes += dataBytesOf(pair);

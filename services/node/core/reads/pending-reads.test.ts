@@ -42,7 +42,7 @@ describe('rule 30: a read waits until its index is applied', () => {
     const question = reads.closeBatch() ?? 0;
     expect(reads.closeBatch()).toBeNull();
     expect(answerable(reads, 99, 99)).toEqual([]);
-    reads.confirmed(question, 7);
+    reads.confirmBatch(question, 7);
     expect(answerable(reads, 6, 99)).toEqual([]);
     expect(ids(answerable(reads, 7, 3))).toEqual([1, 2]);
     expect(answerable(reads, 8, 9)).toEqual([]);
@@ -55,8 +55,8 @@ describe('rule 30: a read waits until its index is applied', () => {
     const first = reads.closeBatch() ?? 0;
     reads.collect(read(2));
     const second = reads.closeBatch() ?? 0;
-    reads.confirmed(second, 9);
-    reads.confirmed(first, 7);
+    reads.confirmBatch(second, 9);
+    reads.confirmBatch(first, 7);
     expect(ids(answerable(reads, 8, 1))).toEqual([1]);
     expect(ids(answerable(reads, 9, 1))).toEqual([2]);
   });
@@ -64,7 +64,7 @@ describe('rule 30: a read waits until its index is applied', () => {
   test('rule 30: a least revision is waited for as well', () => {
     const reads = new PendingReads();
     reads.collect(read(1, { minRevision: 5 }));
-    reads.confirmed(reads.closeBatch() ?? 0, 7);
+    reads.confirmBatch(reads.closeBatch() ?? 0, 7);
     expect(answerable(reads, 7, 4)).toEqual([]);
     expect(ids(answerable(reads, 8, 5))).toEqual([1]);
   });
@@ -104,9 +104,9 @@ test('a connection that is gone is answered nothing, wherever its reads wait', (
   reads.awaitRevision(read(6, { minRevision: 5, ...other }));
   reads.forget(1);
   expect(counts.reads).toBe(3);
-  reads.confirmed(asked, 7);
+  reads.confirmBatch(asked, 7);
   expect(ids(answerable(reads, 7, 9)).sort()).toEqual([2, 6]);
-  expect(ids(reads.failed(failing))).toEqual([4]);
+  expect(ids(reads.failBatch(failing))).toEqual([4]);
   expect([counts.reads, counts.bytes]).toEqual([0, 0]);
 });
 

@@ -37,89 +37,88 @@ interface Batch {
 
 interface ConfirmedBatch extends Batch {
   readonly index: number;
-  /** The number of its reads that were already taken out. */
-  taken: number;
+  /** How many reads at the start of `reads` were already handled by `next`. */
+  takenCount: number;
 }
 
 /** The places of a read in the two heaps, for its removal. */
 interface HeapEntries {
   readonly byRevision: HeapEntry<WaitingRead>;
-  readonly byTime: HeapEntry<WaitingRead>;
+  readonly byTimeout: HeapEntry<WaitingRead>;
 }
 
 export class PendingReads {
   readonly #rules: NodeRules;
   /** Reads that arrived after the last ReadIndex request. */
-  #collected: Batch = emptyBatch();
+  #openBatch: Batch = emptyBatch();
   /** Reads whose ReadIndex request is pending, by the id of the request. */
   readonly #unconfirmed = new IdMap<Batch>();
-  /** Reads whose index the leader has returned, but this node had not applied yet, in ascending order of that index. */
+  /** Batches that wait until this node has applied their read index, in ascending order of that index. */
   #confirmed: ConfirmedBatch[] = [];
   /** Reads that only wait for a revision. */
   readonly #byRevision = new Heap<WaitingRead>();
-  readonly #byTime = new Heap<WaitingRead>();
+  readonly #byTimeout = new Heap<WaitingRead>();
   readonly #revisionWaiters = new Map<ConnectionId, Map<WaitingRead, HeapEntries>>();
-  readonly #counts: ReadLimits;
+  readonly #readLimits: ReadLimits;
   #nextReadIndexId = 1;
 
-  constructor(rules: NodeRules = NODE_RULES, counts = new ReadLimits()) {
+  constructor(rules: NodeRules = NODE_RULES, readLimits = new ReadLimits()) {
     this.#rules = rules;
-    this.#counts = counts;
+    this.#readLimits = readLimits;
   }
 
   /** Adds the read to the next batch. */
   collect(read: WaitingRead): void {
-    this.#counts.enter(read);
-    this.#collected.reads.push(read);
-    this.#collected.dueAt = Math.min(this.#collected.dueAt, read.dueAt);
+    this.#readLimits.enter(read);
+    this.#openBatch.reads.push(read);
+    this.#openBatch.dueAt = Math.min(this.#openBatch.dueAt, read.dueAt);
   }
 
   /** Closes the batch of collected reads. Returns the id for its ReadIndex request, or null if it is empty. */
   closeBatch(): number | null {
-    if (this.#collected.reads.length === 0) return null;
+    if (this.#openBatch.reads.length === 0) return null;
     const id = this.#nextReadIndexId++;
-    this.#unconfirmed.set(id, this.#collected);
-    this.#collected = emptyBatch();
+    this.#unconfirmed.set(id, this.#openBatch);
+    this.#openBatch = emptyBatch();
     return id;
   }
 
   /** Records the index that the leader returned for the batch. `next` returns its reads when that index is applied. */
-  confirmed(batchId: number, index: number): void {
+  confirmBatch(batchId: number, index: number): void {
     const batch = this.#unconfirmed.get(batchId);
     if (batch === undefined) return;
     this.#unconfirmed.delete(batchId);
-    this.#confirmed.push({ index, taken: 0, reads: batch.reads, dueAt: batch.dueAt });
+    this.#confirmed.push({ index, takenCount: 0, reads: batch.reads, dueAt: batch.dueAt });
   }
 
   /** Removes and returns the reads of a batch whose ReadIndex request has failed. */
-  failed(batchId: number): WaitingRead[] {
+  failBatch(batchId: number): WaitingRead[] {
     const batch = this.#unconfirmed.get(batchId);
     if (batch === undefined) return [];
     this.#unconfirmed.delete(batchId);
-    return this.#leave(batch.reads);
+    return this.#release(batch.reads);
   }
 
-  /** Keeps the read until the state has its revision. */
   awaitRevision(read: WaitingRead): void {
-    this.#counts.enter(read);
+    this.#readLimits.enter(read);
     const { connection, minRevision, dueAt } = read;
     const waiters = this.#revisionWaiters.get(connection) ?? new Map<WaitingRead, HeapEntries>();
     this.#revisionWaiters.set(connection, waiters);
     const byRevision = this.#byRevision.add(minRevision, read);
-    waiters.set(read, { byRevision, byTime: this.#byTime.add(dueAt, read) });
+    waiters.set(read, { byRevision, byTimeout: this.#byTimeout.add(dueAt, read) });
   }
 
   /** Removes and returns a read that the state can answer at this index and revision, or null if there is none. */
   next(appliedIndex: number, revision: number): WaitingRead | null {
     const { first } = this.#byRevision;
-    if (first !== undefined && first.key <= revision) return this.#takeWaiter(first.item);
-    for (let at = 0; at < this.#confirmed.length;) {
-      const batch = this.#confirmed[at] as ConfirmedBatch;
-      if (!this.#rules.mayAnswerRead(batch.index, appliedIndex)) at++;
+    if (first !== undefined && first.key <= revision) return this.#takeRevisionWaiter(first.item);
+    for (let batchIndex = 0; batchIndex < this.#confirmed.length;) {
+      const batch = this.#confirmed[batchIndex] as ConfirmedBatch;
+      if (!this.#rules.mayAnswerRead(batch.index, appliedIndex)) batchIndex++;
       else {
         const read = this.#takeFromBatch(batch, revision);
         if (read !== null) return read;
-        this.#confirmed.splice(at, 1);
+        this.#confirmed.splice(batchIndex, 1);
       }
     }
     return null;
@@ -127,10 +126,10 @@ export class PendingReads {
 
   /** Returns the next read of the batch. Reads whose revision does not exist here yet are moved to `awaitRevision`. */
   #takeFromBatch(batch: ConfirmedBatch, revision: number): WaitingRead | null {
-    while (batch.taken < batch.reads.length) {
-      const read = batch.reads[batch.taken++] as WaitingRead;
-      // The read needs no answer if its connection is closed.
-      if (!this.#counts.leave(read)) continue;
+    while (batch.takenCount < batch.reads.length) {
+      const read = batch.reads[batch.takenCount++] as WaitingRead;
+      // `leave` returns false if the connection is closed. The read then needs no answer.
+      if (!this.#readLimits.leave(read)) continue;
       if (read.minRevision <= revision) return read;
       this.awaitRevision(read);
     }
@@ -142,13 +141,13 @@ export class PendingReads {
     const expired: WaitingRead[] = [];
     for (const batch of this.#trimBatches()) {
       if (batch.dueAt > now) continue;
-      expired.push(...this.#leave(batch.reads.filter(({ dueAt }) => dueAt <= now)));
+      expired.push(...this.#release(batch.reads.filter(({ dueAt }) => dueAt <= now)));
       batch.reads = batch.reads.filter(({ dueAt }) => dueAt > now);
       batch.dueAt = batch.reads.reduce((least, { dueAt }) => Math.min(least, dueAt), Infinity);
     }
-    for (let { first } = this.#byTime; first !== undefined && first.key <= now;) {
-      expired.push(this.#takeWaiter(first.item));
-      first = this.#byTime.first;
+    for (let { first } = this.#byTimeout; first !== undefined && first.key <= now;) {
+      expired.push(this.#takeRevisionWaiter(first.item));
+      first = this.#byTimeout.first;
     }
     return expired;
   }
@@ -156,26 +155,26 @@ export class PendingReads {
   /** Drops the reads of a closed connection. Reads in a batch stay there, and are skipped later. */
   forget(connection: ConnectionId): void {
     for (const read of [...(this.#revisionWaiters.get(connection)?.keys() ?? [])]) {
-      this.#takeWaiter(read);
+      this.#takeRevisionWaiter(read);
     }
-    this.#counts.forget(connection);
+    this.#readLimits.forget(connection);
   }
 
   /** Drops the reads that `next` has taken from the confirmed batches, and returns all batches. */
   #trimBatches(): Batch[] {
     for (const batch of this.#confirmed) {
-      if (batch.taken > 0) batch.reads = batch.reads.slice(batch.taken);
-      batch.taken = 0;
+      if (batch.takenCount > 0) batch.reads = batch.reads.slice(batch.takenCount);
+      batch.takenCount = 0;
     }
-    return [this.#collected, ...this.#unconfirmed.values(), ...this.#confirmed];
+    return [this.#openBatch, ...this.#unconfirmed.values(), ...this.#confirmed];
   }
 
-  /** Ends the wait of these reads. Returns those whose connection is still open. */
-  #leave(reads: readonly WaitingRead[]): WaitingRead[] {
-    return reads.filter((read) => this.#counts.leave(read));
+  /** Stops counting these reads towards the limits. Returns those whose connection is still open. */
+  #release(reads: readonly WaitingRead[]): WaitingRead[] {
+    return reads.filter((read) => this.#readLimits.leave(read));
   }
 
-  #takeWaiter(read: WaitingRead): WaitingRead {
+  #takeRevisionWaiter(read: WaitingRead): WaitingRead {
     const { connection } = read;
     const waiters = this.#revisionWaiters.get(connection);
     const entries = waiters?.get(read);
@@ -183,10 +182,10 @@ export class PendingReads {
       throw new Error('a read waits for a revision on no connection');
     }
     this.#byRevision.remove(entries.byRevision);
-    this.#byTime.remove(entries.byTime);
+    this.#byTimeout.remove(entries.byTimeout);
     waiters.delete(read);
     if (waiters.size === 0) this.#revisionWaiters.delete(connection);
-    this.#counts.leave(read);
+    this.#readLimits.leave(read);
     return read;
   }
 }
@@ -198,7 +197,7 @@ function emptyBatch(): Batch {
 /** A connection with more unsent bytes of replies than this gets no further large answer, and no message of a watch. */
 export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Whether the client allows another message. `open.credit` is the remaining credit. */
+/** Whether flow control allows another message. `read.credit` is the initial credit, and `credit` what remains. */
 export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {
   return open.read.credit === 0 || open.credit > 0;
 }

@@ -1,7 +1,8 @@
 /**
  * Encodes and validates positions, for `ReadHandler`. A position says how far a long range or a watch was sent, so that
  * another node can resume it after a failover. It also has the newest revision that the client has seen, and its epoch:
- * a random id of the leadership that wrote it, or 0 if unknown. Another epoch shows a replaced cluster.
+ * a random id of the leadership that wrote it, or 0 if unknown. If the epochs differ, the cluster was restored or
+ * replaced.
  *
  * Positions come back from the client, which may have changed them. So they are validated like any other input, and can
  * only move a request within the keys that it asks for.
@@ -22,10 +23,10 @@ import {
 import { decode, encode, MalformedMessage } from '../../../../core/protobuf/index.js';
 import { Position as PositionMessage } from '../../../../proto/generated/messages.js';
 
-/** A watch uses only `revision`, `nextKey`, and `counted` for the sub-revision. */
+/** A watch uses only `revision`, `nextKey` and `counted`, where it stores its index within the revision. */
 export type Position = RangeProgress;
 
-/** The limit for the counts in a position. The node counts on from them, and `Reply.number` has only 32 bits. */
+/** The limit for the counts in a position. The node keeps incrementing them, and `Reply.number` has only 32 bits. */
 const COUNT_MAX = 2 ** 31;
 
 export function positionOfWatch({ revision, sub, key }: HistoryPosition): Position {
@@ -92,6 +93,7 @@ function fitsOperation(operation: Range | Watch, position: Position): boolean {
   if (revision < 1) return false;
   if (operation.kind === 'watch')
     return counted <= COUNT_MAX && (nextKey === '' || inRange(nextKey, operation));
+  // A range has a position only after its first message, and cannot have sent more keys than it has counted.
   const largest = Math.max(messages, counted, count ?? 0);
   return inRange(nextKey, operation) && messages >= 1 && sent <= counted && largest <= COUNT_MAX;
 }

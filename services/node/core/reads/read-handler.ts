@@ -70,13 +70,13 @@ export class ReadHandler {
   /** Reads that need a new ReadIndex request at `#retryAt`: theirs failed, or the leader could not answer yet. */
   #postponed: WaitingRead[] = [];
   #retryAt = Infinity;
-  /** The approximate maximum work of one call of `answer`, in units. */
-  readonly #unitsMax: number;
+  /** In units of work: one unit is a visited key or 256 bytes. */
+  readonly #workPerEventMax: number;
 
   constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters, replies: Replies) {
     const rules = config.rules?.node ?? NODE_RULES;
     this.#config = config;
-    this.#unitsMax = clientUnitsPerEvent(config);
+    this.#workPerEventMax = clientUnitsPerEvent(config);
     this.#ports = ports;
     this.#counters = counters;
     this.#replies = replies;
@@ -124,22 +124,21 @@ export class ReadHandler {
     if (!this.#enforceLimits(read)) return;
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
     const { auth } = store;
-    // A login that this node does not know may be newer than its state.
+    // A login that this node does not know may be newer than its state, so even a stale read then asks the leader.
     const isUserUnknown = auth.enabled && findUser(read.caller, auth, this.#ports) === undefined;
-    const denial = linearizable || isUserUnknown ? null : this.#checkRights(read, store);
+    const denial = linearizable || isUserUnknown ? null : this.#checkPermissions(read, store);
     if (denial !== null) this.#refuse(read, denial, store);
     else if (failure !== null && (isUserUnknown || !hasRevision)) {
       const message = `this node is at revision ${store.revision} and applies no more entries; ask another node.`;
       this.#replies.notDone(read, 'no-follower', message);
     } else if (this.#rules.asksLeader(linearizable) || isUserUnknown) this.#pending.collect(read);
-    else if (hasRevision) this.#answer(read, context, now);
+    else if (hasRevision) this.#dispatch(read, context, now);
     else this.#pending.awaitRevision(read);
   }
 
   /**
-   * Accepts a query that only the leader can answer, such as the keep-alive of a lease. It waits like a read until
-   * a majority has confirmed the leader. A deposed leader could otherwise promise time that the new one does not
-   * grant.
+   * Accepts a query that only the leader can answer, such as the keep-alive of a lease. It waits like a read until a
+   * majority has confirmed the leader. A deposed leader could otherwise renew a lease that the new leader lets expire.
    */
   leaderRead(connection: ConnectionId, request: Request, now: number): void {
     const operation = validateRequest(request, this.#config.limits);
@@ -152,8 +151,9 @@ export class ReadHandler {
   }
 
   /**
-   * Begins a watch, or resumes one of another node. It waits like a linearizable read, so that it misses nothing that
-   * was acknowledged before, and does not begin on a node that has lost the leader. With `minRevision` it begins at once.
+   * Begins a watch, or resumes one that another node began. It waits like a linearizable read, so that it misses
+   * nothing that was acknowledged before, and does not begin on a node that has lost the leader. With `minRevision` it
+   * begins at once.
    */
   watch(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     const { store, completeness } = context;
@@ -162,17 +162,17 @@ export class ReadHandler {
       this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
       return;
     }
-    // A node that is still catching up would send old changes as new ones, and check them against old rights.
+    // A node that is still catching up would send old changes as new ones, and check them against old permissions.
     const isComplete = completeness.reason === null && readableIndex(store) > 0;
     const skipsLeader = request.minRevision > 0 && isComplete;
-    const newest = Math.max(store.revision, request.minRevision);
-    const from = operation.from ?? (skipsLeader ? startOf(newest + 1) : null);
+    const newestRevision = Math.max(store.revision, request.minRevision);
+    const from = operation.from ?? (skipsLeader ? startOf(newestRevision + 1) : null);
     // `seen` is the newest revision that the client has seen. Without the leader, this node cannot tell its own lag
     // from a replaced cluster, so it waits for that revision. A new watch (`seenEpoch` 0) does not wait, as in etcd,
     // unless this node has had no leader since its start: its disk may be an older copy.
-    const isUnchecked =
+    const skipsHistoryCheck =
       skipsLeader && operation.seen?.seenEpoch === 0 && this.#counters.leadersSeen > 0;
-    const seen = isUnchecked ? undefined : operation.seen;
+    const seen = skipsHistoryCheck ? undefined : operation.seen;
     const minRevision = skipsLeader ? seen?.seenRevision : 0;
     const watch = { ...operation, from, seen };
     const read = this.#createRead(connection, request, watch, now, true, minRevision);
@@ -214,7 +214,6 @@ export class ReadHandler {
     this.watches.grant(connection, id, credit);
   }
 
-  /** Cancels the rest of a long answer. */
   cancel(connection: ConnectionId, id: number): void {
     const isOpen =
       this.#longRanges.cancel(connection, id) !== null || this.watches.cancel(connection, id);
@@ -227,13 +226,13 @@ export class ReadHandler {
     return this.#pending.closeBatch();
   }
 
-  confirmed(batchId: number, index: number): void {
-    this.#pending.confirmed(batchId, index);
+  confirmBatch(batchId: number, index: number): void {
+    this.#pending.confirmBatch(batchId, index);
   }
 
   /** Repeats the ReadIndex request later if there is a new leader; otherwise rejects the reads. */
-  failed(batchId: number, reason: 'no-leader' | 'leader-changed', leader: NodeId | null): void {
-    for (const read of this.#pending.failed(batchId)) {
+  failBatch(batchId: number, reason: 'no-leader' | 'leader-changed', leader: NodeId | null): void {
+    for (const read of this.#pending.failBatch(batchId)) {
       if (reason === 'leader-changed' && leader !== null) {
         // Without a pause, a leader that cannot confirm reads yet would get retries in a tight loop.
         this.#postponed.push(read);
@@ -248,21 +247,21 @@ export class ReadHandler {
   /** Answers the reads that are ready, up to the work limit of one event. Returns true if more may be ready. */
   answer(context: AnswerContext, now: number): boolean {
     const { store } = context;
-    const unitsEnd = store.workDone + this.#unitsMax;
+    const workLimit = store.workDone + this.#workPerEventMax;
     const applied = readableIndex(store);
     let read = this.#pending.next(applied, store.revision);
     while (read !== null) {
       try {
-        const denial = this.#checkRights(read, store);
+        const denial = this.#checkPermissions(read, store);
         if (denial !== null) this.#refuse(read, denial, store);
-        else this.#answer(read, context, now);
+        else this.#dispatch(read, context, now);
       } catch (error) {
         this.#failUnexpectedly(read, error);
       }
-      if (store.workDone + this.#replies.units >= unitsEnd) break;
+      if (store.workDone + this.#replies.units >= workLimit) break;
       read = this.#pending.next(applied, store.revision);
     }
-    this.#answerParts(store, now);
+    this.#sendDueParts(store, now);
     for (const message of this.watches.next(store, now)) {
       try {
         this.#sendWatchMessage(message, store);
@@ -286,7 +285,6 @@ export class ReadHandler {
     }
   }
 
-  /** Rejects the reads that have timed out. */
   expire(now: number): void {
     for (const read of [...this.#pending.expire(now), ...this.#longRanges.expire(now)]) {
       const message =
@@ -339,7 +337,7 @@ export class ReadHandler {
     const user = store.auth.enabled ? findUser(read.caller, store.auth, this.#ports) : undefined;
     const deadlines = duties ? leaseDeadlines(duties.leases, this.#rules.mayRenewLease, now) : null;
     const audit = (): void => this.#audit(read, null, store);
-    // An entry of an earlier term that a new leader has not applied yet may end a lease.
+    // An entry of an earlier term that a new leader has not applied yet may end a lease. null means "retry later".
     const answer =
       duties && !caughtUp ? null : store.answer(query, { user, deadlines, members, audit });
     if (answer === null) {
@@ -366,10 +364,10 @@ export class ReadHandler {
     this.#replies.notDone(read, 'overloaded', message);
   }
 
-  /** Checks the rights for each message, because they may have been revoked. All its recipients are the same user. */
+  /** Checks the permissions again, because they may have been revoked. All watches of a message have the same user. */
   #sendWatchMessage(message: WatchMessage, store: Store): void {
     const [first] = message.reads;
-    const denial = first === undefined ? null : this.#checkRights(first, store);
+    const denial = first === undefined ? null : this.#checkPermissions(first, store);
     if (denial === null) {
       this.#replies.watchMessage(message, seenAt(store, store.revision));
       return;
@@ -393,13 +391,13 @@ export class ReadHandler {
   }
 
   /** Returns a refusal if the caller may not read this, and otherwise null. */
-  #checkRights({ operation, caller }: WaitingRead, store: Store): Refused | null {
+  #checkPermissions({ operation, caller }: WaitingRead, store: Store): Refused | null {
     if (!store.auth.enabled) return null;
     const unknownUser = caller.token === undefined ? undefined : LOGIN_ENDED;
     return store.authorizeRead(operation, findUser(caller, store.auth, this.#ports) ?? unknownUser);
   }
 
-  #answer(read: WaitingRead, context: AnswerContext, now: number): void {
+  #dispatch(read: WaitingRead, context: AnswerContext, now: number): void {
     const { operation } = read;
     const { store } = context;
     if (isFromOtherHistory(store, operation)) {
@@ -413,7 +411,7 @@ export class ReadHandler {
 
   #beginSnapshot(read: LongRead, store: Store): void {
     this.#audit(read, null, store);
-    this.#answerInParts(read);
+    this.#queueLongRead(read);
   }
 
   #answerRange(read: LongRead & { readonly operation: Range }, store: Store): void {
@@ -422,23 +420,23 @@ export class ReadHandler {
       store.isLong(read.operation, this.#config.partKeys) ||
       this.#replies.units > EVENT_UNITS_MAX
     ) {
-      this.#answerInParts(read);
+      this.#queueLongRead(read);
     } else {
       const result = store.read(read.operation);
-      if (result.kind === 'range' && this.#mustWait(read, result)) this.#answerInParts(read);
+      if (result.kind === 'range' && this.#needsRangeQueue(read, result)) this.#queueLongRead(read);
       else this.#reply(read, read.operation, result);
     }
   }
 
-  /** Whether the answer takes its turn among the long ranges. A single pair can't be split, but it can wait for a slow reader. */
-  #mustWait({ connection }: WaitingRead, result: RangeResult): boolean {
+  /** Whether the answer must go through `LongRanges`: to be split, or to wait until the send buffer has room. */
+  #needsRangeQueue({ connection }: WaitingRead, result: RangeResult): boolean {
     const bytes = bytesOfPairs(result);
     if (bytes <= SMALL_BYTES_MAX) return false;
     if (result.pairs.length > 1 && bytes > ANSWER_BYTES_MAX) return true;
     return this.#ports.network.unread(connection) > UNREAD_BYTES_MAX;
   }
 
-  #answerInParts(read: LongRead): void {
+  #queueLongRead(read: LongRead): void {
     this.#countServed(read);
     this.#longRanges.add(read);
   }
@@ -453,14 +451,13 @@ export class ReadHandler {
     else this.#counters.staleReadsServed++;
   }
 
-  /** Sends the next parts of long answers, if they are due. */
-  #answerParts(store: Store, now: number): void {
+  #sendDueParts(store: Store, now: number): void {
     for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
       try {
-        // Rights may change between parts. A snapshot is checked only once, because it may outlast a login.
+        // Permissions may change between parts. A snapshot is checked only once, because it may outlast a login.
         const { operation } = read;
-        const isChecked = operation.kind === 'range' || part.number === 0;
-        const denial = isChecked ? this.#checkRights(read, store) : null;
+        const needsPermissionCheck = operation.kind === 'range' || part.number === 0;
+        const denial = needsPermissionCheck ? this.#checkPermissions(read, store) : null;
         if (denial !== null) {
           this.#longRanges.cancel(read.connection, read.id);
           this.#refuse(read, denial, store);
@@ -481,8 +478,8 @@ export class ReadHandler {
 }
 
 /**
- * Returns the applied index, or 0 to make reads wait until a restored cluster has applied its first leader's
- * `begin-epoch`. A watch would otherwise begin at a revision that is compacted a moment later.
+ * Returns the applied index, or 0 to make reads wait while a restored cluster (`epochs.source` is set) has not applied
+ * its first `begin-epoch` command. That command compacts the revision at which a watch would begin.
  */
 function readableIndex({ epochs, appliedIndex }: Store): number {
   return epochs.source === undefined ? appliedIndex : 0;

@@ -1,6 +1,6 @@
 /**
- * Counts the pending reads and their bytes, for each connection (its share) and for the whole node. `ReadHandler`
- * rejects reads beyond the limits, so that clients cannot fill the memory.
+ * Counts the pending reads and their bytes, for each connection and for the whole node. `ReadHandler` rejects reads
+ * beyond the limits, so that clients cannot fill the memory.
  */
 import type { ClientBounds } from '../replica-config.js';
 import type { ConnectionId } from '../ports.js';
@@ -18,17 +18,15 @@ interface Usage {
 }
 
 export class ReadLimits {
-  /** Has only open connections with pending reads. So if the connection of a pending read is missing, it is closed. */
+  /** An entry exists while an open connection has pending reads. */
   readonly #byConnection = new Map<ConnectionId, Usage>();
   #reads = 0;
   #bytes = 0;
 
-  /** The number of pending reads of all connections. */
   get reads(): number {
     return this.#reads;
   }
 
-  /** The total size of their requests. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -45,7 +43,7 @@ export class ReadLimits {
     this.#bytes += bytes;
   }
 
-  /** Ends the wait of a read. Returns false if its connection is closed. */
+  /** Stops counting a read. Returns false if its connection was closed, so that `forget` has already done so. */
   leave({ connection, bytes }: Read): boolean {
     const usage = this.#byConnection.get(connection);
     if (usage === undefined) return false;
@@ -66,7 +64,7 @@ export class ReadLimits {
     this.#byConnection.delete(connection);
   }
 
-  /** Returns a message if this read would exceed a limit, and otherwise null. */
+  /** Returns a message if this read would exceed a limit, or null. Upper-case words in it are names of settings. */
   checkLimits(
     { connection, bytes }: Read,
     bounds: ClientBounds,
@@ -78,7 +76,7 @@ export class ReadLimits {
     if (usage !== undefined && !hasRoom(usage.reads, requestsPerConnection)) {
       return `this connection has its maximum of ${requestsPerConnection} reads waiting`;
     }
-    // The limits of bytes never reject the only read, however large it is.
+    // The byte limits apply only if other reads are waiting, so that one very large read can still run.
     if (usage !== undefined && usage.bytes + bytes > bytesPerConnection) {
       return `this connection has its maximum of ${bytesPerConnection} bytes of reads waiting`;
     }

@@ -14,7 +14,7 @@ const REQUESTS_PER_TURN = 256;
 /** The waiting requests of one connection. */
 export type RequestBatch = Omit<Extract<ReplicaEvent, { type: 'requests' }>, 'type'>;
 
-/** Returns the work to parse a request, in units of 256 bytes. A smaller one is free: `REQUESTS_MAX` limits those. */
+/** Returns the work to parse a request, in units of 256 bytes, rounded down. `REQUESTS_MAX` limits tiny ones. */
 export function unitsToParse({ kind, payload }: Request): number {
   const units = Math.floor(payload.length / BYTES_OF_UNIT);
   return kind === RequestKind.watch ? units + NEW_WATCH_UNITS : units;
@@ -42,19 +42,19 @@ export class Backlog {
   /** Passes requests to `handle` until `isFull` returns true, or the maximum for one event is reached. */
   drain(isFull: () => boolean, handle: (batch: RequestBatch, request: Request) => void): void {
     const batches = this.#batches;
-    for (let left = REQUESTS_MAX; left > 0 && !isFull();) {
+    for (let remaining = REQUESTS_MAX; remaining > 0 && !isFull();) {
       const [batch] = batches.values();
       if (batch === undefined) return;
       const { connection, requests } = batch;
-      const turnMax = batches.size === 1 ? left : Math.min(left, REQUESTS_PER_TURN);
+      const turnMax = batches.size === 1 ? remaining : Math.min(remaining, REQUESTS_PER_TURN);
       const end = Math.min(requests.length, turnMax);
-      let done = 0;
-      while (done < end && !isFull()) handle(batch, requests[done++] as Request);
-      left -= done;
+      let handledCount = 0;
+      while (handledCount < end && !isFull()) handle(batch, requests[handledCount++] as Request);
+      remaining -= handledCount;
       // A Map keeps the order of insertion, so the remaining requests of this connection move to the end.
       batches.delete(connection);
-      if (done < requests.length) {
-        batches.set(connection, { ...batch, requests: requests.slice(done) });
+      if (handledCount < requests.length) {
+        batches.set(connection, { ...batch, requests: requests.slice(handledCount) });
       }
     }
   }

@@ -46,13 +46,12 @@ import type { WatchMessage } from '../watches/watch-feed.js';
 
 /** A response up to this size is always sent at once. The limit of requests in flight bounds their total. */
 export const SMALL_BYTES_MAX = 4 * 1024;
-/** While a connection has more unread bytes than this, larger responses leave out their pairs. */
-const BACKLOG_BYTES_MAX = 4 * UNREAD_BYTES_MAX;
+/** While a connection has more unread bytes than this, larger responses omit their key-value pairs. */
+const SLOW_READER_BYTES = 4 * UNREAD_BYTES_MAX;
 
-/** The work for a new watch, in units. It counts twice: when the request is read, and when the watch begins. */
+/** The units of work for a new watch. They are charged when the request is parsed, and when the watch begins. */
 export const NEW_WATCH_UNITS = 50;
 
-/** The connection of a request, and its id there. */
 interface Requester {
   readonly connection: ConnectionId;
   readonly id: number;
@@ -81,14 +80,14 @@ interface AnswerPart {
 export class Replies {
   readonly #nodeId: number;
   readonly #ports: Pick<Ports, 'report' | 'network'>;
-  readonly #failedWrites: RequestLog<Extract<Report, { readonly type: 'request' }>>;
+  readonly #failedWriteLog: RequestLog<Extract<Report, { readonly type: 'request' }>>;
   #byConnection = new Map<ConnectionId, Reply[]>();
   #units = 0;
 
   constructor(nodeId: number, ports: Pick<Ports, 'report' | 'network'>) {
     this.#nodeId = nodeId;
     this.#ports = ports;
-    this.#failedWrites = new RequestLog((report) => ports.report(report));
+    this.#failedWriteLog = new RequestLog((report) => ports.report(report));
   }
 
   get isEmpty(): boolean {
@@ -103,15 +102,14 @@ export class Replies {
   /** Adds the reply to a command that was applied. */
   applied(to: Requester, command: Command, applied: Applied): void {
     if (applied.kind === 'refused') this.refused(to, applied);
-    else if (applied.kind === 'session-opened') this.#ok(to).session = applied.session;
+    else if (applied.kind === 'session-opened') this.#succeed(to).session = applied.session;
     else if (applied.kind === 'done' || applied.kind === 'logged-in' || command.kind !== 'write')
       this.done(to);
-    else this.#result(to, command.operation, applied, true);
+    else this.#addResult(to, command.operation, applied, true);
   }
 
-  /** Adds a reply with an encoded response. */
   response(to: Requester, payload: Uint8Array, linearizable: boolean): Reply {
-    const reply = this.#ok(to);
+    const reply = this.#succeed(to);
     reply.payload = payload;
     reply.linearizable = linearizable;
     this.#units += 1 + unitsOf(payload.length);
@@ -125,7 +123,7 @@ export class Replies {
     } else if (operation.kind === 'range' && result.kind === 'range') {
       this.response(to, encodeResponse(operation, result), to.linearizable);
     } else {
-      this.#result(to, operation, result, to.linearizable);
+      this.#addResult(to, operation, result, to.linearizable);
     }
   }
 
@@ -158,58 +156,60 @@ export class Replies {
   ): void {
     if (isFirst) this.#units += NEW_WATCH_UNITS;
     const response = encode(WatchResponse, watchResponse(result));
+    // Concatenated protobuf messages decode as one, so this appends Relevo's own field to etcd's response.
     const payload = isFirst
       ? Uint8Array.of(...response, ...encode(WatchDetails, { newestRevision }))
       : response;
-    const next = position === null ? null : encodePosition(positionOfWatch(position), seen);
+    const encodedPosition =
+      position === null ? null : encodePosition(positionOfWatch(position), seen);
     for (const read of reads) {
       const reply = this.response(read, payload, true);
       // The messages of a watch are not counted. The number only marks the one that confirms the watch.
       reply.number = isFirst ? 0 : 1;
-      reply.more = next !== null;
-      if (next !== null) reply.position = next;
+      reply.more = encodedPosition !== null;
+      if (encodedPosition !== null) reply.position = encodedPosition;
     }
   }
 
   /** Adds a reply that reports success, and has no response. */
   done(to: Requester): void {
-    this.#ok(to);
+    this.#succeed(to);
   }
 
-  /** Adds a refusal. If the code means that only the result of a write is missing, the outcome is `unknown`. */
+  /** Adds a refusal. If the code says that a write's result is unavailable, the outcome is `unknown` instead. */
   refused(to: Requester, { code, message }: { code: ErrorCode; message: string }): void {
-    this.#error(to, isAnswerMissing(code) ? Outcome.unknown : Outcome.refused, code, message);
+    this.#fail(to, isAnswerMissing(code) ? Outcome.unknown : Outcome.refused, code, message);
   }
 
-  /** Answers a request that was not executed and will not be. `leader` is the node at which to retry, or 0. */
+  /** Answers a request that will never be executed. `leader` is the node at which to retry, or 0 if unknown. */
   notDone(to: Requester, code: ErrorCode, message: string, leader = 0): void {
-    this.#error(to, Outcome.notDone, code, message).leader = leader;
+    this.#fail(to, Outcome.notDone, code, message).leader = leader;
   }
 
-  /** Answers a write that may or may not take effect, and logs it. `reason` is a sentence for the client. */
+  /** Answers a write that may or may not take effect, and logs it. `reason` is the start of the message. */
   unknown(to: Origin, reason: string): void {
     const { session, sequence } = to;
     const code = 'leader-changed';
     const message = `${reason} It may or may not have happened; sent again with the same session and sequence it happens once at most.`;
-    this.#failedWrites.add({ type: 'request', outcome: 'unknown', session, sequence, code });
-    this.#error(to, Outcome.unknown, code, message);
+    this.#failedWriteLog.add({ type: 'request', outcome: 'unknown', session, sequence, code });
+    this.#fail(to, Outcome.unknown, code, message);
   }
 
   /** Reports a refused write to the log of the process. It adds no reply. */
   logRefusal({ session, sequence }: Origin, code: string): void {
-    this.#failedWrites.add({ type: 'request', outcome: 'refused', session, sequence, code });
+    this.#failedWriteLog.add({ type: 'request', outcome: 'refused', session, sequence, code });
   }
 
   /** Advances the rate limit of the log of failed writes. */
   tick(now: number): void {
-    if (now >= this.#failedWrites.windowEnd) this.#failedWrites.nextWindow(now);
+    if (now >= this.#failedWriteLog.windowEnd) this.#failedWriteLog.nextWindow(now);
   }
 
   /** Ends a request because of an unexpected error. No proxy or client sends it again, so it can't harm the next node. */
   crashed(to: Requester, error: unknown): void {
     this.#ports.report({ type: 'request-error', error });
     const message = 'the node failed to handle this request; its log has the error.';
-    this.#error(to, Outcome.unknown, 'internal', message);
+    this.#fail(to, Outcome.unknown, 'internal', message);
   }
 
   /** Passes on the reply of another node. */
@@ -217,7 +217,6 @@ export class Replies {
     this.#add(connection, { ...reply, id }, reply.servedBy);
   }
 
-  /** Returns and removes all collected replies. */
   take(): ReadonlyMap<ConnectionId, Reply[]> {
     const replies = this.#byConnection;
     this.#byConnection = new Map();
@@ -225,11 +224,11 @@ export class Replies {
     return replies;
   }
 
-  #ok({ connection, id }: Requester): Reply {
+  #succeed({ connection, id }: Requester): Reply {
     return this.#add(connection, emptyReply(id, Outcome.ok));
   }
 
-  #error({ connection, id }: Requester, outcome: number, code: ErrorCode, message: string): Reply {
+  #fail({ connection, id }: Requester, outcome: number, code: ErrorCode, message: string): Reply {
     return this.#add(connection, failure(id, outcome, code, message));
   }
 
@@ -237,25 +236,25 @@ export class Replies {
    * Adds the reply to a write or a transaction. A slow client gets it without the key-value pairs, and the reply says
    * so. Otherwise large responses would overflow its connection, and end all its other requests too.
    */
-  #result(
+  #addResult(
     to: Requester,
     operation: WriteOperation,
     result: WriteResult,
     linearizable: boolean,
   ): void {
-    let sent = result;
-    let payload = encodeResponse(operation, sent);
+    let resultToSend = result;
+    let payload = encodeResponse(operation, resultToSend);
     if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.#isSlowReader(to)) {
-      sent = withoutPairs(result);
-      payload = encodeResponse(operation, sent);
+      resultToSend = withoutPairs(result);
+      payload = encodeResponse(operation, resultToSend);
     }
     this.response(to, payload, linearizable).pairsOmitted =
-      'pairsOmitted' in sent ? sent.pairsOmitted : undefined;
+      'pairsOmitted' in resultToSend ? resultToSend.pairsOmitted : undefined;
   }
 
   #isSlowReader({ connection }: Requester): boolean {
     const unread = isFromPeer(connection) ? 0 : this.#ports.network.unread(connection);
-    return unread + this.#units * BYTES_OF_UNIT > BACKLOG_BYTES_MAX;
+    return unread + this.#units * BYTES_OF_UNIT > SLOW_READER_BYTES;
   }
 
   #add(connection: ConnectionId, reply: Reply, servedBy = this.#nodeId): Reply {

@@ -252,7 +252,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({ watchesMax: 2 }, { ...leads, store: begun() });
     const message = messageOf('Watch', { createRequest: { key: 'a' } });
     for (const id of [1, 2, 3]) bench.ask(RequestKind.watch, id, message);
-    bench.handler.reads.confirmed(bench.handler.reads.closeBatch() ?? 0, 1);
+    bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 1);
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'overloaded']]);
     expect(bench.replies.find(({ id }) => id === 3)?.message).toContain('MAX_WATCHES is 2');
@@ -262,7 +262,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
     const bench = new Bench({}, { ...leads, store: begun() });
     const begin = (id: number, key: string): void => {
       bench.ask(RequestKind.watch, id, messageOf('Watch', { createRequest: { key } }));
-      bench.handler.reads.confirmed(bench.handler.reads.closeBatch() ?? 0, 1);
+      bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 1);
       bench.settle(0);
     };
     const long = 'k'.repeat(2 ** 19);
@@ -331,7 +331,7 @@ describe('leases', () => {
     const question = bench.handler.reads.closeBatch() ?? 0;
     bench.settle(0);
     expect(bench.replies).toEqual([]);
-    bench.handler.reads.confirmed(question, 1);
+    bench.handler.reads.confirmBatch(question, 1);
     bench.settle(1);
     expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.ok }]);
   });
@@ -340,7 +340,7 @@ describe('leases', () => {
     const duties = new LeaderDuties(LEADER, 0);
     const bench = new Bench({}, { role: 'leader', duties, caughtUp: false });
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
-    bench.handler.reads.confirmed(bench.handler.reads.closeBatch() ?? 0, 0);
+    bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 0);
     bench.settle(0);
     expect([bench.replies, bench.handler.waiting]).toEqual([[], 1]);
   });
@@ -352,7 +352,7 @@ describe('leases', () => {
     bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
     for (const now of [0, 20, 40]) {
       reads.tick(now);
-      reads.confirmed(reads.closeBatch() ?? 0, 0);
+      reads.confirmBatch(reads.closeBatch() ?? 0, 0);
       reads.answer(answering, now);
       expect(reads.deadline).toBe(now + 20);
     }
@@ -363,7 +363,7 @@ describe('leases', () => {
     const message = messageOf('ListLeases', {});
     bench.ask(RequestKind.leaderRead, 1, message);
     const question = bench.handler.reads.closeBatch() ?? 0;
-    bench.handler.reads.confirmed(question, 0);
+    bench.handler.reads.confirmBatch(question, 0);
     bench.handler.reads.answer({ store: new Store(), duties: null, caughtUp: true }, 1);
     bench.handler.endEvent(1);
     expect(bench.refused).toEqual([[1, 'not-leader']]);

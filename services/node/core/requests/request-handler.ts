@@ -24,8 +24,7 @@ import { type Origin, Replies } from './replies.js';
 import type { RequestContext } from './request-context.js';
 import { SessionLimit } from './session-limit.js';
 
-/** How often pending requests are checked for timeouts. */
-const TIMEOUT_CHECK_MS = 100;
+const TIMEOUT_CHECK_INTERVAL_MS = 100;
 
 export class RequestHandler {
   readonly replies: Replies;
@@ -81,7 +80,7 @@ export class RequestHandler {
     else this.replies.notDone({ connection, id: request.id }, 'too-many-sessions', limitMessage);
   }
 
-  /** Handles any request, also one that a follower forwarded or that had to wait. It never throws. */
+  /** Handles a new, forwarded or postponed request. It never throws. */
   handle(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     try {
       this.#route(connection, request, context, now);
@@ -99,7 +98,7 @@ export class RequestHandler {
     }
   }
 
-  /** Continues the login or the write that waited for the check or the hash of its password. */
+  /** Continues the login or the write that waited for its password to be verified or hashed. */
   onPasswordResult(result: PasswordResult, context: RequestContext, now: number): void {
     const write = this.writes.passwords.finishJob(result, context.store.auth, now);
     if (write !== null) this.handle(write.connection, write.request, context, now);
@@ -121,7 +120,7 @@ export class RequestHandler {
     this.forwarding.expire(now);
   }
 
-  /** Answers all pending requests when this node can no longer write. `reason` is a sentence for their clients. */
+  /** Answers all pending requests when this node can no longer write. `reason` is their error message. */
   abandonAll(reason: string): void {
     this.writes.abandonAll(reason);
     this.forwarding.abandonAll(reason);
@@ -131,7 +130,8 @@ export class RequestHandler {
   /** Sends the replies of this event, and plans the next check for timeouts. */
   endEvent(now: number): void {
     if (this.reads.counts.reads + this.forwarding.size === 0) this.#timeoutCheckAt = Infinity;
-    else if (this.#timeoutCheckAt === Infinity) this.#timeoutCheckAt = now + TIMEOUT_CHECK_MS;
+    else if (this.#timeoutCheckAt === Infinity)
+      this.#timeoutCheckAt = now + TIMEOUT_CHECK_INTERVAL_MS;
     if (this.replies.isEmpty) return;
     const { network } = this.#ports;
     for (const [connection, replies] of this.replies.take()) {

@@ -15,22 +15,22 @@ export class PeerTraffic {
   /** The times from a heartbeat to its reply, which needs no disk. Only a leader measures them. */
   readonly roundTrips = newDurations(ROUND_TRIP_BOUNDS_MS);
   /** The newest heartbeat that was sent. A reply repeats its `round` number, which several heartbeats may share. */
-  #last = { term: 0, round: 0 };
+  #lastHeartbeat = { term: 0, round: 0 };
   /** The number of unanswered heartbeats that were sent after the last measured one. */
   #unanswered = 0;
   /** The measured heartbeat. It is the first of its round or the only one in flight, so its reply is unambiguous. */
-  #timed: { readonly term: number; readonly round: number; readonly at: number } | null = null;
+  #sample: { readonly term: number; readonly round: number; readonly at: number } | null = null;
 
   /** Counts a message to the peer. `clock` returns ms, and is read only for a heartbeat that is measured. */
   sent(sent: PeerMessage, bytes: number, clock: () => number): void {
     this.sentBytes += bytes;
     if (sent.type !== 'raft' || sent.message.type !== 'heartbeat-request') return;
     const { term, round } = sent.message;
-    if (term !== this.#last.term) this.cancelTiming();
-    const isDistinct = round !== this.#last.round || this.#unanswered === 0;
-    this.#last = { term, round };
-    if (this.#timed === null && isDistinct) {
-      this.#timed = { term, round, at: clock() };
+    if (term !== this.#lastHeartbeat.term) this.cancelTiming();
+    const isDistinct = round !== this.#lastHeartbeat.round || this.#unanswered === 0;
+    this.#lastHeartbeat = { term, round };
+    if (this.#sample === null && isDistinct) {
+      this.#sample = { term, round, at: clock() };
       this.#unanswered = 0;
     } else this.#unanswered += 1;
   }
@@ -40,18 +40,18 @@ export class PeerTraffic {
     this.receivedBytes += bytes;
     if (received.type !== 'raft' || received.message.type !== 'heartbeat-reply') return;
     const { term, round } = received.message;
-    const timed = this.#timed;
-    if (timed === null) this.#unanswered = Math.max(0, this.#unanswered - 1);
-    if (term !== timed?.term || round < timed.round) return;
+    const sample = this.#sample;
+    if (sample === null) this.#unanswered = Math.max(0, this.#unanswered - 1);
+    if (term !== sample?.term || round < sample.round) return;
     // A later round shows that the heartbeat or its reply was lost.
-    if (round === timed.round) addDuration(this.roundTrips, clock() - timed.at);
+    if (round === sample.round) addDuration(this.roundTrips, clock() - sample.at);
     else this.#unanswered = Math.max(0, this.#unanswered - 1);
-    this.#timed = null;
+    this.#sample = null;
   }
 
-  /** Call it when a stream breaks or opens, because the time until the next reply is then no round trip. */
+  /** Call it when a stream breaks or opens, because the time until the next reply is then not a round-trip time. */
   cancelTiming(): void {
-    this.#timed = null;
+    this.#sample = null;
     this.#unanswered = 0;
   }
 }

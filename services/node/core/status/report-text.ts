@@ -1,6 +1,7 @@
 /**
- * Describes the reports of a replica for the dashboard, the log and the simulator, so that all use the same words. A
- * replica knows other nodes only by id, so it writes `#6789`. The function `named` replaces that with the name.
+ * Turns the reports of a replica into phrases (a message key with its parameters) for the dashboard, the log and the
+ * simulator. A replica knows other nodes only by id, so it writes `#6789`. The function `named` replaces that with the
+ * name.
  */
 import { loggedRequestId } from '../../../../core/diagnostics/request-log.js';
 import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';
@@ -9,7 +10,7 @@ import { describeRole, feedEvent, phrase } from '../../../../core/events/phrase.
 
 export type ReportDescription = Omit<FeedLine, 'atMs' | 'node'>;
 
-/** Returns a line for the feed of events, without its time and node. */
+/** Returns a line for the feed of events, without its time and node. `leader: 0` means that none is known. */
 export function describeReport(report: Report): ReportDescription {
   switch (report.type) {
     case 'role': {
@@ -61,6 +62,7 @@ export function describeReport(report: Report): ReportDescription {
     case 'state-agrees':
       return feedEvent('snapshot', phrase('state-agrees'));
     case 'entries-lost': {
+      // The log ends at `report.last`, but the node had acknowledged entries up to `report.confirmed`.
       const lost = { first: report.last + 1, last: report.confirmed };
       return feedEvent('failed', phrase('entries-lost', lost));
     }
@@ -71,12 +73,11 @@ function formatNodeIds(nodes: readonly number[]): string {
   return nodes.map((node) => `#${node}`).join(' ');
 }
 
-/** The names of nodes by id, such as a `Map`. */
 export interface Names {
   get(node: number): string | undefined;
 }
 
 /** Replaces `#6789` by the name of node 6789, if it is known. */
 export function named(text: string, names: Names): string {
-  return text.replace(/#(\d+)/g, (mark, id: string) => names.get(Number(id)) ?? mark);
+  return text.replace(/#(\d+)/g, (placeholder, id: string) => names.get(Number(id)) ?? placeholder);
 }

@@ -1,6 +1,7 @@
 /**
  * Builds the two descriptions that `Replica` gives of itself. The state is a summary that proxies get ten times a
- * second, and use for routing. The status adds timers, peers and log entries, for the dashboard.
+ * second, and use for routing. The status adds timers, peers and log entries, for the dashboard. Both are protobuf
+ * messages, so 0 or an empty string means "none".
  */
 import type { Store } from '../../../../core/kv/index.js';
 import {
@@ -23,11 +24,11 @@ import { describeDifference, type Difference } from '../health/state-check.js';
 import type { Members } from '../members.js';
 import type { ReplicaConfig } from '../replica-config.js';
 
-/** How many characters of a command are parsed, and how many are shown: of its key, of its value, and of other commands. */
-const PARSED_MAX = 400;
-const KEY_MAX = 100;
-const VALUE_MAX = 24;
-const TEXT_MAX = 60;
+/** Limits for the description of a command in the dashboard's view of the log. */
+const PARSED_CHARS_MAX = 400;
+const KEY_CHARS_MAX = 100;
+const VALUE_CHARS_MAX = 24;
+const TEXT_CHARS_MAX = 60;
 
 const ROLES: Readonly<Record<Role, NodeRole>> = {
   follower: NodeRole.follower,
@@ -46,7 +47,6 @@ export interface StatusView {
   readonly difference: Difference | null;
 }
 
-/** The state that a node publishes to proxies. */
 export function buildState(view: StatusView): NodeState {
   const { config, raft, store, health, difference } = view;
   const { nodeId, name, incarnation, address, dataDirectory, processId } = config;
@@ -89,6 +89,7 @@ export function buildState(view: StatusView): NodeState {
 
 /** Describes the timeout for a silent leader. The values are integers, which keeps the frequent message small. */
 function describeTimeout({ config, raft: { detection } }: StatusView): LeaderTimeout {
+  // `detection` has the measurements of the adaptive failure detector. Without it, the fixed timeout applies.
   if (detection !== null) {
     return {
       ms: Math.round(detection.timeoutMs),
@@ -109,10 +110,7 @@ function describeTimeout({ config, raft: { detection } }: StatusView): LeaderTim
   };
 }
 
-/**
- * Returns the election timeout for proxies. An adaptive timeout fires long before the fixed one, so the lower
- * bound is enough.
- */
+/** An adaptive timeout fires long before the fixed one, so the estimate is then scaled down to the lower bound. */
 function estimateElectionMs({ config, raft }: StatusView): number {
   const { adaptive, electionTimeoutMsMin, electionTimeoutMsMax } = config;
   return (
@@ -120,7 +118,7 @@ function estimateElectionMs({ config, raft }: StatusView): number {
   );
 }
 
-/** Returns the members and their addresses in the form of NODES. */
+/** Returns the members and their addresses as `id=address,...`, like the setting NODES. */
 function formatMembers({ raft, members, store }: StatusView): string {
   return allMembers(raft.membership)
     .flatMap((node) => {
@@ -173,7 +171,7 @@ export function buildStatus(view: StatusView, now: number, entriesMax: number): 
 
 function describeTimers(config: ReplicaConfig, raft: Raft, now: number): TimerStatus[] {
   const { detection, electionTimeoutMs, leader } = raft;
-  const spans = new Map([
+  const durationsMs = new Map([
     ['election', electionTimeoutMs],
     ['heartbeat', detection?.intervalMs ?? config.heartbeatMs],
     ['transfer', electionTimeoutMs],
@@ -181,10 +179,10 @@ function describeTimers(config: ReplicaConfig, raft: Raft, now: number): TimerSt
   return raft.timers().map(({ name, due }) => {
     const leftMs = Math.max(0, due - now);
     // While a follower watches its leader, the detector's timeout replaces the election timeout.
-    const isWatching = name === 'election' && detection !== null && leader !== null;
-    return isWatching && leftMs < detection.timeoutMs + 1
+    const usesDetector = name === 'election' && detection !== null && leader !== null;
+    return usesDetector && leftMs < detection.timeoutMs + 1
       ? { name: 'suspicion', leftMs, spanMs: detection.timeoutMs }
-      : { name, leftMs, spanMs: spans.get(name) ?? 0 };
+      : { name, leftMs, spanMs: durationsMs.get(name) ?? 0 };
   });
 }
 
@@ -203,8 +201,8 @@ function describeEntry({ index, term, body }: Entry): LogCell {
       return { index, term, kind: body.kind, text: 'snapshot' };
     case 'membership': {
       const { voters, learners } = body.membership;
-      const others = learners.length === 0 ? '' : `, learners ${learners.join(' ')}`;
-      return { index, term, kind: body.kind, text: `voters ${voters.join(' ')}${others}` };
+      const learnersText = learners.length === 0 ? '' : `, learners ${learners.join(' ')}`;
+      return { index, term, kind: body.kind, text: `voters ${voters.join(' ')}${learnersText}` };
     }
     case 'command':
       return { index, term, kind: body.kind, ...describeCommand(body.opening ?? body.text) };
@@ -216,24 +214,25 @@ function describeEntry({ index, term, body }: Entry): LogCell {
  * entries, and decoding large values each time would be slow.
  */
 function describeCommand(text: string): Omit<LogCell, 'index' | 'term' | 'kind'> {
-  const start = withoutVerifiers(text.slice(0, PARSED_MAX));
+  // Verifiers are password hashes, which must not be shown.
+  const prefix = withoutVerifiers(text.slice(0, PARSED_CHARS_MAX));
   // A command is a JSON member, such as `"put":{"key":"a","value":"b"}`. A binary key has the name `key64`.
-  const [, operation = '', rest = start] = /^"([^"]+)":(.*)$/s.exec(start) ?? [];
+  const [, operation = '', rest = prefix] = /^"([^"]+)":(.*)$/s.exec(prefix) ?? [];
   const [, fullKey] = /"key(?:64)?":"((?:[^"\\]|\\.)*)/.exec(rest) ?? [];
   if (fullKey !== undefined) {
     const isRange = operation === 'delete' && rest.includes('"end');
     const key = shortenKey(fullKey) + (isRange ? '…' : '');
-    const value = shorten(/"value":"((?:[^"\\]|\\.)*)/.exec(rest)?.[1] ?? '…', VALUE_MAX);
+    const value = shorten(/"value":"((?:[^"\\]|\\.)*)/.exec(rest)?.[1] ?? '…', VALUE_CHARS_MAX);
     if (operation === 'put') return { operation, key, value, text: `put ${key} = ${value}` };
     if (operation === 'delete') return { operation, key, text: `delete ${key}` };
     if (operation === 'txn') return { operation, key, text: `txn on ${key}` };
   }
-  return { operation, text: shorten(`${operation} ${rest}`.trimStart(), TEXT_MAX) };
+  return { operation, text: shorten(`${operation} ${rest}`.trimStart(), TEXT_CHARS_MAX) };
 }
 
 /** Keeps the end of a long key, because such keys often share a prefix. */
 function shortenKey(key: string): string {
-  return key.length <= KEY_MAX ? key : `…${key.slice(1 - KEY_MAX)}`;
+  return key.length <= KEY_CHARS_MAX ? key : `…${key.slice(1 - KEY_CHARS_MAX)}`;
 }
 
 function shorten(text: string, lengthMax: number): string {

@@ -101,7 +101,7 @@ export class LoneLeader {
     this.handler.handleFromClient(connection, request, this.#context, this.#now);
     this.#commit();
     const question = this.handler.reads.closeBatch();
-    if (question !== null) this.handler.reads.confirmed(question, this.store.appliedIndex);
+    if (question !== null) this.handler.reads.confirmBatch(question, this.store.appliedIndex);
     for (let turn = 0; turn < 10; turn++) {
       this.#now += 10;
       this.handler.reads.answer(this.#context, this.#now);

@@ -1,13 +1,12 @@
 /**
- * The open watches of a node, for `ReadHandler`. A watch sends the changes of some keys until its client ends it.
- * The node keeps only its position in the history. So a slow client costs no memory, and any other node can resume
- * the watch.
+ * The open watches of a node, for `ReadHandler`. A watch sends the changes of some keys until its client ends it. The
+ * node keeps only its position in the history. So a slow client costs no memory, and any other node can resume the
+ * watch.
  *
- * Two feeds (`watch-feed.ts`) read the history. `#live` serves the watches at its end. `#late` serves those that
- * begin in the past, or whose client was slow, until they have caught up.
+ * A feed is a cursor in the history that many watches share. `#liveFeed` serves the watches that are up to date. `#catchUpFeed`
+ * serves those that begin in the past, or whose client was slow, until they have caught up.
  *
- * A compaction ends no watch that keeps up, even after a failover, because each node holds the recent changes
- * (`hold`).
+ * A compaction ends no watch that keeps up, even after a failover, because each node holds the recent changes (`hold`).
  */
 import { countedBytesOfWatch, LONG_WATCHES_BYTES_MAX } from '../../../../core/api/sizes.js';
 import { isBefore, startOf, type HistoryPosition, type Store } from '../../../../core/kv/index.js';
@@ -35,21 +34,21 @@ const MESSAGES_PER_EVENT = 500;
  * After messages to this many watches, further changes wait for about the time that a proxy needs to pass them on.
  * They are then sent together, in one message for each watch.
  */
-const GATHER_FROM_WATCHES = 100;
+const GATHER_RECIPIENTS_MIN = 100;
 const GATHER_MS_PER_MESSAGE = 0.06;
 
 export class Watches {
-  readonly #unread: (connection: ConnectionId) => number;
+  readonly #unsentBytes: (connection: ConnectionId) => number;
   readonly #rules: NodeRules;
   readonly #readUnits: number;
   readonly #open = new Map<ConnectionId, Map<number, OpenWatch>>();
   #size = 0;
   /** The total size of the watches that have long keys. */
-  #longBytes = 0;
-  #live: WatchFeed;
-  #late: WatchFeed | null = null;
-  /** The watches that are behind both feeds. They form the next `#late`. */
-  readonly #waiting = new Set<OpenWatch>();
+  #longKeyBytes = 0;
+  #liveFeed: WatchFeed;
+  #catchUpFeed: WatchFeed | null = null;
+  /** The watches that are behind both feeds. They form the next `#catchUpFeed`. */
+  readonly #awaitingFeed = new Set<OpenWatch>();
   /** The watches whose clients have requested a progress notification. */
   readonly #progressRequests = new Set<OpenWatch>();
   /** The watches whose connection has too many unsent bytes. */
@@ -59,40 +58,38 @@ export class Watches {
   readonly #recent: RecentRevisions;
   #retryAt = Infinity;
   #progressAt = Infinity;
-  /** `#live` gathers changes until this time. */
+  /** `#liveFeed` gathers changes until this time. */
   #gatherUntil = -Infinity;
   /** When unfinished work is due, in ms. -Infinity means at once, and Infinity that there is none. */
   #workAt = Infinity;
 
-  /** `unread` returns the bytes of replies in the send buffer of a connection. `hold` explains `heldMs`. */
+  /** `unsentBytes` returns the bytes of replies in the send buffer of a connection. `hold` explains `heldMs`. */
   constructor(
-    unread: (connection: ConnectionId) => number,
+    unsentBytes: (connection: ConnectionId) => number,
     rules: NodeRules = NODE_RULES,
     readUnits = READ_UNITS,
     heldMs = 0,
   ) {
     this.#recent = new RecentRevisions(heldMs);
     this.#readUnits = readUnits;
-    this.#unread = unread;
+    this.#unsentBytes = unsentBytes;
     this.#rules = rules;
-    this.#live = new WatchFeed(startOf(0), rules);
+    this.#liveFeed = new WatchFeed(startOf(0), rules);
   }
 
   get size(): number {
     return this.#size;
   }
 
-  /** Returns the number of watches of one connection. */
   sizeOf(connection: ConnectionId): number {
     return this.#open.get(connection)?.size ?? 0;
   }
 
-  /** False if this watch has long keys, and too many others have them too. */
+  /** False if this watch has long keys, and the memory for such keys is used up. */
   hasRoomForKeys(read: WatchRead): boolean {
-    return this.#longBytes < LONG_WATCHES_BYTES_MAX || countLongKeyBytes(read) === 0;
+    return this.#longKeyBytes < LONG_WATCHES_BYTES_MAX || countLongKeyBytes(read) === 0;
   }
 
-  /** The token of each watch that has one. */
   tokens(): string[] {
     return this.#listReads().flatMap(({ caller }) => caller.token ?? []);
   }
@@ -108,10 +105,10 @@ export class Watches {
     const { revision, compactedRevision } = store;
     const { operation, connection, id, credit } = read;
     const { from, isResumed } = operation;
-    const first = from ?? startOf(revision + 1);
-    const next = isResumed ? this.#rules.resumesWatchAt(first) : first;
+    const start = from ?? startOf(revision + 1);
+    const next = isResumed ? this.#rules.resumesWatchAt(start) : start;
     if (this.#size === 0) {
-      this.#live = new WatchFeed(startOf(revision + 1), this.#rules);
+      this.#liveFeed = new WatchFeed(startOf(revision + 1), this.#rules);
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
     const compactedStart = !isResumed && next.revision === compactedRevision ? next.revision : 0;
@@ -129,7 +126,7 @@ export class Watches {
     const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();
     this.#open.set(connection, open.set(id, watch));
     this.#size += 1;
-    this.#longBytes += countLongKeyBytes(read);
+    this.#longKeyBytes += countLongKeyBytes(read);
     const oldest = isResumed ? store.history.oldestHeldChange : compactedRevision;
     if (next.revision < oldest) this.#compacted.add(watch);
     else this.#assignToFeed(watch);
@@ -148,7 +145,8 @@ export class Watches {
       this.#workAt = -Infinity;
     }
     if (credit === 0) return;
-    const isPaused = watch.topic === null && !this.#waiting.has(watch) && !this.#blocked.has(watch);
+    const isPaused =
+      watch.topic === null && !this.#awaitingFeed.has(watch) && !this.#blocked.has(watch);
     watch.credit += credit;
     if (isPaused) this.#assignToFeed(watch);
   }
@@ -159,12 +157,12 @@ export class Watches {
     const watch = open?.get(id);
     if (open === undefined || watch === undefined) return false;
     watch.topic?.feed.delete(watch);
-    for (const set of [this.#waiting, this.#blocked, this.#progressRequests, this.#compacted])
+    for (const set of [this.#awaitingFeed, this.#blocked, this.#progressRequests, this.#compacted])
       set.delete(watch);
     open.delete(id);
     if (open.size === 0) this.#open.delete(connection);
     this.#size -= 1;
-    this.#longBytes -= countLongKeyBytes(watch.read);
+    this.#longKeyBytes -= countLongKeyBytes(watch.read);
     return true;
   }
 
@@ -173,7 +171,6 @@ export class Watches {
     for (const id of [...(this.#open.get(connection)?.keys() ?? [])]) this.cancel(connection, id);
   }
 
-  /** Ends all watches, and returns them. */
   takeAll(): WatchRead[] {
     const reads = this.#listReads();
     for (const connection of [...this.#open.keys()]) this.forget(connection);
@@ -185,26 +182,29 @@ export class Watches {
     if (this.#size === 0) return [];
     this.#retryBlocked(now);
     // This comes before the next changes are read. A busy node would otherwise always have some to send first.
-    if (now >= this.#progressAt && this.#live.queueProgress()) {
+    if (now >= this.#progressAt && this.#liveFeed.queueProgress()) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
-    const gathers = now < this.#gatherUntil && this.#progressRequests.size === 0;
-    this.#live.read(store, this.#readUnits, gathers);
-    this.#readLate(store);
+    const mayGather = now < this.#gatherUntil && this.#progressRequests.size === 0;
+    this.#liveFeed.read(store, this.#readUnits, mayGather);
+    this.#advanceCatchUpFeed(store);
     const trySend = (watch: OpenWatch): boolean => this.#tryTakeCredit(watch, now);
-    const messages = this.#live.takeMessages(MESSAGES_PER_EVENT, trySend);
-    const sent = messages.reduce(
+    const messages = this.#liveFeed.takeMessages(MESSAGES_PER_EVENT, trySend);
+    const recipientCount = messages.reduce(
       (sum, { reads, result }) => (result.changes.length > 0 ? sum + reads.length : sum),
       0,
     );
-    if (sent >= GATHER_FROM_WATCHES) this.#gatherUntil = now + sent * GATHER_MS_PER_MESSAGE;
+    if (recipientCount >= GATHER_RECIPIENTS_MIN)
+      this.#gatherUntil = now + recipientCount * GATHER_MS_PER_MESSAGE;
     if (this.#progressRequests.size > 0) messages.push(...this.#answerProgressRequests());
-    if (this.#late !== null) messages.push(...this.#late.takeMessages(MESSAGES_PER_EVENT, trySend));
+    if (this.#catchUpFeed !== null)
+      messages.push(...this.#catchUpFeed.takeMessages(MESSAGES_PER_EVENT, trySend));
     const oldest = store.compactedRevision;
     for (const { read } of this.#compacted) {
       messages.push(createMessage([read], read.operation, [], startOf(oldest), oldest));
     }
     for (const { reads, position } of messages) {
+      // A message without a position is the last one of its watches.
       if (position === null) for (const { connection, id } of reads) this.cancel(connection, id);
     }
     this.#workAt = this.#nextWorkAt(store);
@@ -212,12 +212,14 @@ export class Watches {
   }
 
   /**
-   * Lets the store hold the changes that the watches here have not read, and those of the last `heldMs`, from which the watches of
-   * other nodes may resume. Call it before each `Store.work`, also without watches.
+   * Protects changes from compaction: those that the live feed has not read, and those of the last `heldMs`, which a
+   * watch may need after a failover. Call it before each `Store.work`, even without watches.
    */
   hold(store: Store, now: number): void {
     const recent = this.#recent.before(store.revision, now) + 1;
-    store.history.holdChanges(this.#size === 0 ? recent : Math.min(recent, this.#live.at.revision));
+    store.history.holdChanges(
+      this.#size === 0 ? recent : Math.min(recent, this.#liveFeed.at.revision),
+    );
   }
 
   #listReads(): WatchRead[] {
@@ -225,51 +227,48 @@ export class Watches {
   }
 
   #nextWorkAt({ revision }: Store): number {
-    const hasOthers =
-      this.#progressRequests.size > 0 || this.#late !== null || this.#waiting.size > 0;
-    if (hasOthers || this.#live.isSending) return -Infinity;
-    if (this.#live.at.revision > revision) return Infinity;
-    return this.#live.isGathering ? this.#gatherUntil : -Infinity;
+    const hasOtherWork =
+      this.#progressRequests.size > 0 || this.#catchUpFeed !== null || this.#awaitingFeed.size > 0;
+    if (hasOtherWork || this.#liveFeed.isSending) return -Infinity;
+    if (this.#liveFeed.at.revision > revision) return Infinity;
+    return this.#liveFeed.isGathering ? this.#gatherUntil : -Infinity;
   }
 
-  /**
-   * Returns the progress notifications. It skips a watch that is behind or has no credit; that one is queued again
-   * later.
-   */
+  /** Skips a watch that is behind or has no credit. `#assignToFeed` or `grant` queues its request again. */
   #answerProgressRequests(): WatchMessage[] {
     // Each notification would repeat the long key of the feed's position, so they wait until the feed has moved on.
-    if (this.#live.isSending || this.#live.at.key.length > MESSAGE_BYTES) return [];
+    if (this.#liveFeed.isSending || this.#liveFeed.at.key.length > MESSAGE_BYTES) return [];
     const messages: WatchMessage[] = [];
     for (const watch of [...this.#progressRequests].slice(0, MESSAGES_PER_EVENT)) {
       this.#progressRequests.delete(watch);
-      if (watch.topic?.feed !== this.#live || !hasCredit(watch)) continue;
+      if (watch.topic?.feed !== this.#liveFeed || !hasCredit(watch)) continue;
       watch.credit -= 1;
       watch.owesProgress = false;
-      messages.push(this.#live.createProgress(watch, watch.topic));
+      messages.push(this.#liveFeed.createProgress(watch, watch.topic));
     }
     return messages;
   }
 
-  /** Advances the feed of the watches that are behind. */
-  #readLate(store: Store): void {
-    if (this.#late === null && this.#waiting.size > 0) {
-      this.#late = new WatchFeed(findEarliestPosition(this.#waiting), this.#rules);
-      for (const watch of this.#waiting) this.#late.add(watch);
-      this.#waiting.clear();
+  #advanceCatchUpFeed(store: Store): void {
+    if (this.#catchUpFeed === null && this.#awaitingFeed.size > 0) {
+      this.#catchUpFeed = new WatchFeed(findEarliestPosition(this.#awaitingFeed), this.#rules);
+      for (const watch of this.#awaitingFeed) this.#catchUpFeed.add(watch);
+      this.#awaitingFeed.clear();
     }
-    const late = this.#late;
-    if (late === null) return;
-    if (isBefore(late.at, this.#live.at)) late.read(store, this.#readUnits);
-    if (late.isSending || isBefore(late.at, this.#live.at)) return;
-    // The late feed has reached the live one, which takes over its watches.
-    this.#late = null;
-    for (const watch of late.takeAll()) this.#assignToFeed(watch);
+    const catchUpFeed = this.#catchUpFeed;
+    if (catchUpFeed === null) return;
+    if (isBefore(catchUpFeed.at, this.#liveFeed.at)) catchUpFeed.read(store, this.#readUnits);
+    if (catchUpFeed.isSending || isBefore(catchUpFeed.at, this.#liveFeed.at)) return;
+    // The catch-up feed has reached the live one, which takes over its watches.
+    this.#catchUpFeed = null;
+    for (const watch of catchUpFeed.takeAll()) this.#assignToFeed(watch);
   }
 
   #assignToFeed(watch: OpenWatch): void {
-    if (!isBefore(watch.next, this.#live.at)) this.#live.add(watch);
-    else if (this.#late !== null && !isBefore(watch.next, this.#late.at)) this.#late.add(watch);
-    else this.#waiting.add(watch);
+    if (!isBefore(watch.next, this.#liveFeed.at)) this.#liveFeed.add(watch);
+    else if (this.#catchUpFeed !== null && !isBefore(watch.next, this.#catchUpFeed.at))
+      this.#catchUpFeed.add(watch);
+    else this.#awaitingFeed.add(watch);
     if (watch.owesProgress) this.#progressRequests.add(watch);
     this.#workAt = -Infinity;
   }
@@ -277,7 +276,7 @@ export class Watches {
   /** Takes one credit if the watch can get a message now. Otherwise `grant` or `#retryBlocked` serves it later. */
   #tryTakeCredit(watch: OpenWatch, now: number): boolean {
     if (!hasCredit(watch)) return false;
-    if (this.#unread(watch.read.connection) > UNREAD_BYTES_MAX) {
+    if (this.#unsentBytes(watch.read.connection) > UNREAD_BYTES_MAX) {
       this.#blocked.add(watch);
       this.#retryAt = Math.min(this.#retryAt, now + BLOCKED_RETRY_MS);
       return false;
@@ -290,7 +289,7 @@ export class Watches {
     if (now < this.#retryAt) return;
     this.#retryAt = Infinity;
     for (const watch of [...this.#blocked]) {
-      if (this.#unread(watch.read.connection) > UNREAD_BYTES_MAX / 2) {
+      if (this.#unsentBytes(watch.read.connection) > UNREAD_BYTES_MAX / 2) {
         this.#retryAt = now + BLOCKED_RETRY_MS;
       } else {
         this.#blocked.delete(watch);

@@ -57,8 +57,8 @@ export interface AdminDependencies {
 type TransferCallback = (error: UnaryError | null, response?: TransferLeadershipResponse) => void;
 
 /** These are the names of the actions in the audit log. */
-const TRANSFER = 'transfer leadership';
-const HASH_KEYS = 'hash keys';
+const TRANSFER_ACTION = 'transfer leadership';
+const HASH_KEYS_ACTION = 'hash keys';
 const MEMBER_ACTIONS: Readonly<Partial<Record<MemberChangeType, string>>> = {
   [MemberChangeType.MEMBER_CHANGE_TYPE_ADD]: 'add member',
   [MemberChangeType.MEMBER_CHANGE_TYPE_PROMOTE]: 'promote member',
@@ -74,19 +74,20 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
     cluster: (_call, callback) => callback(null, describeCluster(dependencies)),
     transferLeadership: (call, callback) => {
       const { to } = call.request;
-      const refusal = operators.checkRights(call, TRANSFER) ?? checkTransferee(dependencies, to);
+      const refusal =
+        operators.checkRights(call, TRANSFER_ACTION) ?? checkTransferee(dependencies, to);
       if (refusal !== null) {
         callback(refusal);
         return;
       }
       const transfer = (timeoutMs: number): void =>
         handOver(dependencies, to, timeoutMs, (error, response) => {
-          if (response) operators.auditSuccess(call, TRANSFER, `to node ${response.leader}`);
-          if (error) operators.auditFailure(call, TRANSFER, `to node ${to}`, error);
+          if (response) operators.auditSuccess(call, TRANSFER_ACTION, `to node ${response.leader}`);
+          if (error) operators.auditFailure(call, TRANSFER_ACTION, `to node ${to}`, error);
           callback(error, response);
         });
-      runOnLeader(dependencies, call, callback, transfer, (client, ...others) =>
-        client.transferLeadership({ to }, ...others),
+      runOnLeader(dependencies, call, callback, transfer, (client, ...callArguments) =>
+        client.transferLeadership({ to }, ...callArguments),
       );
     },
     listMembers: (_call, callback) => callback(null, memberList(dependencies)),
@@ -114,8 +115,8 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
           )
           .catch((error: unknown) => callback(internalError(action, error)));
       };
-      runOnLeader(dependencies, call, callback, change, (client, ...others) =>
-        client.changeMember(call.request, ...others),
+      runOnLeader(dependencies, call, callback, change, (client, ...callArguments) =>
+        client.changeMember(call.request, ...callArguments),
       );
     },
   };
@@ -129,32 +130,33 @@ function hashKeysHandler(dependencies: AdminDependencies): AdminServer['hashKeys
     const { node, revision } = call.request;
     if (node !== config.nodeId) {
       const member = allMembers(replica.raft.membership).find((id) => id === node);
-      const isKnown = member !== undefined && !wasForwarded(call.metadata);
-      const address = isKnown ? clientAddress(replica, member) : '';
+      const mayForward = member !== undefined && !wasForwarded(call.metadata);
+      // With an empty address, `forwardHashKeys` answers with an error.
+      const address = mayForward ? clientAddress(replica, member) : '';
       forwardHashKeys(call, { address, identity }, callback);
       return;
     }
     const answer = async (): Promise<void> => {
       await operators.awaitLogin(call);
-      const refusal = operators.checkRights(call, HASH_KEYS);
+      const refusal = operators.checkRights(call, HASH_KEYS_ACTION);
       if (refusal !== null) callback(refusal);
       else callback(null, await hasher.hash(revision, () => call.cancelled));
     };
-    answer().catch((error: unknown) => callback(internalError(HASH_KEYS, error)));
+    answer().catch((error: unknown) => callback(internalError(HASH_KEYS_ACTION, error)));
   };
 }
 
-/** Does the work if this node leads. Otherwise sends the request to the leader, once. */
+/** Runs the call here if this node leads, and otherwise forwards it. A call is never forwarded twice. */
 function runOnLeader<Request, Response>(
   { replica, identity }: AdminDependencies,
   call: ServerUnaryCall<Request, Response>,
   callback: sendUnaryData<Response>,
-  work: (timeoutMs: number) => void,
+  runLocally: (timeoutMs: number) => void,
   forward: AdminCall<Response>,
 ): void {
   const { leader, role } = replica.raft;
   if (role === 'leader') {
-    work(timeLeft(call.getDeadline()));
+    runLocally(timeLeft(call.getDeadline()));
     return;
   }
   const cannotForward = leader === null || wasForwarded(call.metadata);
@@ -172,7 +174,7 @@ function clientAddress(replica: Replica, node: NodeId): string {
 /** Returns the members as this node knows them. Only a leader knows their match indexes. */
 function memberList({ config, replica }: AdminDependencies): MemberList {
   const { raft, store, firstVoters } = replica;
-  const matches = new Map(raft.progress().map(({ node, matchIndex }) => [node, matchIndex]));
+  const matchIndexes = new Map(raft.progress().map(({ node, matchIndex }) => [node, matchIndex]));
   return {
     clusterId: config.clusterId,
     members: allMembers(raft.membership).map((node) => ({
@@ -180,7 +182,7 @@ function memberList({ config, replica }: AdminDependencies): MemberList {
       name: store.memberOf(node)?.name ?? '',
       address: replica.addressesOf(node)[0] ?? '',
       learner: raft.membership.learners.includes(node),
-      matchIndex: matches.get(node) ?? 0,
+      matchIndex: matchIndexes.get(node) ?? 0,
     })),
     lastIndex: raft.lastIndex,
     firstVoters: [...firstVoters],
@@ -203,9 +205,9 @@ function describeCluster(dependencies: AdminDependencies): ClusterResponse {
   };
 }
 
-type View = Omit<ReportedNode, 'address'>;
+type NodeView = Omit<ReportedNode, 'address'>;
 
-function describeSelf({ replica, peers }: AdminDependencies): View {
+function describeSelf({ replica, peers }: AdminDependencies): NodeView {
   const { readsServed, staleReadsServed, proposed } = replica.counters;
   const reads = readsServed + staleReadsServed;
   const state = peers.withProblems(replica.state());
@@ -216,7 +218,7 @@ function describeSelf({ replica, peers }: AdminDependencies): View {
  * The state of a peer as this node knows it. Every node knows the leader, but only the leader knows the progress of the
  * others. A connected peer is assumed to follow the same leader.
  */
-function describePeer({ config, replica, peers }: AdminDependencies, id: NodeId): View {
+function describePeer({ config, replica, peers }: AdminDependencies, id: NodeId): NodeView {
   const { raft, store } = replica;
   const state = unknownNodeState(id, store.memberOf(id)?.name ?? '');
   const refusal = peers.checkPeer(id);
@@ -226,8 +228,9 @@ function describePeer({ config, replica, peers }: AdminDependencies, id: NodeId)
   }
   const progress = raft.progress().find(({ node }) => node === id);
   // The silence of a peer starts when its next heartbeat reply is due.
-  const dueAt = progress === undefined ? Infinity : progress.lastContactAt + config.heartbeatMs;
-  const silentMs = Math.max(0, Math.round(performance.now() - dueAt));
+  const replyDueAt =
+    progress === undefined ? Infinity : progress.lastContactAt + config.heartbeatMs;
+  const silentMs = Math.max(0, Math.round(performance.now() - replyDueAt));
   state.term = raft.term;
   state.leader = raft.leader ?? 0;
   if (raft.leader === id) state.role = NodeRole.NODE_ROLE_LEADER;

@@ -1,7 +1,7 @@
 /**
  * Streams the status of this node and its feed (its latest decisions, as text) to the subscribers of
- * relevo.v1.Observer.Observe. Proxies subscribe for the dashboard. Without a subscriber nothing is measured. A
- * slow one misses some reports, so that its stream needs no more memory.
+ * relevo.v1.Observer.Observe. Proxies subscribe for the dashboard. Without a subscriber nothing is measured. Reports to
+ * a slow subscriber are skipped instead of buffered.
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { performance } from 'node:perf_hooks';
@@ -24,8 +24,7 @@ type ObserveCall = ServerWritableStream<ObserveRequest, NodeReport>;
 const REPORT_EVERY_MS = 100;
 /** The report interval while nothing changes. */
 const IDLE_REPORT_EVERY_MS = 1_000;
-/** The number of log entries in a report, by default and at most. */
-const LOG_ENTRIES = 60;
+const LOG_ENTRIES_DEFAULT = 60;
 const LOG_ENTRIES_MAX = 500;
 /** The number of past decisions that a new subscriber gets. */
 const LINES_KEPT = 200;
@@ -42,52 +41,49 @@ export interface Observed {
 interface Subscriber {
   readonly call: ObserveCall;
   readonly entriesMax: number;
-  /** The number of feed lines that this subscriber has got. */
-  sentLines: number;
+  linesSent: number;
   /** The messages to each peer that were not reported to this subscriber yet, by peer and type. */
   unreported: Map<string, Sendings>;
-  /** Whether the send buffer of the stream is full. */
-  isFull: boolean;
+  isBufferFull: boolean;
   sequence: number;
-  /** The `fingerprint` of the node at the last report. */
   lastFingerprint: string;
   lastSentAt: number;
 }
 
 export class Observation {
-  readonly #node: number;
-  readonly #observed: () => Observed;
-  /** The latest decisions, and the number of all since the start. */
-  readonly #lines: FeedLine[] = [];
+  readonly #nodeId: number;
+  readonly #getObserved: () => Observed;
+  /** The latest decisions, and their total number since the start. */
+  readonly #feedLines: FeedLine[] = [];
   #lineCount = 0;
   readonly #subscribers = new Set<Subscriber>();
   readonly #throttle = new UpdateThrottle();
   #timer: NodeJS.Timeout | null = null;
   /** The number and the total time of the log's syncs at the last report. */
-  #syncs = 0;
-  #syncMs = 0;
+  #previousSyncCount = 0;
+  #previousSyncSumMs = 0;
   #counters = { syncs: 0, syncMs: 0, elections: 0, reads: 0, commits: 0, commitMs: 0 };
 
-  /** `observed` is called when there is a stream. Reports may come earlier, while the replica is created. */
-  constructor(node: number, observed: () => Observed) {
-    this.#node = node;
-    this.#observed = observed;
+  /** `getObserved` is a function because this object must exist first: the replica's constructor already reports. */
+  constructor(node: number, getObserved: () => Observed) {
+    this.#nodeId = node;
+    this.#getObserved = getObserved;
   }
 
   get subscriberCount(): number {
     return this.#subscribers.size;
   }
 
-  /** Adds a report of the replica to the feed. */
+  /** Adds an event of the replica to the feed. (A `Report` is such an event; subscribers get a `NodeReport`.) */
   report(report: Report): void {
     this.addLine(describeReport(report));
     if (report.type === 'role') this.reportNow();
   }
 
   addLine(description: ReportDescription): void {
-    this.#lines.push({ atMs: performance.now(), node: this.#node, ...description });
+    this.#feedLines.push({ atMs: performance.now(), node: this.#nodeId, ...description });
     this.#lineCount += 1;
-    if (this.#lines.length > LINES_KEPT) this.#lines.shift();
+    if (this.#feedLines.length > LINES_KEPT) this.#feedLines.shift();
   }
 
   /** Counts a message to a peer. Call it only while there are streams. */
@@ -104,13 +100,13 @@ export class Observation {
   /** Starts to send reports on this stream, until it ends. */
   add(call: ObserveCall): void {
     const { logCells } = call.request;
-    const entriesMax = Math.min(logCells === 0 ? LOG_ENTRIES : logCells, LOG_ENTRIES_MAX);
+    const entriesMax = Math.min(logCells === 0 ? LOG_ENTRIES_DEFAULT : logCells, LOG_ENTRIES_MAX);
     const subscriber: Subscriber = {
       call,
       entriesMax,
-      sentLines: 0,
+      linesSent: 0,
       unreported: new Map(),
-      isFull: false,
+      isBufferFull: false,
       sequence: 0,
       lastFingerprint: '',
       lastSentAt: -Infinity,
@@ -122,16 +118,15 @@ export class Observation {
     };
     for (const end of ['cancelled', 'error', 'close']) call.on(end, unsubscribe);
     call.on('drain', () => {
-      subscriber.isFull = false;
+      subscriber.isBufferFull = false;
     });
     this.#timer ??= setInterval(() => {
-      if (!this.#throttle.shouldSkip(this.#observed().replica.store.appliedIndex))
+      if (!this.#throttle.shouldSkip(this.#getObserved().replica.store.appliedIndex))
         this.#reportToAll();
     }, REPORT_EVERY_MS);
     this.#reportTo(subscriber);
   }
 
-  /** Sends a report at once, for an important change. */
   reportNow(): void {
     if (this.#subscribers.size > 0) setImmediate(() => this.#reportToAll());
   }
@@ -149,12 +144,13 @@ export class Observation {
 
   #reportToAll(): void {
     this.#counters = this.#takeCounters();
-    for (const subscriber of this.#subscribers) if (!subscriber.isFull) this.#reportTo(subscriber);
+    for (const subscriber of this.#subscribers)
+      if (!subscriber.isBufferFull) this.#reportTo(subscriber);
   }
 
   #reportTo(subscriber: Subscriber): void {
-    const { call, entriesMax, sentLines, unreported } = subscriber;
-    const { replica, faultInjector, peers } = this.#observed();
+    const { call, entriesMax, linesSent, unreported } = subscriber;
+    const { replica, faultInjector, peers } = this.#getObserved();
     // Authentication may have been enabled since the stream began.
     const problem = checkRoot(replica, call);
     if (problem !== null) {
@@ -166,20 +162,20 @@ export class Observation {
     const isUnchanged =
       current === subscriber.lastFingerprint &&
       unreported.size === 0 &&
-      sentLines === this.#lineCount;
+      linesSent === this.#lineCount;
     subscriber.sequence += 1;
     if (isUnchanged && now - subscriber.lastSentAt < IDLE_REPORT_EVERY_MS) return;
     subscriber.lastFingerprint = current;
     subscriber.lastSentAt = now;
-    subscriber.sentLines = this.#lineCount;
+    subscriber.linesSent = this.#lineCount;
     subscriber.unreported = new Map();
-    subscriber.isFull = !call.write({
+    subscriber.isBufferFull = !call.write({
       sequence: subscriber.sequence,
       atMs: now,
-      // Log entries show keys and values, so they are left out while this node cannot check rights.
+      // Log entries show keys and values, so they are left out while this node cannot check permissions.
       status: replica.status(now, replica.completeness.knowsRights ? entriesMax : 0),
       // The argument of `slice` is negative: it selects the newest lines, which this subscriber lacks.
-      feed: sentLines === this.#lineCount ? [] : this.#lines.slice(sentLines - this.#lineCount),
+      feed: linesSent === this.#lineCount ? [] : this.#feedLines.slice(linesSent - this.#lineCount),
       sent: [...unreported.values()],
       faults: [...(faultInjector?.diskFaults() ?? [])],
       cutTo: [...(faultInjector?.cuts() ?? [])],
@@ -189,19 +185,19 @@ export class Observation {
   }
 
   #takeCounters(): CountersStatus {
-    const { replica, disk } = this.#observed();
+    const { replica, disk } = this.#getObserved();
     const { elections, readsServed, staleReadsServed, commits, commitMs } = replica.counters;
     const { count, sumMs } = disk.syncs;
-    const syncs = count - this.#syncs;
-    const syncMs = syncs === 0 ? 0 : (sumMs - this.#syncMs) / syncs;
-    this.#syncs = count;
-    this.#syncMs = sumMs;
+    const syncs = count - this.#previousSyncCount;
+    const syncMs = syncs === 0 ? 0 : (sumMs - this.#previousSyncSumMs) / syncs;
+    this.#previousSyncCount = count;
+    this.#previousSyncSumMs = sumMs;
     const reads = readsServed + staleReadsServed;
     return { syncs, syncMs, elections, reads, commits, commitMs };
   }
 }
 
-/** Changes whenever there is something new to report. Running timers do not change it. */
+/** Changes whenever there is something new to report. It uses the due times of timers, not their remaining times. */
 function fingerprint({ raft, store, failure, completeness }: Replica): string {
   const { role, term, leader, lastIndex, durableIndex, commitIndex, election } = raft;
   const due = raft.timers().map((timer) => Math.round(timer.due));

@@ -27,16 +27,16 @@ export interface ObserverDependencies {
   readonly faultInjector: FaultInjector | null;
 }
 
-interface Refusal {
+interface GrpcError {
   readonly code: status;
   readonly details: string;
 }
 
-const TOO_MANY_SUBSCRIBERS: Refusal = {
+const TOO_MANY_SUBSCRIBERS: GrpcError = {
   code: status.RESOURCE_EXHAUSTED,
   details: `this node has its maximum of ${SUBSCRIBERS_MAX} Observe streams; close one, or use the dashboard of a proxy that has one`,
 };
-const NO_FAULTS: Refusal = {
+const FAULT_INJECTION_DISABLED: GrpcError = {
   code: status.PERMISSION_DENIED,
   details: 'this node does not accept injected faults; only the nodes of npm start do',
 };
@@ -51,21 +51,21 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
       else call.emit('error', TOO_MANY_SUBSCRIBERS);
     },
     listFiles: (call, callback) => {
-      const check = () => operators.checkRights(call, 'list files');
-      answerIfAllowed(callback, check, async () => ({
+      const authorize = () => operators.checkRights(call, 'list files');
+      answerIfAllowed(callback, authorize, async () => ({
         files: await listDataFiles(dataDirectory),
       }));
     },
     readFile: (call, callback) => {
-      const check = () => operators.checkRights(call, 'read file');
-      answerIfAllowed(callback, check, () => readFile(dataDirectory, call.request));
+      const authorize = () => operators.checkRights(call, 'read file');
+      answerIfAllowed(callback, authorize, () => readFile(dataDirectory, call.request));
     },
     inflict: (call, callback) => {
       const { request } = call;
-      // An injected fault may be the reason why the state is incomplete, so it must be possible to end it.
+      // The lenient check also works while the node is catching up. An injected fault may keep it from finishing.
       const denial = operators.checkRightsLeniently(call, 'inflict fault');
       if (denial !== null || faultInjector === null) {
-        callback(denial ?? NO_FAULTS);
+        callback(denial ?? FAULT_INJECTION_DISABLED);
         return;
       }
       const refusal = faultInjector.inflict(request.fault, request.lastsMs);
@@ -89,27 +89,27 @@ async function readFile(directory: string, { path, offset, bytesMax }: ReadFileR
   throw Object.assign(new Error(details), { code: status.NOT_FOUND, details });
 }
 
-/** Checks the rights before and after the work, because the files may get newer data meanwhile. */
+/** Authorizes the call before and after reading, because authentication may be enabled in between. */
 function answerIfAllowed<Response>(
   callback: sendUnaryData<Response>,
-  check: () => UnaryError | null,
-  work: () => Promise<Response>,
+  authorize: () => UnaryError | null,
+  readResponse: () => Promise<Response>,
 ): void {
   const ifAllowed = (next: () => void): void => {
-    const refusal = check();
+    const refusal = authorize();
     if (refusal === null) next();
     else callback(refusal);
   };
   ifAllowed(() => {
-    work().then(
+    readResponse().then(
       (response) => ifAllowed(() => callback(null, response)),
       (error: unknown) => callback(toGrpcError(error)),
     );
   });
 }
 
-function toGrpcError(error: unknown): Refusal {
+function toGrpcError(error: unknown): GrpcError {
   if (error instanceof Error && 'details' in error && 'code' in error)
-    return error as Error & Refusal;
+    return error as Error & GrpcError;
   return { code: status.INTERNAL, details: error instanceof Error ? error.message : String(error) };
 }

@@ -1,6 +1,6 @@
 /**
- * Checks the rights for the admin and observer services, which need the role root once authentication is enabled.
- * It also writes to the audit log what operators did, and what they were denied.
+ * Authorizes the calls of operators to the admin and observer services, which need the role root once authentication is
+ * enabled. It also writes to the audit log what operators did, and what they were denied.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
@@ -18,27 +18,27 @@ import type { AuditRecord, ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import { findUser } from '../../core/auth/users.js';
 
-type Rights = Pick<Replica, 'store' | 'raft' | 'caughtUp' | 'completeness'>;
+type ReplicaView = Pick<Replica, 'store' | 'raft' | 'caughtUp' | 'completeness'>;
 type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
 const LOGIN_POLLS_MAX = 50;
 const LOGIN_POLL_MS = 20;
 
 export class Operators {
-  readonly #replica: Rights;
-  readonly #handle: (event: ReplicaEvent) => void;
+  readonly #replica: ReplicaView;
+  readonly #sendToReplica: (event: ReplicaEvent) => void;
   readonly #audit: ((record: AuditRecord) => void) | undefined;
   /** The user at the time of the check. Its login may end before the call does. */
-  readonly #users = new WeakMap<OperatorCall, string | undefined>();
+  readonly #userByCall = new WeakMap<OperatorCall, string | undefined>();
 
   /** `audit` is undefined if the node has no audit log. */
   constructor(
-    replica: Rights,
-    handle: (event: ReplicaEvent) => void,
+    replica: ReplicaView,
+    sendToReplica: (event: ReplicaEvent) => void,
     audit?: (record: AuditRecord) => void,
   ) {
     this.#replica = replica;
-    this.#handle = handle;
+    this.#sendToReplica = sendToReplica;
     this.#audit = audit;
   }
 
@@ -53,15 +53,16 @@ export class Operators {
    */
   checkRightsLeniently(call: OperatorCall, action: string): UnaryError | null {
     const { token } = callerOf(call);
-    if (token !== undefined) this.#handle({ type: 'login-used', token });
+    if (token !== undefined) this.#sendToReplica({ type: 'login-used', token });
     const refusal = checkRoot(this.#replica, call);
     const code = String(refusal?.metadata.get(CODE_TRAILER)[0]);
-    this.#users.set(call, findUser(callerOf(call), this.#replica.store.auth, { digest }));
-    if (isDenial(code)) this.#audit?.({ ...this.#record(call, action, ''), refusal: code });
+    this.#userByCall.set(call, findUser(callerOf(call), this.#replica.store.auth, { digest }));
+    if (isDenial(code))
+      this.#audit?.({ ...this.#createAuditRecord(call, action, ''), refusal: code });
     return refusal;
   }
 
-  /** A follower may apply a login after the client has got its token. Waits about a second for a token that is unknown. */
+  /** Waits up to 1 s while the token is unknown (`login-expired`): a follower may not have applied the login yet. */
   async awaitLogin(call: OperatorCall): Promise<void> {
     for (let attempt = 0; attempt < LOGIN_POLLS_MAX; attempt++) {
       const code = checkRoot(this.#replica, call)?.metadata.get(CODE_TRAILER)[0];
@@ -70,9 +71,8 @@ export class Operators {
     }
   }
 
-  /** Writes a successful action to the audit log. */
   auditSuccess(call: OperatorCall, action: string, subject: string): void {
-    this.#audit?.(this.#record(call, action, subject));
+    this.#audit?.(this.#createAuditRecord(call, action, subject));
   }
 
   /** Writes a failed action to the audit log if its outcome is unknown, because it may still take effect. */
@@ -83,16 +83,16 @@ export class Operators {
     { metadata }: UnaryError,
   ): void {
     if (metadata.get(OUTCOME_TRAILER)[0] !== 'unknown') return;
-    this.#audit?.({ ...this.#record(call, action, subject), isUnknown: true });
+    this.#audit?.({ ...this.#createAuditRecord(call, action, subject), isUnknown: true });
   }
 
-  #record(call: OperatorCall, action: string, subject: string): AuditRecord {
+  #createAuditRecord(call: OperatorCall, action: string, subject: string): AuditRecord {
     const { address } = callerOf(call);
-    return { act: action, subject, user: this.#users.get(call), address, refusal: undefined };
+    return { act: action, subject, user: this.#userByCall.get(call), address, refusal: undefined };
   }
 }
 
-function checkRightsAreKnown({ completeness }: Rights): UnaryError | null {
+function checkRightsAreKnown({ completeness }: ReplicaView): UnaryError | null {
   if (completeness.knowsRights) return null;
   const why = completeness.reason ?? 'it is enabling authentication.';
   const message = `this node does not know your rights yet: ${why} Try again, or ask another node.`;
@@ -101,7 +101,7 @@ function checkRightsAreKnown({ completeness }: Rights): UnaryError | null {
 }
 
 /** Returns an error if authentication is enabled and the caller is not root, and otherwise null. */
-export function checkRoot(replica: Rights, call: OperatorCall): UnaryError | null {
+export function checkRoot(replica: ReplicaView, call: OperatorCall): UnaryError | null {
   const { raft, caughtUp } = replica;
   const { auth } = replica.store;
   if (!auth.enabled) return null;
@@ -112,7 +112,7 @@ export function checkRoot(replica: Rights, call: OperatorCall): UnaryError | nul
   const caller = callerOf(call);
   const user = findUser(caller, auth, { digest });
   if (user !== undefined && auth.isRoot(user)) return null;
-  const unknownUser = caller.token === undefined ? notAuthenticated() : loginExpired();
-  const { code, message } = user === undefined ? unknownUser : needsRoot(user);
+  const noUserRefusal = caller.token === undefined ? notAuthenticated() : loginExpired();
+  const { code, message } = user === undefined ? noUserRefusal : needsRoot(user);
   return unaryError({ code, outcome: 'refused', message });
 }

@@ -12,20 +12,20 @@ import type { AuditRecord } from '../../core/ports.js';
 
 const RETRY_MS = 1_000;
 /** When this many characters are buffered, further lines are lost. */
-const BUFFERED_MAX = 32 * 1024 * 1024;
-/** Above this size, refusals are dropped and long subjects truncated, so that neither displaces other lines. */
-const SHEDDING_FROM = BUFFERED_MAX / 2;
+const BUFFERED_CHARS_MAX = 32 * 1024 * 1024;
+/** Above this, records of refusals are dropped and long subjects truncated, to keep room for executed actions. */
+const HIGH_WATER_CHARS = BUFFERED_CHARS_MAX / 2;
 const TRUNCATED_LENGTH = 1_024;
 
 export class AuditLog {
   readonly #path: string;
-  readonly #node: string;
+  readonly #nodeName: string;
   readonly #log: Log;
   #lines: string[] = [];
   /** The characters in these lines, and in those that are being written. */
-  #buffered = 0;
-  #lost = 0;
-  #writing: Promise<void> | null = null;
+  #bufferedChars = 0;
+  #lostLineCount = 0;
+  #flushing: Promise<void> | null = null;
   #isClosed = false;
 
   /** Creates the file if necessary, or rejects with `StartRefused`. `node` is the name of this node. */
@@ -38,21 +38,22 @@ export class AuditLog {
 
   private constructor(path: string, node: string, log: Log) {
     this.#path = path;
-    this.#node = node;
+    this.#nodeName = node;
     this.#log = log;
   }
 
   add(record: AuditRecord): void {
     const { act, subject, user, address, refusal } = record;
-    if (this.#buffered >= (refusal === undefined ? BUFFERED_MAX : SHEDDING_FROM)) {
-      this.#lost += 1;
+    if (this.#bufferedChars >= (refusal === undefined ? BUFFERED_CHARS_MAX : HIGH_WATER_CHARS)) {
+      this.#lostLineCount += 1;
       return;
     }
-    const isTruncated = this.#buffered >= SHEDDING_FROM && subject.length > TRUNCATED_LENGTH;
+    const isTruncated =
+      this.#bufferedChars >= HIGH_WATER_CHARS && subject.length > TRUNCATED_LENGTH;
     const time = new Date().toISOString();
     const line = {
       time,
-      node: this.#node,
+      node: this.#nodeName,
       user,
       from: address,
       act,
@@ -63,18 +64,18 @@ export class AuditLog {
     };
     const text = `${escapeControl(JSON.stringify(line))}\n`;
     this.#lines.push(text);
-    this.#buffered += text.length;
-    this.#writing ??= this.#write().finally(() => (this.#writing = null));
+    this.#bufferedChars += text.length;
+    this.#flushing ??= this.#flush().finally(() => (this.#flushing = null));
   }
 
-  /** Resolves when all lines are written, or can't be. */
+  /** Resolves when all lines are written, or after the next failed write. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#writing;
+    await this.#flushing;
   }
 
-  /** Opens the file each time, so that it may be moved away at any moment. */
-  async #write(): Promise<void> {
+  /** Reopens the file for each batch, which allows log rotation. */
+  async #flush(): Promise<void> {
     let hasFailed = false;
     while (this.#lines.length > 0) {
       const lines = this.#lines;
@@ -82,10 +83,11 @@ export class AuditLog {
       try {
         const text = lines.join('');
         await append(this.#path, text);
-        this.#buffered -= text.length;
-        if (hasFailed) this.#log('info', 'audit log written again', { lost: this.#lost });
-        else if (this.#lost > 0) this.#log('warn', 'audit lines lost', { lost: this.#lost });
-        this.#lost = 0;
+        this.#bufferedChars -= text.length;
+        if (hasFailed) this.#log('info', 'audit log written again', { lost: this.#lostLineCount });
+        else if (this.#lostLineCount > 0)
+          this.#log('warn', 'audit lines lost', { lost: this.#lostLineCount });
+        this.#lostLineCount = 0;
         hasFailed = false;
       } catch (error) {
         this.#lines = [...lines, ...this.#lines];
@@ -98,12 +100,13 @@ export class AuditLog {
   }
 }
 
-/** `appendFile` writes only 512 KiB in each turn of the event loop, which is less than a busy node can add. */
+/** Replaces `appendFile`, which writes only 512 KiB per turn of the event loop: too little for a busy node. */
 async function append(path: string, text: string): Promise<void> {
   const bytes = Buffer.from(text);
   const file = await open(path, 'a', FILE_MODE);
   try {
-    for (let at = 0; at < bytes.length;) at += (await file.write(bytes, at)).bytesWritten;
+    for (let offset = 0; offset < bytes.length;)
+      offset += (await file.write(bytes, offset)).bytesWritten;
   } finally {
     await file.close();
   }

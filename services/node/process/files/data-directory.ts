@@ -17,15 +17,15 @@ import process from 'node:process';
  */
 export async function makeDataDirectory(directory: string): Promise<string[]> {
   const absolute = resolve(directory);
-  if (holdsOnlyEtcd(absolute)) {
+  if (isEtcdDataDirectory(absolute)) {
     throw new StartRefused(
       `DATA_DIR: ${directory} has the data of etcd, and a node would start without it. Save a snapshot of etcd, and restore it ` +
         'into a new directory with relevo restore (see docs/moving.md)',
     );
   }
   try {
-    const synced = await makeWithParents(absolute);
-    return synced.length > 0 ? synced : await syncParent(absolute);
+    const syncedDirectories = await makeWithParents(absolute);
+    return syncedDirectories.length > 0 ? syncedDirectories : await syncParent(absolute);
   } catch (error) {
     const reason =
       ownerProblem(absolute, 'write') ?? (error instanceof Error ? error.message : String(error));
@@ -33,7 +33,7 @@ export async function makeDataDirectory(directory: string): Promise<string[]> {
   }
 }
 
-function holdsOnlyEtcd(directory: string): boolean {
+function isEtcdDataDirectory(directory: string): boolean {
   const has = (...path: string[]): boolean => existsSync(join(directory, ...path));
   return has('member', 'snap', 'db') && !has('identity.json');
 }
@@ -50,15 +50,15 @@ export function rootUserWarning(directory: string): string | null {
 }
 
 /** Only these names are checked. Other files, such as lost+found or those of an editor, do not disturb the node. */
-const OWN_NAMES =
+const NODE_FILE_NAMES =
   /^(?:log|data|quarantine|(?:identity|vote|lock|committed)\.json|cut\.json|\d{20}\.jsonl)$/;
 
 /** Returns a message if files of the node belong to another user, as after a start as root, and otherwise null. */
 export function checkOwners(directory: string, root = directory): string | null {
-  const own = ownerProblem(directory, 'write', root);
-  if (own !== null) return own;
+  const directoryProblem = ownerProblem(directory, 'write', root);
+  if (directoryProblem !== null) return directoryProblem;
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
-    if (!OWN_NAMES.test(entry.name)) continue;
+    if (!NODE_FILE_NAMES.test(entry.name)) continue;
     const path = join(directory, entry.name);
     const problem = entry.isDirectory()
       ? checkOwners(path, root)
@@ -72,16 +72,16 @@ export function checkOwners(directory: string, root = directory): string | null 
 async function makeWithParents(directory: string): Promise<string[]> {
   if (existsSync(directory)) return [];
   const parent = dirname(directory);
-  const synced = parent === directory ? [] : await makeWithParents(parent);
+  const syncedDirectories = parent === directory ? [] : await makeWithParents(parent);
   await mkdir(directory, DIRECTORY_MODE).catch((error: unknown) => {
     // Another node that starts at the same time may have made it.
     if (!existsSync(directory)) throw error;
   });
   await syncDirectory(parent);
-  return [...synced, parent];
+  return [...syncedDirectories, parent];
 }
 
-/** Syncs the parent. It may belong to another user and not be accessible; then its owner created the directory. */
+/** An inaccessible parent is skipped. This node cannot have created the directory there, so no sync is missing. */
 async function syncParent(directory: string): Promise<string[]> {
   const parent = dirname(directory);
   try {

@@ -50,9 +50,8 @@ const SUBDIRECTORIES = [LOG, DATA];
 
 class Lane {
   readonly queue: DiskRequest[] = [];
-  /** Resolves when the queue is empty. */
-  working = Promise.resolve();
-  isWorking = false;
+  drained = Promise.resolve();
+  isDraining = false;
   /**
    * The first failure. All later operations of the lane fail with it: after a failed fsync the state of the file is
    * unknown, so neither the fsync nor a write may be tried again.
@@ -60,7 +59,7 @@ class Lane {
   failure: Failure | null = null;
 }
 
-/** An fsync takes less than 1 ms on flash, and about 10 ms on a spinning disk. From 1 ms to 8 s these are etcd's buckets. */
+/** Histogram buckets from 0.125 ms to 8 s: etcd's buckets, and three smaller ones for flash disks. */
 const SYNC_BOUNDS_MS = Array.from({ length: 17 }, (_, at) => 2 ** (at - 3));
 
 export class FileDisk implements Disk {
@@ -69,12 +68,12 @@ export class FileDisk implements Disk {
   readonly #deliver: (completions: DiskCompletion[]) => void;
   readonly #lease: DirectoryLease;
   readonly #lanes = new Map<DiskLane, Lane>();
-  readonly #open = new Map<string, GuardedFile>();
-  readonly #done: DiskCompletion[] = [];
+  readonly #openFiles = new Map<string, GuardedFile>();
+  readonly #undelivered: DiskCompletion[] = [];
   readonly #warn: DiskWarning;
   readonly #repairs: RepairPorts;
   /** Set when a file could not be repaired. All later operations fail with it. */
-  #damage: Failure | null = null;
+  #repairFailure: Failure | null = null;
 
   /**
    * `deliver` receives the completed operations. `lease` is this process's time-limited lock of the directory. It is
@@ -98,7 +97,7 @@ export class FileDisk implements Disk {
         await this.#restoreDirectory(directory);
       },
       quarantine: (name, change) => this.#quarantine(name, change),
-      finish: (name, change, kept) => this.#finishRepair(name, change, kept),
+      finish: (name, change, quarantined) => this.#finishRepair(name, change, quarantined),
     };
   }
 
@@ -107,12 +106,12 @@ export class FileDisk implements Disk {
     const lane = this.#lanes.get(request.lane) ?? new Lane();
     this.#lanes.set(request.lane, lane);
     lane.queue.push(request);
-    if (!lane.isWorking) lane.working = this.#drain(lane);
+    if (!lane.isDraining) lane.drained = this.#drain(lane);
   }
 
   /** Reads from a log segment synchronously. All segments stay open, so this needs no further file descriptor. */
   readNow(name: string, offset: number, length: number): Uint8Array {
-    const file = this.#open.get(name);
+    const file = this.#openFiles.get(name);
     if (file === undefined) throw new Error(`${name} cannot be read: it is not open`);
     return file.readNow(offset, length);
   }
@@ -120,7 +119,7 @@ export class FileDisk implements Disk {
   /** Runs a procedure of the storage, such as the recovery, one operation after the other. */
   async runStart<Result>(steps: Steps<Result>): Promise<Result> {
     let step = steps.next();
-    while (step.done !== true) step = steps.next(await this.#attempt(step.value));
+    while (step.done !== true) step = steps.next(await this.#performWithRetry(step.value));
     return step.value;
   }
 
@@ -128,45 +127,46 @@ export class FileDisk implements Disk {
   async check(isLast: boolean): Promise<void> {
     const checks = [
       ...SUBDIRECTORIES.map((directory) => () => this.#restoreDirectory(directory)),
-      ...[...this.#open.values()].map((file) => () => file.check(isLast)),
+      ...[...this.#openFiles.values()].map((file) => () => file.check(isLast)),
     ];
-    // One damaged file must not prevent the repair of the others, because their copies end with this process.
+    // One damaged file must not prevent the repair of the others, whose good copies are lost when this process exits.
     for (const check of checks) {
       await check().catch((error: unknown) => {
         const failure = toFailure('repair', error);
         const next =
           'make room on this disk, and do not stop the node before it has repaired the file';
-        if (isLast || failure.code !== 'full') this.#damage ??= failure;
+        if (isLast || failure.code !== 'full') this.#repairFailure ??= failure;
         else this.#warn('file not repaired', { message: failure.message, next });
       });
     }
-    if (this.#damage !== null) throw new Error(this.#damage.message);
+    if (this.#repairFailure !== null) throw new Error(this.#repairFailure.message);
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#lanes.values()].map(({ working }) => working));
-    const files = [...this.#open.values()];
-    this.#open.clear();
+    await Promise.all([...this.#lanes.values()].map(({ drained }) => drained));
+    const files = [...this.#openFiles.values()];
+    this.#openFiles.clear();
     await Promise.all(files.map((file) => file.close()));
   }
 
   async #drain(lane: Lane): Promise<void> {
-    lane.isWorking = true;
+    lane.isDraining = true;
     for (let next = lane.queue.shift(); next !== undefined; next = lane.queue.shift()) {
-      const result = lane.failure ?? this.#damage ?? (await this.#attempt(next));
+      const result = lane.failure ?? this.#repairFailure ?? (await this.#performWithRetry(next));
       if (!result.ok) lane.failure = result;
-      this.#finish({ id: next.id, result });
+      this.#queueCompletion({ id: next.id, result });
     }
-    lane.isWorking = false;
+    lane.isDraining = false;
   }
 
-  #finish(completion: DiskCompletion): void {
-    this.#done.push(completion);
-    // The batch leaves in a microtask instead of the next turn of the event loop, because commits wait for it.
-    if (this.#done.length === 1) queueMicrotask(() => this.#deliver(this.#done.splice(0)));
+  #queueCompletion(completion: DiskCompletion): void {
+    this.#undelivered.push(completion);
+    // The batch is delivered in a microtask instead of the next turn of the event loop, because commits wait for it.
+    if (this.#undelivered.length === 1)
+      queueMicrotask(() => this.#deliver(this.#undelivered.splice(0)));
   }
 
-  async #attempt(operation: DiskOperation): Promise<DiskResult> {
+  async #performWithRetry(operation: DiskOperation): Promise<DiskResult> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
@@ -218,21 +218,21 @@ export class FileDisk implements Disk {
 
   async #append(operation: DiskOperation & { op: 'append' | 'append-sync' }): Promise<DiskResult> {
     const { path: name, size, data } = operation;
-    const file = this.#open.get(name) ?? (await this.#openFile(name));
+    const file = this.#openFiles.get(name) ?? (await this.#openFile(name));
     if (file.size !== size) {
       const message = `${name} has ${file.size} bytes, and ${size} were expected: another process writes to this directory`;
       return { ok: false, code: 'failed', message };
     }
-    const started = performance.now();
+    const startedAt = performance.now();
     const isDurable = operation.op === 'append-sync';
     await file.append(data, isDurable);
-    if (isDurable) addDuration(this.syncs, performance.now() - started);
+    if (isDurable) addDuration(this.syncs, performance.now() - startedAt);
     return DONE;
   }
 
   async #sync(name: string): Promise<DiskResult> {
     await (await this.#openFile(name)).sync();
-    if (isForPeople(name)) await this.#closeFile(name);
+    if (isUnguarded(name)) await this.#closeFile(name);
     return DONE;
   }
 
@@ -246,19 +246,19 @@ export class FileDisk implements Disk {
   async #rename(from: string, to: string): Promise<DiskResult> {
     await this.#closeFile(to);
     if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
-    const file = this.#open.get(from);
+    const file = this.#openFiles.get(from);
     if (file === undefined) await replaceFile(this.#resolve(from), this.#resolve(to));
     else {
       await file.rename(to);
-      this.#open.delete(from);
-      this.#open.set(to, file);
-      this.#keepNewestSegment();
+      this.#openFiles.delete(from);
+      this.#openFiles.set(to, file);
+      this.#cacheNewestSegment();
     }
     return DONE;
   }
 
   async #read(operation: DiskOperation & { op: 'read' }): Promise<Uint8Array | null> {
-    await this.#open.get(operation.path)?.check();
+    await this.#openFiles.get(operation.path)?.check();
     const handle = await open(this.#resolve(operation.path), 'r').catch(ignoreMissing);
     if (handle === null) return null;
     try {
@@ -280,29 +280,29 @@ export class FileDisk implements Disk {
 
   /** Opens the file for reading and writing, and creates it if it does not exist. */
   async #openFile(name: string): Promise<GuardedFile> {
-    const known = this.#open.get(name);
+    const known = this.#openFiles.get(name);
     if (known !== undefined) return known;
     await this.#restoreDirectory(path.dirname(name));
     const file = await GuardedFile.open(name, this.#repairs);
-    this.#open.set(name, file);
-    this.#keepNewestSegment();
+    this.#openFiles.set(name, file);
+    this.#cacheNewestSegment();
     // Checked again: another process may have taken over the directory before the file was opened.
     if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
     return file;
   }
 
   async #closeFile(name: string): Promise<void> {
-    const file = this.#open.get(name);
+    const file = this.#openFiles.get(name);
     if (file === undefined) return;
-    this.#open.delete(name);
-    this.#keepNewestSegment();
+    this.#openFiles.delete(name);
+    this.#cacheNewestSegment();
     await file.close();
   }
 
-  /** Keeps a copy of the newest log file in memory, because an editor that saves it drops the latest lines. */
-  #keepNewestSegment(): void {
-    const newest = [...this.#open.keys()].filter(isSegment).sort().at(-1);
-    for (const [name, file] of this.#open) file.keepInMemory(name === newest);
+  /** Keeps a copy of the newest log file in memory, because an editor would overwrite it with an older version. */
+  #cacheNewestSegment(): void {
+    const newest = [...this.#openFiles.keys()].filter(isSegment).sort().at(-1);
+    for (const [name, file] of this.#openFiles) file.keepInMemory(name === newest);
   }
 
   /**
@@ -319,36 +319,37 @@ export class FileDisk implements Disk {
 
   /** Saves the other program's version in quarantine/. Returns its name there, or null if the file is missing. */
   async #quarantine(name: string, change: Change): Promise<string | null> {
-    const foreign = this.#resolve(name);
-    if (statOrUndefined(foreign) === undefined) return null;
+    const changedPath = this.#resolve(name);
+    if (statOrUndefined(changedPath) === undefined) return null;
     const steps = prepareQuarantine(
       name,
       `${name} was ${change} by another program while the node ran. The node wrote its own file again.`,
     );
     let step = steps.next();
     while (step.done !== true) step = steps.next(await this.#repairStep(step.value));
-    const kept = this.#resolve(step.value);
+    const quarantined = this.#resolve(step.value);
     // Unlike a rename, a hard link never leaves the original name missing. Not every file system allows one.
-    await link(foreign, kept)
-      .catch(() => replaceFile(foreign, kept))
+    await link(changedPath, quarantined)
+      .catch(() => replaceFile(changedPath, quarantined))
       .catch(ignoreMissing);
     await this.#repairStep({ op: 'sync-directory', path: QUARANTINE });
     return step.value;
   }
 
-  async #finishRepair(name: string, change: Change, kept: string | null): Promise<void> {
+  async #finishRepair(name: string, change: Change, quarantined: string | null): Promise<void> {
     await this.#repairStep({ op: 'sync-directory', path: path.dirname(name) });
     const message = `${name} was ${change} by another program, and the node has restored it`;
     const next = 'read these files with cat, less or vim -R, and do not change them';
     this.#warn('file repaired', {
-      message: kept === null ? message : `${message}. The other file is ${kept}`,
+      message: quarantined === null ? message : `${message}. The other file is ${quarantined}`,
       next,
     });
   }
 
   async #repairStep(operation: DiskOperation): Promise<DiskResult> {
-    const result = await this.#attempt(operation);
+    const result = await this.#performWithRetry(operation);
     if (result.ok) return result;
+    // With ENOSPC, `toFailure` recognises the full disk again.
     throw Object.assign(new Error(result.message), result.code === 'full' && { code: 'ENOSPC' });
   }
 
@@ -363,14 +364,13 @@ const isSegment = (name: string): boolean =>
   path.dirname(name) === LOG && numberInName(path.basename(name)) !== null;
 
 /** No node reads these files, so people may change or remove them. */
-const isForPeople = (name: string): boolean => name === README || path.dirname(name) === QUARANTINE;
+const isUnguarded = (name: string): boolean => name === README || path.dirname(name) === QUARANTINE;
 
 /** Syncs a directory, so that new names in it are durable. Windows can't do this; its file system journals them. */
 export async function syncDirectory(name: string): Promise<void> {
   if (process.platform !== 'win32') await syncPath(name, 'r');
 }
 
-/** Opens a file or a directory with these flags, only to sync it. */
 export async function syncPath(name: string, flags: 'r' | 'r+'): Promise<void> {
   const handle = await open(name, flags);
   await handle.sync().finally(() => handle.close());

@@ -13,13 +13,14 @@ import type { DirectoryLease } from '../../../../runtime/lifecycle/index.js';
 import type { NodeDisk } from '../environment.js';
 import type { KeysFile } from './keys-file.js';
 
-const CHECK_MS = 1_000;
-/** The least time between two writes of committed.json. */
-const RECORD_MS = 500;
+const CHECK_INTERVAL_MS = 1_000;
+const SAVE_INTERVAL_MS_MIN = 500;
 
 export interface CheckedFiles {
   readonly directory: string;
+  /** Has the id of the data directory, which committed.json contains. */
   readonly owner: Owner;
+  /** This process's time-limited lock on the directory. */
   readonly lease: DirectoryLease;
   readonly disk: NodeDisk;
   readonly keysFile: KeysFile;
@@ -28,36 +29,36 @@ export interface CheckedFiles {
 }
 
 export class FileChecks {
-  readonly #files: CheckedFiles;
+  readonly #dependencies: CheckedFiles;
   readonly #timer: NodeJS.Timeout;
   readonly #closing = new AbortController();
   #checking: Promise<void> | null = null;
-  #recording: Promise<void> | null = null;
-  #committed = 0;
+  #saving: Promise<void> | null = null;
+  #commitIndex = 0;
 
-  constructor(files: CheckedFiles) {
-    this.#files = files;
-    this.#timer = setInterval(() => this.#check(), CHECK_MS).unref();
+  constructor(dependencies: CheckedFiles) {
+    this.#dependencies = dependencies;
+    this.#timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
     this.#check();
   }
 
-  /** Plans to record the last index that is committed and durable here. It is cheap enough for each event. */
+  /** Saves the last index that is committed and durable here, in the background. Call it after each event. */
   noteCommitted(index: number): void {
-    if (index <= this.#committed) return;
-    this.#committed = index;
-    this.#recording ??= this.#record();
+    if (index <= this.#commitIndex) return;
+    this.#commitIndex = index;
+    this.#saving ??= this.#saveCommitIndex();
   }
 
   /** Runs a last check. Rejects if a file cannot be repaired. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     this.#closing.abort();
-    await Promise.all([this.#checking, this.#recording]);
-    await this.#files.disk.check(/* isLast */ true);
+    await Promise.all([this.#checking, this.#saving]);
+    await this.#dependencies.disk.check(/* isLast */ true);
   }
 
   #check(): void {
-    const { disk, keysFile, fatal } = this.#files;
+    const { disk, keysFile, fatal } = this.#dependencies;
     this.#checking ??= disk
       .check(/* isLast */ false)
       .then(() => keysFile.check())
@@ -65,18 +66,18 @@ export class FileChecks {
       .finally(() => (this.#checking = null));
   }
 
-  /** The write needs no sync and may fail: an older index is still true, and recovery ignores a damaged file. */
-  async #record(): Promise<void> {
-    const { directory, owner, lease } = this.#files;
-    const inPlace = { flag: constants.O_WRONLY | constants.O_CREAT, mode: FILE_MODE };
+  /** The write needs no sync and may fail: an older index is still committed, and recovery ignores a damaged file. */
+  async #saveCommitIndex(): Promise<void> {
+    const { directory, owner, lease } = this.#dependencies;
+    const withoutTruncation = { flag: constants.O_WRONLY | constants.O_CREAT, mode: FILE_MODE };
     const { signal } = this.#closing;
-    for (let index = 0; index < this.#committed;) {
-      index = this.#committed;
+    for (let index = 0; index < this.#commitIndex;) {
+      index = this.#commitIndex;
       const line = encodeCommitted(owner, index);
       if (lease.isValid())
-        await writeFile(join(directory, COMMITTED), line, inPlace).catch(() => undefined);
-      await pause(RECORD_MS, undefined, { signal }).catch(() => undefined);
+        await writeFile(join(directory, COMMITTED), line, withoutTruncation).catch(() => undefined);
+      await pause(SAVE_INTERVAL_MS_MIN, undefined, { signal }).catch(() => undefined);
     }
-    this.#recording = null;
+    this.#saving = null;
   }
 }

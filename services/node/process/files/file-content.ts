@@ -18,7 +18,6 @@ export class FileContent {
     this.#copyBytesMax = copyBytesMax;
   }
 
-  /** The size of the content, in bytes. */
   get size(): number {
     return this.#size;
   }
@@ -36,12 +35,12 @@ export class FileContent {
     this.#size += data.length;
     this.#crc = crc32(data, 0, data.length, this.#crc);
     if (!this.hasCopy) this.#blocks = [];
-    for (let done = 0; this.hasCopy && done < data.length;) {
-      const offset = (start + done) % BLOCK_BYTES;
+    for (let copiedBytes = 0; this.hasCopy && copiedBytes < data.length;) {
+      const offset = (start + copiedBytes) % BLOCK_BYTES;
       if (offset === 0) this.#blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
-      const part = data.subarray(done, done + BLOCK_BYTES - offset);
+      const part = data.subarray(copiedBytes, copiedBytes + BLOCK_BYTES - offset);
       this.#blocks.at(-1)?.set(part, offset);
-      done += part.length;
+      copiedBytes += part.length;
     }
   }
 
@@ -55,6 +54,6 @@ export class FileContent {
   copy(size: number): Uint8Array[] | null {
     if (!this.hasCopy) return null;
     const blocks = this.#blocks.slice(0, Math.ceil(size / BLOCK_BYTES));
-    return blocks.map((block, at) => block.subarray(0, size - at * BLOCK_BYTES));
+    return blocks.map((block, blockIndex) => block.subarray(0, size - blockIndex * BLOCK_BYTES));
   }
 }

@@ -29,13 +29,13 @@ import { FileContent } from './file-content.js';
 export const SMALL_FILE_BYTES = 1024 * 1024;
 /** With this limit, `FileContent` computes only the size and the checksum. */
 const NO_COPY = 0;
-const READ_BYTES = 256 * 1024;
-/** The routine check reads a file that was written to, but on average not faster than this. */
+const READ_CHUNK_BYTES = 256 * 1024;
+/** `check` reads a written file back to verify it. This limits the average rate of those reads. */
 const REREAD_BYTES_PER_MS = 1024;
-/** An editor saves in several steps, and `rm -r` removes one file after the other. A repair lets them finish. */
+/** An editor saves in several steps, and `rm -r` removes one file after the other. A repair waits this long first. */
 const SETTLE_MS = 50;
 /** A file without a copy counts as damaged when it has stayed wrong and unchanged for this time. */
-const DAMAGED_MS = 1_000;
+const GIVE_UP_AFTER_MS = 1_000;
 
 export type Change = 'removed' | 'replaced' | 'shortened' | 'extended' | 'overwritten';
 
@@ -47,7 +47,7 @@ export interface RepairPorts {
   /** Saves the other program's file in quarantine/. Returns its name there, or null if there is no such file. */
   quarantine(name: string, change: Change): Promise<string | null>;
   /** Makes the new name durable, and reports the repair. */
-  finish(name: string, change: Change, kept: string | null): Promise<void>;
+  finish(name: string, change: Change, quarantinedName: string | null): Promise<void>;
 }
 
 /** Its methods run one at a time. Those that write reject if the file was changed and cannot be repaired. */
@@ -58,20 +58,19 @@ export class GuardedFile {
   #handle: FileHandle;
   /** A second descriptor with O_DSYNC: its writes return when they are durable. Opened when first needed. */
   #dsyncHandle: FileHandle | null = null;
-  /** The file has changes that no sync has covered yet. */
   #isUnsynced = true;
   /** A write is in progress or has failed, so the file may be longer than its content. */
-  #isTorn = false;
+  #hasIncompleteWrite = false;
   #isClosed = false;
   #copyBytesMax = SMALL_FILE_BYTES;
   #content = new FileContent(SMALL_FILE_BYTES);
-  /** The status of the path when the file was last known to be right. */
+  /** The result of `stat` when the file was last known to be intact. */
   #lastGoodStats: Stats | undefined;
   /** When the first write happened that was not read back yet, or null. */
-  #writtenAt: number | null = null;
+  #unverifiedSince: number | null = null;
   #queue: Promise<unknown> = Promise.resolve();
 
-  /** Creates the file if it does not exist. What it contains now counts as right. */
+  /** Creates the file if it does not exist. Its current bytes become the expected content. */
   static async open(name: string, ports: RepairPorts): Promise<GuardedFile> {
     const flags = constants.O_RDWR | constants.O_CREAT;
     const handle = await open(join(ports.root, name), flags, FILE_MODE);
@@ -109,10 +108,12 @@ export class GuardedFile {
 
   /** Appends the bytes. With `isDurable`, it resolves only when the whole file is on the disk. */
   append(data: Uint8Array, isDurable: boolean): Promise<void> {
-    return this.#write(async () => {
+    return this.#guardedWrite(async () => {
       // A write with O_DSYNC makes only its own bytes durable, not earlier ones.
-      const isDirect = isDurable && !this.#isUnsynced;
-      const dsyncHandle = isDirect ? (this.#dsyncHandle ??= await openWithDsync(this.#path)) : null;
+      const canUseDsync = isDurable && !this.#isUnsynced;
+      const dsyncHandle = canUseDsync
+        ? (this.#dsyncHandle ??= await openWithDsync(this.#path))
+        : null;
       await writeAll((dsyncHandle ?? this.#handle).fd, data, this.size);
       if (isDurable && dsyncHandle === null) await syncData(this.#handle.fd);
       this.#isUnsynced = !isDurable;
@@ -121,8 +122,8 @@ export class GuardedFile {
   }
 
   truncate(size: number): Promise<void> {
-    return this.#write(async () => {
-      this.#content = await readContent(this.#parts(size), this.#copyBytesMax);
+    return this.#guardedWrite(async () => {
+      this.#content = await readContent(this.#bestCopy(size), this.#copyBytesMax);
       this.#isUnsynced = true;
       await this.#handle.truncate(size);
     });
@@ -137,7 +138,7 @@ export class GuardedFile {
   }
 
   rename(name: string): Promise<void> {
-    return this.#write(async () => {
+    return this.#guardedWrite(async () => {
       const path = join(this.#ports.root, name);
       await replaceFile(this.#path, path);
       this.#name = name;
@@ -153,7 +154,7 @@ export class GuardedFile {
       if (isSuspect || this.#haveStatsChanged()) await this.#verifyOrRepair();
       // The rest loads the copy that `keepInMemory` has asked for.
       if (this.#content.hasCopy || this.size > this.#copyBytesMax) return;
-      const content = await readContent(this.#parts(this.size), this.#copyBytesMax);
+      const content = await readContent(this.#bestCopy(this.size), this.#copyBytesMax);
       content.limitCopy(this.#copyBytesMax);
       if (isEqual(content, this.#content)) this.#content = content;
     });
@@ -167,8 +168,8 @@ export class GuardedFile {
     });
   }
 
-  #enqueue(work: () => Promise<void>): Promise<void> {
-    const done = this.#queue.then(work);
+  #enqueue(operation: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(operation);
     this.#queue = done.catch(() => undefined);
     return done;
   }
@@ -177,16 +178,16 @@ export class GuardedFile {
    * Checks before the write, because the write hides an earlier change of size and time. Checks after it, because the
    * node may acknowledge only what a restart would find under this name.
    */
-  #write(work: () => Promise<void>): Promise<void> {
+  #guardedWrite(operation: () => Promise<void>): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#haveStatsChanged()) await this.#verifyOrRepair();
-      this.#isTorn = true;
-      await work();
-      this.#isTorn = false;
-      this.#writtenAt ??= performance.now();
-      const found = statOrUndefined(this.#path);
-      if (isSameFile(found, this.#lastGoodStats) && found?.size === this.size)
-        this.#lastGoodStats = found;
+      this.#hasIncompleteWrite = true;
+      await operation();
+      this.#hasIncompleteWrite = false;
+      this.#unverifiedSince ??= performance.now();
+      const actual = statOrUndefined(this.#path);
+      if (isSameFile(actual, this.#lastGoodStats) && actual?.size === this.size)
+        this.#lastGoodStats = actual;
       else await this.#verifyOrRepair();
     });
   }
@@ -201,22 +202,23 @@ export class GuardedFile {
    */
   async #readBackIfDue(isLast: boolean): Promise<boolean> {
     const { size, crc, hasCopy } = this.#content;
-    if (this.#writtenAt === null || !hasCopy) return true;
-    if (!isLast && performance.now() < this.#writtenAt + size / REREAD_BYTES_PER_MS) return true;
-    this.#writtenAt = null;
-    const found = await readContent(readChunks(this.#handle, size), NO_COPY).catch(() => null);
-    return found !== null && isEqual(found, { size, crc });
+    if (this.#unverifiedSince === null || !hasCopy) return true;
+    if (!isLast && performance.now() < this.#unverifiedSince + size / REREAD_BYTES_PER_MS)
+      return true;
+    this.#unverifiedSince = null;
+    const actual = await readContent(readChunks(this.#handle, size), NO_COPY).catch(() => null);
+    return actual !== null && isEqual(actual, { size, crc });
   }
 
   /** Repairs the file until the path leads to this descriptor, with the right and durable content. Throws if it cannot. */
   async #verifyOrRepair(): Promise<void> {
     for (;;) {
-      const found = statOrUndefined(this.#path);
+      const actual = statOrUndefined(this.#path);
       const change = await this.#detectChange();
       if (change === null) {
         // Another program may have written the same bytes without a sync.
-        if (!this.#isTorn) await this.#handle.sync();
-        this.#lastGoodStats = found;
+        if (!this.#hasIncompleteWrite) await this.#handle.sync();
+        this.#lastGoodStats = actual;
         return;
       }
       await pause(SETTLE_MS);
@@ -228,8 +230,8 @@ export class GuardedFile {
         continue;
       }
       // There is no complete copy. But an editor may still be saving the right bytes, so wait before giving up.
-      await pause(DAMAGED_MS);
-      if (!isUnchanged(statOrUndefined(this.#path), found)) continue;
+      await pause(GIVE_UP_AFTER_MS);
+      if (!isUnchanged(statOrUndefined(this.#path), actual)) continue;
       throw new Error(
         `${this.#path} was ${change} by another program, and the node has no complete copy of it. It stops, so that it ` +
           `neither votes nor acknowledges. Run: relevo inspect ${this.#ports.root}`,
@@ -239,44 +241,44 @@ export class GuardedFile {
 
   async #detectChange(): Promise<Change | null> {
     // Inode numbers may need all 64 bits. The quick checks use rounded ones, which cost less.
-    const found = statSync(this.#path, { bigint: true, throwIfNoEntry: false });
-    if (found === undefined) return 'removed';
-    if (!isSameFile(found, await this.#handle.stat({ bigint: true }))) return 'replaced';
-    if (found.size < this.size) return 'shortened';
+    const actual = statSync(this.#path, { bigint: true, throwIfNoEntry: false });
+    if (actual === undefined) return 'removed';
+    if (!isSameFile(actual, await this.#handle.stat({ bigint: true }))) return 'replaced';
+    if (actual.size < this.size) return 'shortened';
     const content = await readContent(readChunks(this.#handle, this.size), NO_COPY);
     if (!isEqual(content, this.#content)) return 'overwritten';
-    return found.size > this.size && !this.#isTorn ? 'extended' : null;
+    return actual.size > this.size && !this.#hasIncompleteWrite ? 'extended' : null;
   }
 
   /** Returns false if there is no complete copy. It makes a new file, because an editor may still write to the old one. */
   async #repair(change: Change): Promise<boolean> {
     await this.#ports.prepare(dirname(this.#name));
-    const unfinished = `${this.#path}.repair${UNFINISHED}`;
-    let spare = await open(unfinished, 'w+', FILE_MODE);
+    const temporaryPath = `${this.#path}.repair${UNFINISHED}`;
+    let otherHandle = await open(temporaryPath, 'w+', FILE_MODE);
     try {
       const written = new FileContent(NO_COPY);
-      for await (const part of this.#parts(this.size)) {
-        await writeAll(spare.fd, part, written.size);
+      for await (const part of this.#bestCopy(this.size)) {
+        await writeAll(otherHandle.fd, part, written.size);
         written.add(part);
       }
       if (!isEqual(written, this.#content)) return false;
-      await spare.sync();
-      const kept = await this.#ports.quarantine(this.#name, change);
-      // Windows cannot replace a file that is open.
-      [this.#handle, spare] = [spare, this.#handle];
-      await spare.close();
+      await otherHandle.sync();
+      const quarantinedName = await this.#ports.quarantine(this.#name, change);
+      // The swap adopts the new file. The old one is closed first, because Windows cannot replace an open file.
+      [this.#handle, otherHandle] = [otherHandle, this.#handle];
+      await otherHandle.close();
       await this.#dsyncHandle?.close();
       this.#dsyncHandle = null;
-      await replaceFile(unfinished, this.#path);
-      await this.#ports.finish(this.#name, change, kept);
+      await replaceFile(temporaryPath, this.#path);
+      await this.#ports.finish(this.#name, change, quarantinedName);
       return true;
     } finally {
-      await spare.close();
-      await rm(unfinished, { force: true });
+      await otherHandle.close();
+      await rm(temporaryPath, { force: true });
     }
   }
 
-  #parts(size: number): ByteSource {
+  #bestCopy(size: number): ByteSource {
     return this.#content.copy(size) ?? readChunks(this.#handle, size);
   }
 }
@@ -288,7 +290,7 @@ export const statOrUndefined = (path: string): Stats | undefined =>
 const isSameFile = (a?: StatsBase<unknown>, b?: StatsBase<unknown>): boolean =>
   a?.ino === b?.ino && a?.dev === b?.dev;
 
-/** Compares the time of the last change of status, because `cp -p` and `touch` can set the other times. */
+/** Compares ctime instead of mtime, which `cp -p` and `touch` can set. */
 export const isUnchanged = (a?: Stats, b?: Stats): boolean =>
   isSameFile(a, b) && a?.size === b?.size && a?.ctimeMs === b?.ctimeMs;
 
@@ -299,7 +301,7 @@ const isEqual = (a: Summary, b: Summary): boolean => a.size === b.size && a.crc 
 
 /** At most the first `size` bytes. Each part is valid until the next one is read. */
 async function* readChunks(handle: FileHandle, size: number): AsyncIterable<Uint8Array> {
-  const buffer = new Uint8Array(Math.min(size, READ_BYTES));
+  const buffer = new Uint8Array(Math.min(size, READ_CHUNK_BYTES));
   for (let at = 0; at < size;) {
     const { bytesRead } = await handle.read(buffer, 0, Math.min(buffer.length, size - at), at);
     if (bytesRead === 0) return;
@@ -316,8 +318,8 @@ async function readContent(parts: ByteSource, copyBytesMax: number): Promise<Fil
 
 /**
  * A descriptor whose writes return when the data is durable. It needs one trip through the thread pool, where a write
- * and a sync need two. Only on Linux, where a write with O_DSYNC equals a write and an fdatasync (open(2)); on macOS
- * it does not flush the drive's cache. Without one, it returns null, and the caller syncs.
+ * and a sync need two. Only on Linux, where a write with O_DSYNC equals a write and an fdatasync (open(2)); on macOS it
+ * does not flush the drive's cache. Returns null elsewhere or on an error; the caller then syncs.
  */
 async function openWithDsync(path: string): Promise<FileHandle | null> {
   if (process.platform !== 'linux') return null;

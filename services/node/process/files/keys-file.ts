@@ -17,7 +17,7 @@ import { bytesNeeded, KeysFileSchedule } from '../../core/keys-file-schedule.js'
 import { spareBytes } from './free-space.js';
 import { isUnchanged, statOrUndefined } from './guarded-file.js';
 
-/** A sync of the log may have to wait for all unsynced bytes on its disk, so there are never many. */
+/** keys.txt is synced after this many bytes, because a sync of the Raft log may wait for all unsynced data. */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 
 export interface KeysSource {
@@ -38,9 +38,9 @@ export class KeysFile {
   #writing: Promise<void> | null = null;
   #isClosed = false;
   #isFailing = false;
-  #failures = 0;
-  /** The status of the file after the last write. It is undefined while a write is due anyway. */
-  #written: Stats | undefined;
+  #failureCount = 0;
+  /** Reveals changes by other programs. It is undefined during a write, and when the file must be rewritten anyway. */
+  #lastStats: Stats | undefined;
 
   constructor(directory: string, source: KeysSource, lease: DirectoryLease, log: Log) {
     this.#directory = directory;
@@ -51,9 +51,8 @@ export class KeysFile {
     this.#schedule = new KeysFileSchedule(source.raft.commitIndex);
   }
 
-  /** How often a write has failed. */
   get failures(): number {
-    return this.#failures;
+    return this.#failureCount;
   }
 
   /** Plans a write if the keys have changed. It is cheap enough to call after each event. `now` is `performance.now()`. */
@@ -64,16 +63,16 @@ export class KeysFile {
     if (dueAt >= this.#timerAt) return;
     clearTimeout(this.#timer);
     this.#timerAt = dueAt;
-    this.#timer = setTimeout(() => this.#begin(), Math.max(0, dueAt - now));
+    this.#timer = setTimeout(() => this.#startWrite(), Math.max(0, dueAt - now));
   }
 
-  /** Plans a write if another program has touched the file. Otherwise a quiet node would show wrong keys for ever. */
+  /** Plans a write if another program has touched the file. Otherwise an idle node would show wrong keys for ever. */
   check(): void {
-    if (this.#written === undefined || isUnchanged(statOrUndefined(this.#path), this.#written))
+    if (this.#lastStats === undefined || isUnchanged(statOrUndefined(this.#path), this.#lastStats))
       return;
     const next = 'the node writes it again and never reads it; change keys with relevo set';
     this.#log('warn', 'keys.txt was touched by another program', { path: this.#path, next });
-    this.#written = undefined;
+    this.#lastStats = undefined;
     this.#schedule.invalidate();
     this.update(performance.now());
   }
@@ -90,12 +89,12 @@ export class KeysFile {
     await this.#writing;
   }
 
-  #begin(): void {
+  #startWrite(): void {
     const { store } = this.#source;
     this.#timerAt = Infinity;
-    this.#written = undefined;
+    this.#lastStats = undefined;
     this.#schedule.onWriteBegun(store, performance.now());
-    this.#writing = this.#replace(store)
+    this.#writing = this.#replaceFile(store)
       .catch((error: unknown) => this.#handleFailure(error))
       .finally(() => {
         this.#writing = null;
@@ -103,23 +102,24 @@ export class KeysFile {
       });
   }
 
-  async #replace(store: Store): Promise<void> {
+  async #replaceFile(store: Store): Promise<void> {
     const listing = KeyListing.at(store, store.revision);
     if (listing === null) throw new Error(`revision ${store.revision} cannot be read`);
-    const unfinished = this.#path + UNFINISHED;
+    const temporaryPath = this.#path + UNFINISHED;
     try {
-      await this.#checkRoom(store, 0);
+      await this.#assertFreeSpace(store, 0);
+      // The lease is this process's time-limited lock on the directory. It may have lapsed during an `await`.
       await this.#lease.waitUntilValid();
-      const file = await open(unfinished, 'wx', FILE_MODE);
-      const isComplete = await this.#fill(file, listing, store).finally(() => file.close());
+      const file = await open(temporaryPath, 'wx', FILE_MODE);
+      const isComplete = await this.#writeListing(file, listing, store).finally(() => file.close());
       await this.#lease.waitUntilValid();
       if (!isComplete) {
         this.#schedule.invalidate();
-        await rm(unfinished);
+        await rm(temporaryPath);
         return;
       }
-      await rename(unfinished, this.#path);
-      this.#written = statOrUndefined(this.#path);
+      await rename(temporaryPath, this.#path);
+      this.#lastStats = statOrUndefined(this.#path);
     } finally {
       listing.close();
     }
@@ -127,35 +127,35 @@ export class KeysFile {
     this.#isFailing = false;
   }
 
-  /** Returns false if the node stops, or has replaced its store. Other events run between the slices. */
-  async #fill(file: FileHandle, listing: KeyListing, store: Store): Promise<boolean> {
-    let written = 0;
-    let synced = 0;
+  /** Returns false if the node stops, or has replaced its store. It pauses during a failover. */
+  async #writeListing(file: FileHandle, listing: KeyListing, store: Store): Promise<boolean> {
+    let writtenBytes = 0;
+    let syncedBytes = 0;
     for (let lines = listing.next(); lines !== null; lines = listing.next()) {
       await file.writeFile(lines);
       const pauseMs = this.#schedule.pausedUntil - performance.now();
       if (pauseMs > 0) await pause(pauseMs);
       if (this.#isClosed || store !== this.#source.store) return false;
-      written += lines.length;
-      if (written - synced < UNSYNCED_BYTES_MAX) continue;
+      writtenBytes += lines.length;
+      if (writtenBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue;
       await file.datasync();
-      synced = written;
-      await this.#checkRoom(store, written);
+      syncedBytes = writtenBytes;
+      await this.#assertFreeSpace(store, writtenBytes);
     }
     await file.datasync();
     return true;
   }
 
-  async #checkRoom(store: Store, writtenBytes: number): Promise<void> {
-    const missing = bytesNeeded(store, writtenBytes) - (await spareBytes(this.#directory));
-    if (missing <= 0) return;
-    const mebibytes = Math.ceil(missing / 1024 ** 2);
+  async #assertFreeSpace(store: Store, writtenBytes: number): Promise<void> {
+    const missingBytes = bytesNeeded(store, writtenBytes) - (await spareBytes(this.#directory));
+    if (missingBytes <= 0) return;
+    const mebibytes = Math.ceil(missingBytes / 1024 ** 2);
     throw new Error(`the disk is nearly full, and the log needs the rest; free ${mebibytes} MiB`);
   }
 
-  /** Also removes the old file: it would mislead, and the log may need its space. */
+  /** Also removes the old file: its keys are outdated, and the log may need its space. */
   async #handleFailure(error: unknown): Promise<void> {
-    this.#failures += 1;
+    this.#failureCount += 1;
     this.#schedule.onWriteFailed(performance.now());
     if (!this.#isFailing) {
       const message = error instanceof Error ? error.message : String(error);

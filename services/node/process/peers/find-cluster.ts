@@ -1,6 +1,6 @@
 /**
- * Finds out at the start which cluster a node belongs to. A node with an empty data directory first asks the
- * others in NODES, so that it joins their cluster instead of forming a second one.
+ * Finds out at the start which cluster a node belongs to. A node with an empty data directory first asks the nodes in
+ * the setting NODES, so that it joins their cluster instead of forming a second one.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointText, type NodeConfig } from '../../../../runtime/config/index.js';
@@ -18,8 +18,8 @@ export interface FoundCluster {
   readonly voters: readonly NodeId[];
 }
 
-/** The other nodes of a new cluster start at the same time, so this must be short. */
-const TIMEOUT_MS = 1_000;
+/** It is short because, in a new cluster, all nodes ask at the same time and none can answer yet. */
+const QUERY_TIMEOUT_MS = 1_000;
 const RETRY_MS = 1_000;
 
 /**
@@ -29,11 +29,11 @@ const RETRY_MS = 1_000;
  */
 export async function findCluster(
   config: NodeConfig,
-  identity: TlsIdentity | null,
+  tlsIdentity: TlsIdentity | null,
   log: Log,
 ): Promise<FoundCluster> {
   for (let attempt = 0; ; attempt += 1) {
-    const found = await askNodes(config, identity);
+    const found = await askNodes(config, tlsIdentity);
     if (found !== null) {
       checkClusterName(config, found.clusterId);
       return found;
@@ -48,35 +48,37 @@ export async function findCluster(
 }
 
 /**
- * Returns whether the others in NODES have formed a cluster without this node, which happens if it first started
- * with another list. A node without data may then join them, because its votes never counted there. Throws
- * `StartRefused` if their cluster has another name.
+ * Returns whether the others in NODES have formed a cluster without this node, which happens if it first started with a
+ * different NODES. A node without data may then join them, because its votes never counted there. Throws `StartRefused`
+ * if their cluster has another name.
  */
 export async function haveOthersFormedCluster(
   config: NodeConfig,
-  identity: TlsIdentity | null,
+  tlsIdentity: TlsIdentity | null,
   { clusterId }: Pick<FoundCluster, 'clusterId'>,
 ): Promise<boolean> {
-  const found = await askNodes(config, identity);
+  const found = await askNodes(config, tlsIdentity);
   if (found === null || found.clusterId === clusterId) return false;
   checkClusterName(config, found.clusterId);
   return true;
 }
 
 /**
- * Throws `StartRefused` if this node has always been a cluster of its own, but NODES lists others. It would serve alone, and its operator
- * would believe that the data is replicated. That happens with a machine image that was made after a trial.
+ * Throws `StartRefused` if this node has always been a cluster of its own, but NODES lists others. It would serve
+ * alone, and its operator would believe that the data is replicated. That happens when machines are cloned from an
+ * image with the data of a test run.
  */
 export function refuseSingleNodeData(
   config: NodeConfig,
   { raft, store, firstVoters }: Replica,
-  log: readonly Entry[],
+  entries: readonly Entry[],
 ): void {
-  const isAlone =
+  const wasAlwaysAlone =
     firstVoters.every((node) => node === config.nodeId) &&
     store.highestMember === 0 &&
-    log.every(({ body }) => body.kind !== 'membership');
-  if (!isAlone || raft.lastIndex === 0 || config.nodes.length === 1 || !config.clusterIsNew) return;
+    entries.every(({ body }) => body.kind !== 'membership');
+  if (!wasAlwaysAlone || raft.lastIndex === 0 || config.nodes.length === 1 || !config.clusterIsNew)
+    return;
   throw new StartRefused(
     `DATA_DIR ${config.dataDirectory} has the data of a cluster of one node, but NODES lists ${config.nodes.length}. For a new cluster, move ` +
       'the data directories of all nodes away. To keep the data, set CLUSTER_STATE=existing, and add each other node with: relevo member add',
@@ -85,15 +87,15 @@ export function refuseSingleNodeData(
 
 async function askNodes(
   { nodeId: self, nodes }: NodeConfig,
-  identity: TlsIdentity | null,
+  tlsIdentity: TlsIdentity | null,
 ): Promise<FoundCluster | null> {
   const others = nodes.filter(({ id }) => id !== self);
   const answers = await Promise.all(
     others.map(({ host, port }) =>
-      listMembers(endpointText(host, port), identity, TIMEOUT_MS).catch(() => null),
+      listMembers(endpointText(host, port), tlsIdentity, QUERY_TIMEOUT_MS).catch(() => null),
     ),
   );
-  // The node with the longest log knows the newest cluster.
+  // The node with the longest log is assumed to be the most up to date.
   const [newest] = answers
     .filter((answer) => answer !== null && answer.lastIndex > 0)
     .sort((a, b) => (b?.lastIndex ?? 0) - (a?.lastIndex ?? 0));

@@ -1,6 +1,6 @@
 /**
- * Maps the messages of a replica to the types that ts-proto generates from peer.proto, and back. The fields have the same names
- * on both sides. Only log entries change their form: they travel as the lines of the log file, with their checksums.
+ * Maps the messages of a replica to the types that ts-proto generates from peer.proto, and back. Most fields have the
+ * same names on both sides. Log entries travel as the lines of the log file, with their checksums.
  */
 import { MalformedMessage } from '../../../../core/protobuf/index.js';
 import {
@@ -18,22 +18,21 @@ import { restoreReply, restoreRequest } from '../../../../runtime/rpc/session/co
 import { sendable } from '../../../../runtime/rpc/session/sendable.js';
 import type { PeerMessage } from '../../core/ports.js';
 
-/** The part of the storage that provides the lines of the log. */
 type LineSource = Pick<Storage, 'linesBetween' | 'chainAt'>;
-type Kind = NonNullable<Envelope['kind']>;
-type RaftKind = Exclude<
-  Kind,
+type Body = NonNullable<Envelope['kind']>;
+type RaftBody = Exclude<
+  Body,
   { $case: 'forwardRequest' | 'forwardReply' | 'leadershipRequest' | 'stateHashes' }
 >;
 
-/** Maps a message for sending. `log` must still contain the entries of an append request. */
+/** Only Raft messages have a term; the others get 0. `log` must still contain the entries of an append request. */
 export function toWire(message: PeerMessage, log: LineSource): Envelope {
   return message.type === 'raft'
-    ? { term: message.message.term, kind: toKind(message.message, log) }
-    : { term: 0, kind: toKind(message, log) };
+    ? { term: message.message.term, kind: toBody(message.message, log) }
+    : { term: 0, kind: toBody(message, log) };
 }
 
-function toKind(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: LineSource): Kind {
+function toBody(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: LineSource): Body {
   switch (value.type) {
     case 'pre-vote-request':
       return { $case: 'preVoteRequest', value };
@@ -60,7 +59,7 @@ function toKind(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: Li
     case 'append-request': {
       const { previous, entries, commitIndex, confirmed } = value;
       const [first, last] = [entries[0], entries.at(-1)];
-      // The checksum of each line depends on that of the line before, so the receiver needs the preceding one.
+      // Checksums are chained: each depends on the one before. So the receiver needs that of the previous entry.
       const previousChain = log.chainAt(previous.index);
       const lines = first && last ? log.linesBetween(first.index, last.index) : NO_BYTES;
       return {
@@ -73,6 +72,7 @@ function toKind(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: Li
     case 'read-index-reply':
       return { $case: 'readIndexReply', value: { id: value.id, index: value.index ?? undefined } };
     case 'snapshot-chunk': {
+      // On the wire, `last` has only the index and the term of the snapshot's last entry.
       const { snapshot: last, offset, data } = value;
       const [voters, learners] = [[...last.membership.voters], [...last.membership.learners]];
       return {
@@ -108,7 +108,7 @@ export function fromWire({ term, kind }: Envelope): PeerMessage {
   }
 }
 
-function toRaftMessage(term: Term, { $case, value }: RaftKind): Message {
+function toRaftMessage(term: Term, { $case, value }: RaftBody): Message {
   switch ($case) {
     case 'preVoteRequest':
       return { type: 'pre-vote-request', term, last: toPosition(value.last), hinted: value.hinted };

@@ -77,16 +77,15 @@ export class Peers {
   readonly #config: PeersConfig;
   readonly #dependencies: PeersDependencies;
   readonly #replica: Replica;
+  /** The outgoing streams, by peer. */
   readonly #links = new Map<number, PeerLink>();
   /** The last greeting of each peer. */
   readonly #greetings = new Map<NodeId, PeerGreeting>();
-  /** Where this node answers, as in NODES. */
-  readonly #address: string;
-  /** Ends the incoming stream of a peer. */
-  readonly #disconnect: (peer: number) => void;
-  readonly #malformed: RejectionLog;
-  /** The peers that have a stream to this node. */
-  readonly #incoming = new Set<number>();
+  /** The address of this node in the setting NODES, or empty if it is not listed. */
+  readonly #ownAddress: string;
+  readonly #closeIncomingStream: (peer: number) => void;
+  readonly #malformedMessageLog: RejectionLog;
+  readonly #incomingPeers = new Set<number>();
   readonly #traffic = new Map<number, PeerTraffic>();
   readonly #connectionWatch: ConnectionWatch;
   #isClosed = false;
@@ -101,10 +100,10 @@ export class Peers {
     this.#dependencies = dependencies;
     this.#replica = replica;
     const own = config.nodes.find(({ id }) => id === config.nodeId);
-    this.#address = own === undefined ? '' : formatNodeAddress(own);
+    this.#ownAddress = own === undefined ? '' : formatNodeAddress(own);
     const { identity, names, event, log } = dependencies;
     this.#connectionWatch = new ConnectionWatch(() => this.#findMissingConnections(), names, log);
-    this.#malformed = new RejectionLog(logRejections(log, 'malformed peer message'));
+    this.#malformedMessageLog = new RejectionLog(logRejections(log, 'malformed peer message'));
     const refusals = new RejectionLog(logRejections(log, 'peer refused'));
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(NO_ADDRESSEE),
@@ -113,7 +112,7 @@ export class Peers {
         this.#isKnownNonMember(peer) ? notMemberText(nodeId(peer), address) : null,
       opened: (greeting) => {
         refusals.forget();
-        this.#incoming.add(greeting.nodeId);
+        this.#incomingPeers.add(greeting.nodeId);
         this.trafficOf(greeting.nodeId).cancelTiming();
         this.#receiveGreeting(greeting);
         this.#links.get(greeting.nodeId)?.reconnectNow();
@@ -121,28 +120,28 @@ export class Peers {
       messages: (from, messages) => this.#receive(nodeId(from), messages),
       receiving: (from) => event({ type: 'peer-receiving', peer: nodeId(from) }),
       closed: (from) => {
-        this.#incoming.delete(from);
+        this.#incomingPeers.delete(from);
         this.trafficOf(from).cancelTiming();
         log('info', 'peer stream closed', { peer: from });
         event({ type: 'peer-broken', peer: nodeId(from) });
-        // Ends the link to a peer that is not a member.
+        // `connect` also closes the outgoing link if this peer is not a member.
         if (this.#links.has(from) && !this.#isClosed) this.connect();
       },
       refused: (address, message) => refusals.addOnce(address, message),
     };
     const certified = { certifiedNode: (peer: string) => server.certifiedNode(peer) };
-    this.#disconnect = servePeers(server, handler, identity === null ? {} : certified);
+    this.#closeIncomingStream = servePeers(server, handler, identity === null ? {} : certified);
   }
 
   /**
-   * Connects to the other members. Call it again when the members change. A node that is not a member also connects to the
-   * nodes in NODES, to say where it is.
+   * Connects to the other members. Call it again when the members change. A node that is not a member also connects to
+   * the nodes in NODES, so that they learn its address.
    */
   connect(): void {
     const members = allMembers(this.#replica.raft.membership).map(Number);
     const { nodeId: self, nodes } = this.#config;
-    const listed = members.includes(self) ? [] : nodes.map(({ id }) => id);
-    const wanted = new Set([...members, ...listed]);
+    const configured = members.includes(self) ? [] : nodes.map(({ id }) => id);
+    const wanted = new Set([...members, ...configured]);
     wanted.delete(self);
     for (const [id, link] of this.#links) {
       if (wanted.has(id)) continue;
@@ -214,15 +213,17 @@ export class Peers {
 
   #addressesOf(peer: number): Omit<NodeAddress, 'id'>[] {
     const known = this.#replica.addressesOf(nodeId(peer));
-    const greeted = this.#greetings.get(nodeId(peer))?.address ?? '';
-    return (known.length > 0 ? known : [greeted]).flatMap((text) => parseNodeAddress(text) ?? []);
+    const greetingAddress = this.#greetings.get(nodeId(peer))?.address ?? '';
+    return (known.length > 0 ? known : [greetingAddress]).flatMap(
+      (text) => parseNodeAddress(text) ?? [],
+    );
   }
 
   /** Lists the peers with a missing stream in either direction, so that the cause can be diagnosed and logged. */
   #findMissingConnections(): MissingConnection[] {
     const { raft, store } = this.#replica;
     return [...this.#links].flatMap(([node, { connected, failure }]): MissingConnection[] => {
-      if (connected && this.#incoming.has(node)) return [];
+      if (connected && this.#incomingPeers.has(node)) return [];
       const name =
         store.memberOf(node)?.name || this.#greetings.get(nodeId(node))?.name || `node ${node}`;
       if (!connected) {
@@ -231,9 +232,9 @@ export class Peers {
         });
         return [{ node, name, destinations, failure }];
       }
-      const own = parseNodeAddress(this.#address);
-      const isExpected = isMember(raft.membership, nodeId(this.#config.nodeId));
-      if (own === null || !isExpected || this.#isRejected(nodeId(node))) return [];
+      const own = parseNodeAddress(this.#ownAddress);
+      const expectsIncoming = isMember(raft.membership, nodeId(this.#config.nodeId));
+      if (own === null || !expectsIncoming || this.#isRejected(nodeId(node))) return [];
       const incoming =
         `this node reaches ${name}, but ${name} does not reach ${endpointText(own.host, own.peerPort)}. Allow TCP ` +
         `port ${own.peerPort} in the firewall or security group of this host, and check that address`;
@@ -251,9 +252,9 @@ export class Peers {
         const { name, address, nodeList: theirs } = greeting;
         log('info', 'connected to peer', { peer, name, address, of, protocol });
         const ours = this.#config.nodeList;
-        const isWrong = listsConflict(parseNodeList(theirs) ?? [], this.#config.nodes);
+        const isConflict = listsConflict(parseNodeList(theirs) ?? [], this.#config.nodes);
         if (theirs !== ours) {
-          log(isWrong ? 'warn' : 'info', 'NODES of a peer differs', { peer, theirs, ours });
+          log(isConflict ? 'warn' : 'info', 'NODES of a peer differs', { peer, theirs, ours });
         }
         this.#receiveGreeting(greeting);
       },
@@ -261,11 +262,13 @@ export class Peers {
         this.trafficOf(peer).cancelTiming();
         log('info', 'lost peer', { peer, redialRefused, newIncarnation, message });
         event({ type: 'peer-broken', peer: nodeId(peer) });
+        // The peer's process has ended if its port refuses connections, or a new process (incarnation) answers.
         if (redialRefused || newIncarnation) event({ type: 'peer-lost', peer: nodeId(peer) });
       },
-      refused: (message, isNoMember) => {
+      refused: (message, isNotMember) => {
         log('warn', 'refused by peer', { peer, message });
-        if (isNoMember && this.#replica.raft.lastIndex > 0) {
+        // A node with an empty log was not removed: it is waiting to be added.
+        if (isNotMember && this.#replica.raft.lastIndex > 0) {
           this.#dependencies.removed(new StartRefused(`this node was removed. ${message}`));
         }
         event({ type: 'peer-admission', peer: nodeId(peer), refusal: message });
@@ -297,7 +300,7 @@ export class Peers {
       hasHistory: this.#replica.raft.lastIndex > 0,
       toNodeId,
       nodeList,
-      address: this.#address,
+      address: this.#ownAddress,
       capacity: this.#config.capacity,
     };
   }
@@ -323,7 +326,7 @@ export class Peers {
     if (this.#isRejected(from)) return;
     if (this.#isKnownNonMember(from)) {
       // The peer will connect again, and the refusal then tells it that it was removed.
-      this.#disconnect(from);
+      this.#closeIncomingStream(from);
       return;
     }
     // A node that was away may not know its leader as a member yet, and must still answer it.
@@ -332,7 +335,7 @@ export class Peers {
     try {
       messages = batch.map(fromWire);
     } catch (error) {
-      this.#malformed.add(this.#greetings.get(from)?.address ?? '', String(error));
+      this.#malformedMessageLog.add(this.#greetings.get(from)?.address ?? '', String(error));
       return;
     }
     const traffic = this.trafficOf(from);

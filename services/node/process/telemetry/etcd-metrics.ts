@@ -17,18 +17,18 @@ import type { RunningNode } from '../start.js';
 const toSeconds = (boundsMs: readonly number[]): number[] =>
   boundsMs.map((ms) => Number((ms / 1_000).toPrecision(10)));
 
-/** `self` is the id of this node. */
-export function addEtcdMetrics(metrics: Metrics, node: RunningNode, self: number): void {
+export function addEtcdMetrics(metrics: Metrics, node: RunningNode, ownNodeId: number): void {
   const { replica, disk } = node;
   const { raft, counters } = replica;
-  const takesPart = (): boolean => !isHalted(replica.state());
+  // A halted node, for example one with a full disk, may still have its last role and leader in Raft.
+  const isActive = (): boolean => !isHalted(replica.state());
   const peers = () =>
     allMembers(raft.membership)
-      .filter((id) => id !== self)
+      .filter((id) => id !== ownNodeId)
       .map((id) => [id, node.peers.trafficOf(id)] as const);
   addEtcdServerMetrics(metrics, {
     get hasLeader() {
-      return raft.leader !== null && takesPart();
+      return raft.leader !== null && isActive();
     },
     get leadersSeen() {
       return counters.leadersSeen;
@@ -41,12 +41,13 @@ export function addEtcdMetrics(metrics: Metrics, node: RunningNode, self: number
       return peers().map(([id, { sendFailures }]) => [id, sendFailures] as const);
     },
   });
+  // As in etcd, these are gauges although some names end in `_total`.
   const gauges: readonly (readonly [name: string, help: string, read: () => number | boolean])[] = [
-    ['server_is_leader', '1 while this node leads.', () => raft.role === 'leader' && takesPart()],
+    ['server_is_leader', '1 while this node leads.', () => raft.role === 'leader' && isActive()],
     [
       'server_is_learner',
       '1 while this node is a learner.',
-      () => raft.membership.learners.some((id) => id === self),
+      () => raft.membership.learners.some((id) => id === ownNodeId),
     ],
     [
       'server_proposals_committed_total',
@@ -77,7 +78,7 @@ export function addEtcdMetrics(metrics: Metrics, node: RunningNode, self: number
   metrics.gauge(
     'etcd_server_id',
     'Always 1. The label has the id of this node in hexadecimal.',
-    () => [{ labels: { server_id: memberLabel(self) }, value: 1 }],
+    () => [{ labels: { server_id: memberLabel(ownNodeId) }, value: 1 }],
     ['server_id'],
   );
   metrics.counter(
@@ -102,7 +103,7 @@ export function addEtcdMetrics(metrics: Metrics, node: RunningNode, self: number
 
 function addPeerMetrics(metrics: Metrics, peers: () => (readonly [number, PeerTraffic])[]): void {
   const readBytes = (label: string, field: 'sentBytes' | 'receivedBytes') =>
-    peers().map(([id, bytes]) => ({ labels: { [label]: memberLabel(id) }, value: bytes[field] }));
+    peers().map(([id, peer]) => ({ labels: { [label]: memberLabel(id) }, value: peer[field] }));
   metrics.counter(
     'etcd_network_peer_sent_bytes_total',
     'Bytes of the messages to this peer.',

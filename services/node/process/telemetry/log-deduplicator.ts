@@ -4,13 +4,13 @@
  * were left out.
  */
 
-const UNLIMITED_TIMES = 3;
-const QUIET_MS = 10_000;
+const ALWAYS_LOGGED_COUNT = 3;
+const INTERVAL_MS = 10_000;
 /** The maximum number of texts that are remembered; the oldest are dropped. */
 const TEXTS_MAX = 64;
 
 interface RepeatCount {
-  times: number;
+  occurrences: number;
   /** The number of times since the text was last logged. */
   omitted: number;
   loggedAt: number;
@@ -22,23 +22,24 @@ export class LogDeduplicator {
   /** Returns the text to log, or null to leave it out. `now` is in ms. */
   filter(text: string, now: number): string | null {
     const count = this.#counts.get(text);
-    if (count === undefined || (count.omitted === 0 && now - count.loggedAt >= QUIET_MS)) {
+    // The count starts over for a text that has not occurred for a whole interval.
+    if (count === undefined || (count.omitted === 0 && now - count.loggedAt >= INTERVAL_MS)) {
       this.#counts.delete(text);
-      this.#counts.set(text, { times: 1, omitted: 0, loggedAt: now });
+      this.#counts.set(text, { occurrences: 1, omitted: 0, loggedAt: now });
       const [oldest = ''] = this.#counts.keys();
       if (this.#counts.size > TEXTS_MAX) this.#counts.delete(oldest);
       return text;
     }
-    count.times += 1;
-    const isDue = count.times <= UNLIMITED_TIMES || now - count.loggedAt >= QUIET_MS;
+    count.occurrences += 1;
+    const isDue = count.occurrences <= ALWAYS_LOGGED_COUNT || now - count.loggedAt >= INTERVAL_MS;
     if (!isDue) {
       count.omitted += 1;
       return null;
     }
-    const more =
+    const suffix =
       count.omitted === 0 ? '' : ` (and ${count.omitted} times since the last such line)`;
     count.omitted = 0;
     count.loggedAt = now;
-    return text + more;
+    return text + suffix;
   }
 }

@@ -13,7 +13,7 @@ import { allMembers } from '../../../../core/raft/index.js';
 import { addEtcdMetrics } from './etcd-metrics.js';
 import type { RunningNode } from '../start.js';
 
-/** Registers all metrics. The TLS `identities` provide those about certificates. */
+/** Registers all metrics. The TLS `identities` are needed for the metrics about certificates. */
 export function addNodeMetrics(
   metrics: Metrics,
   node: RunningNode,
@@ -56,7 +56,8 @@ export function addNodeMetrics(
 
 function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
   const { raft } = replica;
-  const takesPart = (): boolean => !isHalted(replica.state());
+  // A halted node, for example one with a full disk, may still have its last role and leader in Raft.
+  const isActive = (): boolean => !isHalted(replica.state());
   metrics.gauge(
     'relevo_node_healthy',
     '1 if this node is healthy, 0 if it has a problem. `relevo cluster` shows which.',
@@ -74,10 +75,10 @@ function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
   );
   metrics.gauge('relevo_raft_term', 'The current term.', () => raft.term);
   metrics.gauge('relevo_raft_is_leader', '1 while this node leads.', () =>
-    raft.role === 'leader' && takesPart() ? 1 : 0,
+    raft.role === 'leader' && isActive() ? 1 : 0,
   );
   metrics.gauge('relevo_raft_has_leader', '1 while this node knows who leads.', () =>
-    raft.leader !== null && takesPart() ? 1 : 0,
+    raft.leader !== null && isActive() ? 1 : 0,
   );
   metrics.gauge('relevo_raft_last_index', 'Index of the last entry.', () => raft.lastIndex);
   metrics.gauge(
@@ -113,33 +114,34 @@ function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
 }
 
 function addTimeoutMetrics(metrics: Metrics, { replica }: RunningNode): void {
-  const read = (field: keyof LeaderTimeout): number => replica.state().timeout?.[field] ?? 0;
+  const readTimeoutField = (field: keyof LeaderTimeout): number =>
+    replica.state().timeout?.[field] ?? 0;
   metrics.gauge(
     'relevo_leader_timeout_seconds',
     'How long this node waits for a silent leader. With a fixed ELECTION_TIMEOUT: its upper end.',
-    () => read('ms') / 1_000,
+    () => readTimeoutField('ms') / 1_000,
   );
   metrics.gauge(
     'relevo_leader_round_trip_seconds',
     'The measured round trip to the leader; 0 with a fixed ELECTION_TIMEOUT.',
-    () => read('roundTripUs') / 1_000_000,
+    () => readTimeoutField('roundTripUs') / 1_000_000,
   );
   metrics.gauge(
     'relevo_leader_longest_delay_seconds',
     'By how much a recent heartbeat was late at most; 0 with a fixed ELECTION_TIMEOUT.',
-    () => read('longestDelayMs') / 1_000,
+    () => readTimeoutField('longestDelayMs') / 1_000,
   );
   metrics.counter(
     'relevo_wrong_suspicions_total',
     'How often this node suspected a leader that was alive.',
-    () => read('wrongSuspicions'),
+    () => readTimeoutField('wrongSuspicions'),
   );
 }
 
 function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
   const { replica } = node;
   const { counters } = replica;
-  const exported = [
+  const counterTable = [
     ['relevo_elections_total', 'Elections in which this node was a candidate.', 'elections'],
     [
       'relevo_leader_changes_total',
@@ -167,7 +169,7 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
       'commandsRefused',
     ],
   ] as const;
-  for (const [name, help, counter] of exported)
+  for (const [name, help, counter] of counterTable)
     metrics.counter(name, help, () => counters[counter]);
   metrics.counter(
     'relevo_commit_seconds_total',

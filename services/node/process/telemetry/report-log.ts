@@ -9,9 +9,9 @@ import { requestErrors } from '../../../../runtime/rpc/request-errors.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 import { toEnglish } from '../../../../core/events/phrase.js';
 
-const BUG = 'This is a bug, but no data is lost. See docs/runbooks/unreadable-entry.md.';
+const BUG_REMEDY = 'This is a bug, but no data is lost. See docs/runbooks/unreadable-entry.md.';
 
-/** `log` must add the term to lines without one. In decisions, node ids are replaced by names. */
+/** `log` must add the Raft term to each line. A `decision` explains a step of Raft; its node ids become `names`. */
 export function logReport(
   report: Report,
   log: Log,
@@ -40,6 +40,7 @@ export function logReport(
       return;
     }
     case 'request-error':
+      // Unexpected errors go to one collector for the whole process, which logs them.
       requestErrors.add('node', 'request', report.error);
       return;
     case 'more-requests':
@@ -64,14 +65,14 @@ export function logReport(
       return;
     case 'command-refused': {
       const message = deduplicate(report.message);
-      if (message !== null) log('error', 'command refused', { message, remedy: BUG });
+      if (message !== null) log('error', 'command refused', { message, remedy: BUG_REMEDY });
       return;
     }
     case 'snapshot-failed':
       log('error', 'snapshot failed', {
         index: report.index,
         message: report.message,
-        remedy: BUG,
+        remedy: BUG_REMEDY,
       });
       return;
     case 'state-differs':

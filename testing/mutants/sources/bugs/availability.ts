@@ -93,8 +93,8 @@ export const AVAILABILITY: readonly SourceBug[] = [
     file: 'services/leader/core/sessions.ts',
     edits: [
       {
-        text: 'hasRoom(open, sessionsMax)',
-        replacement: 'hasRoom(open, Infinity)',
+        text: 'hasRoom(sessionCount, sessionsMax)',
+        replacement: 'hasRoom(sessionCount, Infinity)',
       },
     ],
     test: {
@@ -194,7 +194,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
     name: 'old-records-trusted',
     what: 'A node that gets the log anew trusts the records from before its own removal.',
     file: 'services/node/core/members.ts',
-    edits: [{ text: 'return !takesPart && store', replacement: 'return false && store' }],
+    edits: [{ text: 'return !isVoterOrLeader && store', replacement: 'return false && store' }],
     test: {
       file: 'services/node/core/members.test.ts',
       name: 'whether old records may be outdated, for a node that has not come to its record',

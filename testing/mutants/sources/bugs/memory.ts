@@ -48,9 +48,9 @@ export const MEMORY: readonly SourceBug[] = [
     file: 'services/node/core/reads/pending-reads.ts',
     edits: [
       {
-        text: 'if (first !== undefined && first.key <= revision) return this.#takeWaiter(first.item);',
+        text: 'if (first !== undefined && first.key <= revision) return this.#takeRevisionWaiter(first.item);',
         replacement: `for (const waiters of this.#revisionWaiters.values()) {
-            for (const read of waiters.keys()) if (read.minRevision <= revision) return this.#takeWaiter(read);
+            for (const read of waiters.keys()) if (read.minRevision <= revision) return this.#takeRevisionWaiter(read);
           }`,
       },
     ],
